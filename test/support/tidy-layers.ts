@@ -28,6 +28,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/http\//, level: 1, name: 'HTTP client' },
   { pattern: /^node\/websocket\//, level: 1, name: 'WebSocket client' },
   { pattern: /^node\/hls\//, level: 1, name: 'player' },
+  { pattern: /^node\/webrtc\//, level: 1, name: 'WebRTC stack' },
   { pattern: /^node\/(endpoints|faults|metrics|outputs|adapters)\//, level: 2, name: 'plug-in' },
   { pattern: /^bootstrap\/clouds\//, level: 2, name: 'cloud' },
   // The process entries put parts together, as main does for the node process.

@@ -1,0 +1,30 @@
+// What a participant sends, by name. Rates are near those that browsers and the clients of SFUs choose for these sizes.
+
+import type { AudioProfile, Profile, VideoLayer, VideoProfile } from './types.ts';
+
+const voice: AudioProfile = { rateBps: 32_000, hasDtx: true };
+
+const video = (framesPerSecond: number, ...layers: VideoLayer[]): VideoProfile => ({
+  codecs: ['VP8', 'H264', 'VP9', 'AV1'],
+  layers,
+  framesPerSecond,
+  isLayered: layers.length > 1,
+  keyEveryMs: null,
+  isAdaptive: true,
+});
+
+const SMALL: VideoLayer = { height: 180, rateBps: 150_000 };
+const MEDIUM: VideoLayer = { height: 360, rateBps: 500_000 };
+const LARGE: VideoLayer = { height: 720, rateBps: 1_400_000 };
+
+export const PROFILES = {
+  audio: { audio: { ...voice, hasDtx: false }, video: null },
+  talker: { audio: voice, video: null },
+  'camera-360p': { audio: voice, video: video(30, MEDIUM) },
+  'camera-720p': { audio: voice, video: video(30, LARGE) },
+  'camera-720p-simulcast': { audio: voice, video: video(30, SMALL, MEDIUM, LARGE) },
+  screen: { audio: null, video: video(5, { height: 1080, rateBps: 800_000 }) },
+  viewer: { audio: null, video: null },
+} as const satisfies Record<string, Profile>;
+
+export type ProfileName = keyof typeof PROFILES;
