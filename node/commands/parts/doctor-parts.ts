@@ -279,6 +279,22 @@ export const parts: readonly Part[] = [
     probe: () => probeProgram('ffmpeg', '-version'),
   },
   {
+    name: 'janus',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of WebRTC against a real media server are skipped',
+    debianPackage: 'janus',
+    probe: () => probeProgram('janus', '--version'),
+  },
+  {
+    name: 'turnserver',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of WebRTC through a real TURN server are skipped',
+    debianPackage: 'coturn',
+    probe: () => probeProgram('turnserver', '--version'),
+  },
+  {
     name: 'baresip',
     isRequired: false,
     isForTests: true,
