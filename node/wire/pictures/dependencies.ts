@@ -1,0 +1,63 @@
+// The dependency descriptor ("RTP Payload Format for AV1", appendix A), by which an SFU drops temporal layers without
+// reading the payload. Every packet names a template; the first one of a key frame brings the templates, L1T1 or L1T3.
+// The picture's size is left out, so that it fits the 16 bytes of a one-byte header extension.
+
+import { BitWriter } from './bits.ts';
+import { copy, sinceBase } from './still.ts';
+import type { Picture } from './types.ts';
+
+/** What a picture is to a decode target, in the order of the codes: absent, discardable, a point to switch at. */
+const INDICATIONS = '-DS';
+
+interface Template {
+  readonly layer: number;
+  /** One of INDICATIONS for each decode target. */
+  readonly targets: string;
+  /** Pictures back to the one that it needs, and to the last one of layer 0. 0: none. */
+  readonly back: number;
+  readonly chainBack: number;
+}
+
+function structureOf(targetCount: number, templates: readonly Template[]): Uint8Array {
+  // Only the structure is present, and its templates count from 0.
+  const writer = new BitWriter().bits(0b10000, 5).bits(0, 6);
+  writer.bits(targetCount - 1, 5);
+  for (const [index, { layer }] of templates.entries()) {
+    const next = templates[index + 1];
+    writer.bits(next === undefined ? 3 : next.layer - layer, 2);
+  }
+  for (const target of templates.flatMap(({ targets }) => [...targets])) writer.bits(INDICATIONS.indexOf(target), 2);
+  for (const { back } of templates) {
+    if (back > 0) writer.bits(1, 1).bits(back - 1, 4);
+    writer.bits(0, 1);
+  }
+  // One chain, which protects every target.
+  writer.bits(1, Math.log2(targetCount + 1));
+  for (const { chainBack } of templates) writer.bits(chainBack, 4);
+  return writer.bits(0, 1).bytes();
+}
+
+const L1T1 = structureOf(1, [
+  { layer: 0, targets: 'S', back: 0, chainBack: 0 },
+  { layer: 0, targets: 'S', back: 1, chainBack: 1 },
+]);
+const L1T3 = structureOf(3, [
+  { layer: 0, targets: 'SSS', back: 0, chainBack: 0 },
+  { layer: 0, targets: 'SSS', back: 4, chainBack: 4 },
+  { layer: 1, targets: '-DS', back: 2, chainBack: 2 },
+  { layer: 2, targets: '--D', back: 1, chainBack: 1 },
+  { layer: 2, targets: '--D', back: 1, chainBack: 3 },
+]);
+const TEMPLATE_SINCE_BASE = [1, 3, 2, 4];
+
+/** The extension's body for packet `index` of `count`: 3 bytes, or up to 16 where a key frame begins. Returns its end. */
+export function writeDependencies(picture: Picture, index: number, count: number, into: Uint8Array, at: number): number {
+  const isKey = picture.sinceKey === 0;
+  const template = isKey ? 0 : (TEMPLATE_SINCE_BASE[sinceBase(picture)] as number);
+  into[at] = (index === 0 ? 0x80 : 0) | (index === count - 1 ? 0x40 : 0) | template;
+  into[at + 1] = picture.number >> 8;
+  into[at + 2] = picture.number;
+  if (!isKey || index > 0) return at + 3;
+  const structure = picture.isLayered ? L1T3 : L1T1;
+  return copy(structure, 0, structure.length, into, at + 3);
+}

@@ -1,0 +1,9 @@
+// The formats of the still picture, by the name that their codec has in SDP.
+
+import { av1 } from './av1.ts';
+import { h264 } from './h264.ts';
+import type { PictureFormat, VideoCodec } from './types.ts';
+import { vp8 } from './vp8.ts';
+import { vp9 } from './vp9.ts';
+
+export const PICTURE_FORMATS: Readonly<Record<VideoCodec, PictureFormat>> = { VP8: vp8, VP9: vp9, H264: h264, AV1: av1 };

@@ -1,0 +1,104 @@
+// NAL units of H.264 (section 7.3): those of a grey picture in constrained baseline, and the height in anybody's sequence
+// parameter set. Pictures of upper temporal layers are nobody's reference and take no frame number, so they leave no gap.
+
+import { BitReader, BitWriter } from './bits.ts';
+import { macroblockCount, widthOf } from './still.ts';
+import type { PictureHeight } from './types.ts';
+
+const FRAME_NUMBER_BITS = 4;
+const ORDER_BITS = 7;
+/** After so many pictures both numbers begin again, with and without layers. */
+export const SLICE_CYCLE = 64;
+
+export function sequenceParameters(height: PictureHeight): Uint8Array {
+  const rows = Math.ceil(height / 16);
+  const writer = new BitWriter().bits(0x42e0, 16).bits(height > 720 ? 40 : 31, 8);
+  // Set 0; slices say their order themselves; one reference frame, no gaps.
+  writer.golomb(0, FRAME_NUMBER_BITS - 4, 0, ORDER_BITS - 4, 1).bits(0, 1);
+  writer.golomb(widthOf(height) / 16 - 1, rows - 1);
+  // Whole frames, cropped at the bottom.
+  writer.bits(0b111, 3).golomb(0, 0, 0, (rows * 16 - height) / 2);
+  // Of the VUI only the restrictions: nothing is reordered, so that a decoder holds no picture back.
+  writer.bits(0b1_00000000_11, 11).golomb(0, 0, 15, 15, 0, 1);
+  return writer.unit(0x67);
+}
+
+export const PICTURE_PARAMETERS: Uint8Array = Buffer.of(0x68, 0xce, 0x38, 0x80);
+
+/** Key frames that follow each other must differ in `parity`. */
+export function keySlice(height: PictureHeight, parity: number): Uint8Array {
+  const writer = new BitWriter().golomb(0, 7, 0).bits(0, FRAME_NUMBER_BITS).golomb(parity);
+  writer.bits(0, ORDER_BITS).bits(0, 2).golomb(0);
+  // Intra 16x16 from the mean of the neighbours, which is grey where there are none; nothing added.
+  for (let left = macroblockCount(height); left > 0; left--) writer.bits(0b00100_1_1_1, 8);
+  return writer.unit(0x65);
+}
+
+/** A P slice that skips every macroblock. */
+export function repeatSlice(height: PictureHeight, sinceKey: number, referenceEvery: number): Uint8Array {
+  const isReference = sinceKey % referenceEvery === 0;
+  const writer = new BitWriter().golomb(0, 5, 0).bits(Math.ceil(sinceKey / referenceEvery), FRAME_NUMBER_BITS);
+  writer.bits(2 * sinceKey, ORDER_BITS).bits(0, isReference ? 3 : 2);
+  return writer.golomb(0, macroblockCount(height)).unit(isReference ? 0x41 : 0x01);
+}
+
+/** Baseline, main and extended: always 4:2:0 with 8 bits. */
+const PLAIN_PROFILES = [66, 77, 88];
+const CHROMA_420 = 1;
+const CHROMA_444 = 3;
+const HEIGHT_MAX = 65_536;
+
+function skipNumbers(reader: BitReader, count: number): void {
+  for (let left = count; left > 0 && !reader.isOverrun; left--) reader.golomb();
+}
+
+function skipScalingList(reader: BitReader, size: number): void {
+  for (let left = size, scale = 8; left > 0 && scale !== 0; left--) {
+    const code = reader.golomb();
+    scale = (scale + (code % 2 === 1 ? (code + 1) / 2 : -code / 2)) & 0xff;
+  }
+}
+
+/** Reads what the high profiles add, and returns chroma_format_idc. */
+function readChroma(reader: BitReader): number {
+  const chroma = reader.golomb();
+  if (chroma === CHROMA_444) reader.skip(1);
+  skipNumbers(reader, 2);
+  reader.skip(1);
+  if (!reader.flag()) return chroma;
+  for (let list = 0; list < (chroma === CHROMA_444 ? 12 : 8); list++) {
+    if (reader.flag()) skipScalingList(reader, list < 6 ? 16 : 64);
+  }
+  return chroma;
+}
+
+function skipOrder(reader: BitReader): void {
+  const type = reader.golomb();
+  if (type === 0) reader.golomb();
+  if (type !== 1) return;
+  reader.skip(1);
+  skipNumbers(reader, 2);
+  skipNumbers(reader, reader.golomb());
+}
+
+/** Of a sequence parameter set without its NAL header; 0 if it is cut off or makes no sense. */
+export function sequenceHeight(escaped: Uint8Array): number {
+  const reader = new BitReader(escaped.filter((byte, at) => !(byte === 3 && escaped[at - 1] === 0 && escaped[at - 2] === 0)));
+  const profile = reader.bits(24) >> 16;
+  reader.golomb(); // seq_parameter_set_id
+  const chroma = PLAIN_PROFILES.includes(profile) ? CHROMA_420 : readChroma(reader);
+  reader.golomb(); // log2_max_frame_num_minus4
+  skipOrder(reader);
+  reader.golomb(); // max_num_ref_frames
+  reader.skip(1);
+  reader.golomb(); // pic_width_in_mbs_minus1
+  let lines = 16 * (reader.golomb() + 1);
+  const isProgressive = reader.flag();
+  reader.skip(isProgressive ? 1 : 2);
+  if (reader.flag()) {
+    skipNumbers(reader, 2);
+    lines -= (reader.golomb() + reader.golomb()) * (chroma === CHROMA_420 ? 2 : 1);
+  }
+  const height = isProgressive ? lines : 2 * lines;
+  return reader.isOverrun || height < 0 || height > HEIGHT_MAX ? 0 : height;
+}

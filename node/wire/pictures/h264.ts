@@ -1,0 +1,122 @@
+// The still picture as H.264 in the payloads of RFC 6184, packetization-mode 1, filled up with filler units as encoders at
+// a constant rate do. A key frame is a STAP-A of the parameter sets, its slice in FU-A fragments, then fillers; any other
+// picture a STAP-A of slice and filler, then fillers, all of one size. As for SFUs, a key frame begins with its SPS.
+
+import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
+import { byHeight, copy } from './still.ts';
+import { PICTURE_PAYLOAD_BYTES, type Picture, type PictureFormat, type PictureHeight } from './types.ts';
+
+const TYPE = 0x1f;
+const IMPORTANCE = 0x60;
+const SPS = 7;
+const FILLER = 12;
+const STAP_A = 24;
+const FU_A = 28;
+const FU_START = 0x80;
+const FU_END = 0x40;
+const FU_HEADER_BYTES = 2;
+const LENGTH_BYTES = 2;
+const FILLER_BYTES_MIN = 3;
+
+function aggregate(first: Uint8Array, ...others: Uint8Array[]): Uint8Array {
+  const units = [first, ...others].flatMap((unit) => [unit.length >> 8, unit.length, ...unit]);
+  return Buffer.of(((first[0] as number) & IMPORTANCE) | STAP_A, ...units);
+}
+
+function fragments(unit: Uint8Array): Uint8Array[] {
+  if (unit.length <= PICTURE_PAYLOAD_BYTES) return [unit];
+  const header = unit[0] as number;
+  const partBytes = PICTURE_PAYLOAD_BYTES - FU_HEADER_BYTES;
+  const payloads: Uint8Array[] = [];
+  for (let from = 1; from < unit.length; from += partBytes) {
+    const place = (from === 1 ? FU_START : 0) | (from + partBytes >= unit.length ? FU_END : 0);
+    payloads.push(Buffer.of((header & IMPORTANCE) | FU_A, place | (header & TYPE), ...unit.subarray(from, from + partBytes)));
+  }
+  return payloads;
+}
+
+/** A picture without its fillers. */
+interface Content {
+  /** Payloads that go as they are, and their size together. */
+  readonly whole: readonly Uint8Array[];
+  readonly wholeBytes: number;
+  /** A STAP-A that the first filler completes. */
+  readonly begun: Uint8Array | null;
+}
+
+function keyContent(height: PictureHeight, parity: number): Content {
+  const whole = [aggregate(sequenceParameters(height), PICTURE_PARAMETERS), ...fragments(keySlice(height, parity))];
+  return { whole, wholeBytes: whole.reduce((sum, payload) => sum + payload.length, 0), begun: null };
+}
+
+/** Made when first needed: most processes never send H.264. */
+const made = byHeight((): Record<'key' | 'plain' | 'layered', Content[]> => ({ key: [], plain: [], layered: [] }));
+
+function contentOf({ height, number, sinceKey, isLayered }: Picture): Content {
+  const { key, plain, layered } = made[height];
+  if (sinceKey === 0) {
+    key[number & 1] ??= keyContent(height, number & 1);
+    return key[number & 1] as Content;
+  }
+  const cycle = isLayered ? layered : plain;
+  const place = sinceKey % SLICE_CYCLE;
+  cycle[place] ??= { whole: [], wholeBytes: 0, begun: aggregate(repeatSlice(height, place, isLayered ? 4 : 1)) };
+  return cycle[place];
+}
+
+/** Of the payloads with a filler in them. */
+function filledBytes(picture: Picture, { wholeBytes, begun }: Content): number {
+  return Math.max(Math.ceil(picture.bytes) - wholeBytes, FILLER_BYTES_MIN + (begun === null ? 0 : begun.length + LENGTH_BYTES));
+}
+
+function packetCount(picture: Picture): number {
+  const content = contentOf(picture);
+  return content.whole.length + Math.ceil(filledBytes(picture, content) / PICTURE_PAYLOAD_BYTES);
+}
+
+function write(picture: Picture, index: number, into: Uint8Array, at: number): number {
+  const content = contentOf(picture);
+  const { whole, begun } = content;
+  if (index < whole.length) {
+    const payload = whole[index] as Uint8Array;
+    into.set(payload, at);
+    return at + payload.length;
+  }
+  const bytes = filledBytes(picture, content);
+  const partBytes = Math.ceil(bytes / Math.ceil(bytes / PICTURE_PAYLOAD_BYTES));
+  const end = at + Math.max(FILLER_BYTES_MIN, Math.min(partBytes, bytes - (index - whole.length) * partBytes));
+  let filler = at;
+  if (index === 0 && begun !== null) {
+    filler = copy(begun, 0, begun.length, into, at) + LENGTH_BYTES;
+    into[filler - 2] = (end - filler) >> 8;
+    into[filler - 1] = end - filler;
+  }
+  into[filler] = FILLER;
+  into.fill(0xff, filler + 1, end - 1);
+  into[end - 1] = 0x80;
+  return end;
+}
+
+function unitHeight(bytes: Uint8Array, start: number, end: number): number {
+  return start < end && ((bytes[start] as number) & TYPE) === SPS ? sequenceHeight(bytes.subarray(start + 1, end)) : -1;
+}
+
+function keyHeight(bytes: Uint8Array, start: number, end: number): number {
+  const type = (bytes[start] as number) & TYPE;
+  if (type === FU_A) return (bytes[start + 1] as number) & FU_START ? unitHeight(bytes, start + 1, end) : -1;
+  if (type !== STAP_A) return unitHeight(bytes, start, end);
+  for (let at = start + 1 + LENGTH_BYTES; at < end; ) {
+    const until = at + (((bytes[at - 2] as number) << 8) | (bytes[at - 1] as number));
+    const height = unitHeight(bytes, at, Math.min(until, end));
+    if (height >= 0) return height;
+    at = until + LENGTH_BYTES;
+  }
+  return -1;
+}
+
+export const h264: PictureFormat = {
+  fmtp: 'level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=42e01f',
+  packetCount,
+  write,
+  keyHeight,
+};
