@@ -46,6 +46,19 @@ export interface ReportFacts {
   } | null;
 }
 
+export function senderReport(facts: Omit<ReportFacts, 'cname' | 'received'>, reports: readonly ReportBlock[]): SenderReport {
+  return {
+    type: 'sr',
+    ssrc: facts.ssrc,
+    ntpSeconds: Math.floor(facts.nowMs / 1000) % 0x1_0000_0000,
+    ntpFraction: Math.floor((facts.nowMs % 1000) * (0x1_0000_0000 / 1000)),
+    rtpTimestamp: facts.rtpTimestamp,
+    packetCount: facts.packetsSent,
+    octetCount: facts.octetsSent,
+    reports,
+  };
+}
+
 export class RtcpSession {
   #lastSenderReport = 0;
   #lastSenderReportMs = 0;
@@ -67,25 +80,15 @@ export class RtcpSession {
 
   #parts(facts: ReportFacts): RtcpPacket[] {
     const { ssrc, nowMs, packetsSent } = facts;
-    const reports = facts.received === null ? [] : [this.#block(facts.received, nowMs)];
+    const reports = facts.received === null ? [] : [this.block(facts.received, nowMs)];
     const isSender = packetsSent > this.#packetsSentPrior;
     this.#packetsSentPrior = packetsSent;
-    const report: RtcpPacket = isSender
-      ? {
-          type: 'sr',
-          ssrc,
-          ntpSeconds: Math.floor(nowMs / 1000) % 0x1_0000_0000,
-          ntpFraction: Math.floor((nowMs % 1000) * (0x1_0000_0000 / 1000)),
-          rtpTimestamp: facts.rtpTimestamp,
-          packetCount: packetsSent,
-          octetCount: facts.octetsSent,
-          reports,
-        }
-      : { type: 'rr', ssrc, reports };
+    const report: RtcpPacket = isSender ? senderReport(facts, reports) : { type: 'rr', ssrc, reports };
     return [report, { type: 'sdes', chunks: [{ ssrc, items: [{ type: SDES_CNAME, text: facts.cname }] }] }];
   }
 
-  #block({ ssrc, expected, received, highestSequence, jitterTicks }: NonNullable<ReportFacts['received']>, nowMs: number): ReportBlock {
+  /** What we say of a stream that comes; its loss is that since the last time. */
+  block({ ssrc, expected, received, highestSequence, jitterTicks }: NonNullable<ReportFacts['received']>, nowMs: number): ReportBlock {
     const expectedNow = expected - this.#expectedPrior;
     const lostNow = expectedNow - (received - this.#receivedPrior);
     this.#expectedPrior = expected;

@@ -63,8 +63,11 @@ const APP = 204;
 
 const utf8 = new TextDecoder();
 
-/** Every part of a compound packet, or why it is none. Byte fields are views of `bytes`. */
-export function parseRtcp(bytes: Uint8Array): RtcpParseResult {
+/**
+ * Every part of a compound packet, or why it is none. Byte fields are views of `bytes`. `reduced` (RFC 5506): any part may
+ * come first, and any may be padded to its next word, as congestion feedback is.
+ */
+export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'compound'): RtcpParseResult {
   const packets: RtcpPacket[] = [];
   const refuse = (reason: RtcpFailure): RtcpParseResult => ({ ok: false, reason });
   if (bytes.length < HEADER_BYTES + 4) return refuse('truncated');
@@ -75,13 +78,13 @@ export function parseRtcp(bytes: Uint8Array): RtcpParseResult {
     const packetType = view.getUint8(at + 1);
     const end = at + HEADER_BYTES + 4 * view.getUint16(at + 2);
     if (first >> 6 !== 2) return refuse('version');
-    if (at === 0 && packetType !== SR && packetType !== RR) return refuse('first-type');
+    if (form === 'compound' && at === 0 && packetType !== SR && packetType !== RR) return refuse('first-type');
     if (end > bytes.length) return refuse('length');
     let bodyEnd = end;
     if ((first & 0x20) !== 0) {
       const padding = view.getUint8(end - 1);
-      if (at === 0 || end !== bytes.length || padding === 0 || padding % 4 !== 0 || padding > end - at - HEADER_BYTES)
-        return refuse('padding');
+      if (padding === 0 || padding > end - at - HEADER_BYTES) return refuse('padding');
+      if (form === 'compound' && (at === 0 || end !== bytes.length || padding % 4 !== 0)) return refuse('padding');
       bodyEnd -= padding;
     }
     const body = new DataView(bytes.buffer, bytes.byteOffset + at + HEADER_BYTES, bodyEnd - at - HEADER_BYTES);

@@ -132,7 +132,7 @@ class SdpError extends Error {
  * sdp-transform gives numbers for digits and the text itself where they are too many: an integer of 0 to `max`, or
  * null.
  */
-function integer(value: unknown, max: number): number | null {
+export function integer(value: unknown, max: number): number | null {
   const number = typeof value === 'number' ? value : typeof value === 'string' && /^\d{1,10}$/.test(value) ? Number(value) : -1;
   return Number.isInteger(number) && number >= 0 && number <= max ? number : null;
 }
@@ -211,7 +211,7 @@ function readRtcp(rtcp: SplitMedia['rtcp']): MediaDescription['rtcp'] {
   return { port, host: readHost(rtcp.address) };
 }
 
-function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' | 'dtmf'> {
+export function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' | 'dtmf'> {
   const codecs: SdpCodec[] = [];
   const dtmf: DtmfFormat[] = [];
   const seen = new Set<number>();
@@ -277,10 +277,7 @@ function writeMedia(media: MediaDescription, sessionHost: string): string {
   let text = `m=${media.kind} ${media.port} ${media.protocol} ${media.formats}\r\n`;
   if (media.host !== sessionHost && media.host !== '') text += `c=${addressOf(media.host)}\r\n`;
   if (media.mid !== null) text += `a=mid:${media.mid}\r\n`;
-  for (const { payloadType, name, clockRateHz, channels, fmtp } of media.codecs) {
-    text += `a=rtpmap:${payloadType} ${name}/${clockRateHz}${channels === undefined ? '' : `/${channels}`}\r\n`;
-    if (fmtp !== undefined) text += `a=fmtp:${payloadType} ${fmtp}\r\n`;
-  }
+  for (const codec of media.codecs) text += writeCodec(codec);
   for (const { payloadType, clockRateHz } of media.dtmf) {
     text += `a=rtpmap:${payloadType} telephone-event/${clockRateHz}\r\na=fmtp:${payloadType} 0-15\r\n`;
   }
@@ -290,6 +287,11 @@ function writeMedia(media: MediaDescription, sessionHost: string): string {
   if (media.isMuxed) text += 'a=rtcp-mux\r\n';
   if (media.ssrc !== null) text += `a=ssrc:${media.ssrc}${media.cname === null ? '' : ` cname:${media.cname}`}\r\n`;
   return `${text}a=${media.direction}\r\n`;
+}
+
+export function writeCodec({ payloadType, name, clockRateHz, channels, fmtp }: SdpCodec): string {
+  const map = `a=rtpmap:${payloadType} ${name}/${clockRateHz}${channels === undefined ? '' : `/${channels}`}\r\n`;
+  return fmtp === undefined ? map : `${map}a=fmtp:${payloadType} ${fmtp}\r\n`;
 }
 
 function writeCrypto({ tag, suite, keyAndSalt, lifetimePackets, mki, sessionParameters }: SdpCrypto): string {

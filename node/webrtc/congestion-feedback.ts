@@ -1,0 +1,98 @@
+// What a subscriber tells the sender about the link: when each packet arrived, where packets have transport-wide numbers;
+// else an estimate of its own (REMB). Servers choose layers by it.
+
+import { read16, read24, read32, unwrap16 } from '../wire/big-endian.ts';
+import { writeArrivals, writeRemb } from '../wire/rtcp-feedback.ts';
+import { extensionAt, SEND_TIME_UNITS_PER_MS } from '../wire/rtp-extensions.ts';
+import { Estimate } from './estimate.ts';
+import type { Receiving } from './negotiation.ts';
+import type { RtcpOut } from './rtcp-out.ts';
+
+/** Told at once when there are so many. */
+const ARRIVALS_MAX = 128;
+/** A longer gap is not told packet by packet. */
+const GAP_MAX = 1_024;
+/** What the subscriber's line is taken to carry until it shows less. */
+const LINE_BPS = 50_000_000;
+const REMB_MS = 1_000;
+const UNTIMED_MS = 1e12;
+
+export class CongestionFeedback {
+  readonly #rtcp: RtcpOut;
+  readonly #arrivals = { number: 0, first: -1, count: 0, timesMs: [] as number[] };
+  #transportId = 0;
+  #sendTimeId = 0;
+  #about = 0;
+  /** Null where the peer takes no REMB, or numbers its packets. */
+  #estimate: Estimate | null = null;
+  #sendTime = 0;
+  #toldBps = 0;
+  #toldMs = Number.NEGATIVE_INFINITY;
+
+  constructor(rtcp: RtcpOut) {
+    this.#rtcp = rtcp;
+  }
+
+  /** Bundled lines number their extensions alike (RFC 8843, 9.1). */
+  setLines(lines: readonly Receiving[]): void {
+    this.#transportId = Math.max(0, ...lines.map(({ extensions }) => extensions.transport));
+    this.#sendTimeId = Math.max(0, ...lines.map(({ extensions }) => extensions.sendTime));
+    if (this.#arrivals.first < 0 && lines.some(({ codecs }) => codecs[0]?.feedback.includes('goog-remb')))
+      this.#estimate ??= new Estimate(LINE_BPS);
+  }
+
+  take(bytes: Uint8Array, start: number, payloadAt: number, end: number, atMs: number): void {
+    const numberAt = extensionAt(bytes, start, payloadAt, this.#transportId, 2);
+    if (numberAt >= 0) {
+      this.#estimate = null;
+      this.#about = read32(bytes, start + 8);
+      this.#note(read16(bytes, numberAt), atMs);
+    }
+    if (this.#estimate === null) return;
+    const timeAt = extensionAt(bytes, start, payloadAt, this.#sendTimeId, 3);
+    if (timeAt >= 0) this.#sendTime += ((read24(bytes, timeAt) - this.#sendTime) << 8) >> 8;
+    // A packet without a time counts with its bytes, and is never the one of the least delay.
+    this.#estimate.arrived(timeAt < 0 ? atMs - UNTIMED_MS : this.#sendTime / SEND_TIME_UNITS_PER_MS, atMs, end - payloadAt);
+  }
+
+  missed(count: number): void {
+    this.#estimate?.missed(count);
+  }
+
+  #note(low16: number, atMs: number): void {
+    const arrivals = this.#arrivals;
+    if (arrivals.count >= ARRIVALS_MAX) this.#tellArrivals();
+    let index = unwrap16(low16, arrivals.first) - arrivals.first;
+    if (arrivals.first < 0 || Math.abs(index) > GAP_MAX) {
+      this.#tellArrivals();
+      arrivals.first = low16;
+      index = 0;
+    }
+    // It was told as lost.
+    if (index < 0) return;
+    while (arrivals.count <= index) arrivals.timesMs[arrivals.count++] = Number.NaN;
+    arrivals.timesMs[index] = atMs;
+  }
+
+  #tellArrivals(): void {
+    const arrivals = this.#arrivals;
+    const rtcp = this.#rtcp;
+    if (arrivals.count === 0) return;
+    rtcp.send(writeArrivals(rtcp.out, rtcp.begin(), { from: rtcp.ssrc, about: this.#about }, arrivals));
+    arrivals.number++;
+    arrivals.first = (arrivals.first + arrivals.count) & 0xffff;
+    arrivals.count = 0;
+  }
+
+  tell(nowMs: number, videoSsrcs: () => readonly number[]): void {
+    this.#tellArrivals();
+    const rateBps = this.#estimate?.rateBps;
+    if (rateBps === undefined || (nowMs - this.#toldMs < REMB_MS && rateBps >= this.#toldBps)) return;
+    const ssrcs = videoSsrcs().slice(0, 255);
+    if (ssrcs.length === 0) return;
+    const rtcp = this.#rtcp;
+    this.#toldMs = nowMs;
+    this.#toldBps = rateBps;
+    rtcp.send(writeRemb(rtcp.out, rtcp.begin(), rtcp.ssrc, ssrcs, rateBps));
+  }
+}

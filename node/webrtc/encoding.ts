@@ -1,0 +1,154 @@
+// One layer of the video that a participant sends: frames at the rate that it is given, key frames when they are asked for,
+// and packets again (RFC 4585, 4588). A key frame is larger, and the frames after it pay for that, as under an encoder's rate
+// control. No packet is kept: one that is asked for is written anew from the few numbers of its frame.
+
+import { unwrap16, write16 } from '../wire/big-endian.ts';
+import { writeDependencies } from '../wire/pictures/dependencies.ts';
+import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
+import type { Picture, PictureFormat, VideoCodec } from '../wire/pictures/types.ts';
+import type { Sending } from './negotiation.ts';
+import { hasLongHeaders, type Outlet, type Source } from './outlet.ts';
+import type { VideoLayer, VideoProfile } from './types.ts';
+
+const KEY_FRAME_FACTOR = 4;
+/** As browsers: a room full of newcomers gets one key frame, not one each. */
+const KEY_GAP_MS_MIN = 300;
+/** Of a frame, what may go to pay for key frames and repairs. */
+const REPAY_SHARE = 0.25;
+/** A second and more at any usual frame rate. */
+const FRAMES_KEPT = 40;
+/** Larger frames leave in several bursts. */
+const BURST_PACKETS = 16;
+
+type Frame = { -readonly [Key in keyof Picture]: Picture[Key] } & { timestamp: number; firstSequence: number; packets: number };
+
+export class Encoding {
+  readonly source: Source;
+  readonly repair: Source;
+  layer: VideoLayer;
+  readonly #profile: VideoProfile;
+  readonly #outlet: Outlet;
+  #sending: Sending | null = null;
+  #format: PictureFormat = PICTURE_FORMATS.VP8;
+  #rid = '';
+  #isLong = false;
+  #dependenciesId = 0;
+  /** By number, in a ring. */
+  #frames: Frame[] = [];
+  #last: Frame | null = null;
+  #number = 0;
+  #baseNumber = 0;
+  #isKeyWanted = true;
+  #keyMs = Number.NEGATIVE_INFINITY;
+  #owedBytes = 0;
+  /** Packets that may be sent again: no more than were sent, whatever the peer asks. */
+  #repairsLeft = 0;
+
+  constructor(profile: VideoProfile, layer: VideoLayer, source: Source, repair: Source, outlet: Outlet) {
+    this.#profile = profile;
+    this.layer = layer;
+    this.source = source;
+    this.repair = repair;
+    this.#outlet = outlet;
+  }
+
+  get isAgreed(): boolean {
+    return this.#sending !== null;
+  }
+
+  /** `rid`: empty without simulcast. */
+  setSending(sending: Sending | null, layer: VideoLayer, rid: string): void {
+    if (sending?.codec.payloadType !== this.#sending?.codec.payloadType || layer !== this.layer) {
+      this.#frames = [];
+      this.#last = null;
+    }
+    this.#sending = sending;
+    this.layer = layer;
+    this.#rid = rid;
+    if (sending === null) return;
+    const codec = sending.codec.name.toUpperCase() as VideoCodec;
+    this.#format = PICTURE_FORMATS[codec];
+    this.#isLong = hasLongHeaders(sending);
+    this.#dependenciesId = codec === 'AV1' ? sending.extensions.dependencies : 0;
+  }
+
+  wantKeyFrame(): void {
+    this.#isKeyWanted = true;
+  }
+
+  /** Makes the frame of this moment, for `burst` to send. At a rate of 0 the layer rests, and will begin anew. */
+  capture(dueMs: number, rateBps: number): void {
+    while (this.burst());
+    const last = this.#last;
+    this.#last = null;
+    if (rateBps === 0) return;
+    const { framesPerSecond, keyEveryMs, isLayered } = this.#profile;
+    const keyGapMs = this.#isKeyWanted ? KEY_GAP_MS_MIN : (keyEveryMs ?? Number.POSITIVE_INFINITY);
+    const sinceKey = last === null || dueMs - this.#keyMs >= keyGapMs ? 0 : last.sinceKey + 1;
+    const meanBytes = rateBps / 8 / framesPerSecond;
+    const bytes = Math.round(
+      sinceKey === 0 ? meanBytes * KEY_FRAME_FACTOR : meanBytes - Math.min(this.#owedBytes, meanBytes * REPAY_SHARE),
+    );
+    this.#owedBytes = Math.min(rateBps / 8, this.#owedBytes + bytes - meanBytes);
+    if (sinceKey === 0) {
+      this.#isKeyWanted = false;
+      this.#keyMs = dueMs;
+    }
+    if (!isLayered || sinceKey % 4 === 0) this.#baseNumber++;
+    const number = this.#number++;
+    // Used again: what lives for a second would be carried to the old generation, thousands of times a second.
+    const frame = this.#frames[number % FRAMES_KEPT] ?? blankFrame(this.layer, isLayered);
+    frame.bytes = bytes;
+    frame.number = number;
+    frame.sinceKey = sinceKey;
+    frame.baseNumber = this.#baseNumber;
+    frame.timestamp = this.source.timestampAt(dueMs);
+    frame.firstSequence = this.source.sequence;
+    frame.packets = this.#format.packetCount(frame);
+    this.#frames[number % FRAMES_KEPT] = frame;
+    this.#last = frame;
+    this.#repairsLeft = Math.min(frame.packets * FRAMES_KEPT, this.#repairsLeft + frame.packets);
+  }
+
+  /** Sends some of the last frame; true: more is left. */
+  burst(): boolean {
+    const frame = this.#last;
+    if (frame === null) return false;
+    const { source } = this;
+    const end = frame.firstSequence + frame.packets;
+    for (let count = 0; count < BURST_PACKETS && source.sequence < end; count++) this.#send(frame, source.sequence++, null);
+    return source.sequence < end;
+  }
+
+  resend(low16: number): void {
+    const sequence = unwrap16(low16, this.source.sequence);
+    if (this.#sending === null || this.#repairsLeft <= 0 || sequence >= this.source.sequence) return;
+    const frame = this.#frames.find(
+      (each) => each !== undefined && sequence >= each.firstSequence && sequence < each.firstSequence + each.packets,
+    );
+    if (frame === undefined) return;
+    this.#repairsLeft--;
+    if (this.#profile.isAdaptive) this.#owedBytes += frame.bytes / frame.packets;
+    this.#send(frame, sequence, this.#sending.codec.repairType);
+  }
+
+  #send(frame: Frame, sequence: number, repairType: number | null): void {
+    const sending = this.#sending as Sending;
+    const outlet = this.#outlet;
+    const { out } = outlet;
+    const isRepair = repairType !== null;
+    const source = isRepair ? this.repair : this.source;
+    const index = sequence - frame.firstSequence;
+    const markerAndType = (index === frame.packets - 1 ? 0x80 : 0) | (repairType ?? sending.codec.payloadType);
+    outlet.begin(sending, this.#isLong, source, markerAndType, isRepair ? source.sequence++ : sequence, frame.timestamp);
+    if (!source.isKnown) outlet.name(isRepair ? sending.extensions.repairedRid : sending.extensions.rid, this.#rid);
+    if (this.#dependenciesId !== 0)
+      outlet.extend(this.#dependenciesId, writeDependencies(frame, index, frame.packets, out, outlet.valueAt) - outlet.valueAt);
+    const at = outlet.payloadAt();
+    outlet.send(source, this.#format.write(frame, index, out, isRepair ? write16(out, at, sequence) : at));
+  }
+}
+
+function blankFrame({ height }: VideoLayer, isLayered: boolean): Frame {
+  return { height, isLayered, bytes: 0, number: 0, sinceKey: 0, baseNumber: 0, timestamp: 0, firstSequence: 0, packets: 0 };
+}

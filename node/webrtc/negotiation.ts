@@ -1,0 +1,191 @@
+// Offer and answer of a peer connection (RFC 8829), as m-lines: what we offer, how we answer, and what two descriptions
+// agree on. A participant sends one sound and one video at most, each on the first m-line that takes it, and receives on any
+// number. Pure; text is wire/sdp-webrtc.ts.
+
+import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
+import type { VideoCodec } from '../wire/pictures/types.ts';
+import { type ExtensionIds, NO_EXTENSIONS } from '../wire/rtp-extensions.ts';
+import type { RtcCodec, RtcSection, RtcSource } from '../wire/sdp-webrtc.ts';
+import type { MediaKind, Profile } from './types.ts';
+
+export const MEDIA_KINDS = ['audio', 'video'] as const;
+export const RIDS: readonly string[] = ['q', 'h', 'f'];
+
+export interface Party {
+  /** A token of SDP. */
+  readonly name: string;
+  readonly sends: Profile;
+  /** Where its SSRCs begin. */
+  readonly ssrc: number;
+  readonly hasChannels: boolean;
+}
+
+/** Sound has the party's own SSRC, each layer of video two of those that follow. */
+export const videoSource = ({ ssrc }: Party, layer: number): { readonly ssrc: number; readonly repairSsrc: number } => ({
+  ssrc: ssrc + 1 + 2 * layer,
+  repairSsrc: ssrc + 2 + 2 * layer,
+});
+
+const FEEDBACK = { audio: ['transport-cc'], video: ['goog-remb', 'transport-cc', 'ccm fir', 'nack', 'nack pli'] } as const;
+const AUDIO_IDS: ExtensionIds = { ...NO_EXTENSIONS, level: 1, sendTime: 2, transport: 3, mid: 4 };
+const VIDEO_IDS: ExtensionIds = { ...AUDIO_IDS, level: 0, rid: 10, repairedRid: 11, dependencies: 12 };
+
+const telephone = (payloadType: number, name: string): RtcCodec => ({
+  payloadType,
+  name,
+  clockRateHz: 8_000,
+  feedback: [],
+  repairType: null,
+});
+function video(payloadType: number, name: VideoCodec, fmtp = PICTURE_FORMATS[name].fmtp): RtcCodec {
+  const codec = { payloadType, name, clockRateHz: 90_000, feedback: FEEDBACK.video, repairType: payloadType + 1 };
+  return fmtp === undefined ? codec : { ...codec, fmtp };
+}
+const h264 = (profile: string): string => `level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=${profile}`;
+
+/** All that can be received. Of each name the first is the one that can be sent, too. */
+const CODECS: Readonly<Record<MediaKind, readonly RtcCodec[]>> = {
+  audio: [
+    {
+      payloadType: 111,
+      name: 'opus',
+      clockRateHz: 48_000,
+      channels: 2,
+      fmtp: 'minptime=10;useinbandfec=1',
+      feedback: FEEDBACK.audio,
+      repairType: null,
+    },
+    telephone(9, 'G722'),
+    telephone(0, 'PCMU'),
+    telephone(8, 'PCMA'),
+  ],
+  video: [
+    video(96, 'VP8'),
+    video(98, 'H264'),
+    video(100, 'VP9'),
+    video(102, 'AV1'),
+    video(104, 'H264', h264('42001f')),
+    video(106, 'H264', h264('4d001f')),
+    video(108, 'H264', h264('64001f')),
+  ],
+};
+
+const isNamed = ({ name }: RtcCodec, wanted: string): boolean => name.toUpperCase() === wanted.toUpperCase();
+export const isMedia = (kind: string): kind is MediaKind => kind === 'audio' || kind === 'video';
+export const sentCodecs = (sends: Profile, kind: MediaKind): readonly string[] =>
+  kind === 'video' ? (sends.video?.codecs ?? []) : sends.audio === null ? [] : ['opus'];
+
+function canSend(sends: Profile, kind: MediaKind, codec: RtcCodec): boolean {
+  // H.264 without fragments, and the profiles of VP9 and AV1 with other colours, are other formats under the same name.
+  const isOther = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
+  return !isOther && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
+}
+
+const sourceOf = (party: Party, kind: MediaKind, codecs: readonly RtcCodec[]): RtcSource => {
+  if (kind === 'audio') return { ssrc: party.ssrc, repairSsrc: null };
+  const source = videoSource(party, 0);
+  return codecs.some(({ repairType }) => repairType !== null) ? source : { ...source, repairSsrc: null };
+};
+
+const BARE: RtcSection = {
+  kind: 'application',
+  mid: '',
+  protocol: 'UDP/DTLS/SCTP',
+  formats: 'webrtc-datachannel',
+  isRejected: false,
+  sends: false,
+  receives: false,
+  codecs: [],
+  extensions: NO_EXTENSIONS,
+  source: null,
+  stream: null,
+  simulcast: null,
+  rateBpsMax: null,
+};
+
+export function offerSections(party: Party, receives: Readonly<Record<MediaKind, number>>): RtcSection[] {
+  const sections: RtcSection[] = [];
+  for (const kind of MEDIA_KINDS) {
+    const extensions = kind === 'audio' ? AUDIO_IDS : VIDEO_IDS;
+    const line = { ...BARE, kind, protocol: 'UDP/TLS/RTP/SAVPF', receives: receives[kind] > 0, codecs: CODECS[kind], extensions };
+    const codecs = sentCodecs(party.sends, kind).flatMap((name) => CODECS[kind].find((codec) => isNamed(codec, name)) ?? []);
+    if (codecs.length > 0) {
+      const rids = kind === 'video' ? RIDS.slice(0, party.sends.video?.layers.length) : [];
+      const sending = { ...line, sends: true, codecs, stream: party.name };
+      sections.push(
+        rids.length > 1 ? { ...sending, simulcast: { direction: 'send', rids } } : { ...sending, source: sourceOf(party, kind, codecs) },
+      );
+    }
+    for (let count = codecs.length > 0 ? 1 : 0; count < receives[kind]; count++) sections.push(line);
+  }
+  if (party.hasChannels) sections.push(BARE);
+  return sections.map((section, index) => ({ ...section, mid: String(index) }));
+}
+
+export function answerSections(party: Party, offered: readonly RtcSection[]): RtcSection[] {
+  const sent = new Set<MediaKind>();
+  return offered.map((theirs) => {
+    const { kind, mid, protocol, formats, extensions } = theirs;
+    const line = { ...BARE, kind, mid, protocol, formats };
+    if (theirs.isRejected) return { ...line, isRejected: true };
+    if (!isMedia(kind)) return { ...line, isRejected: kind !== 'application' || !party.hasChannels };
+    const known = theirs.codecs
+      .filter((codec) => CODECS[kind].some(({ name }) => isNamed(codec, name)))
+      .map((codec) => ({ ...codec, feedback: FEEDBACK[kind].filter((each) => codec.feedback.includes(each)) }));
+    // A line that nobody uses now may have no formats, and may be used again.
+    if (known.length === 0) return { ...line, isRejected: theirs.sends || theirs.receives };
+    const receiving = { ...line, receives: theirs.sends, codecs: known, extensions };
+    const codecs = known.filter((codec) => canSend(party.sends, kind, codec));
+    if (!theirs.receives || sent.has(kind) || codecs.length === 0) return receiving;
+    sent.add(kind);
+    const sending = { ...receiving, sends: true, codecs, stream: party.name };
+    const rids = kind === 'video' ? askedRids(theirs).slice(0, party.sends.video?.layers.length) : [];
+    return rids.length > 1 ? { ...sending, simulcast: { direction: 'send', rids } } : { ...sending, source: sourceOf(party, kind, codecs) };
+  });
+}
+
+/** What fits an extension in its short form. */
+export const ID_CHARACTERS_MAX = 16;
+
+const askedRids = ({ simulcast, extensions }: RtcSection): readonly string[] =>
+  simulcast?.direction === 'recv' && extensions.rid !== 0 ? simulcast.rids.filter(({ length }) => length <= ID_CHARACTERS_MAX) : [];
+
+/** How one kind of media is sent. */
+export interface Sending {
+  readonly mid: string;
+  readonly codec: RtcCodec;
+  readonly extensions: ExtensionIds;
+  /** By layer, null for one that the peer does not take; none: no simulcast. */
+  readonly rids: readonly (string | null)[];
+  readonly rateBpsMax: number | null;
+}
+
+/** What comes on one m-line. */
+export interface Receiving extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
+  readonly kind: MediaKind;
+}
+
+export interface Agreement {
+  readonly sending: Readonly<Record<MediaKind, Sending | null>>;
+  readonly receiving: readonly Receiving[];
+}
+
+export function agree({ sends }: Party, ours: readonly RtcSection[], theirs: readonly RtcSection[]): Agreement {
+  const sending: Record<MediaKind, Sending | null> = { audio: null, video: null };
+  const receiving: Receiving[] = [];
+  for (const [index, own] of ours.entries()) {
+    const { kind, mid } = own;
+    const other = theirs.find((section) => section.mid === mid && section.kind === kind) ?? theirs[index];
+    if (!isMedia(kind) || other?.kind !== kind) continue;
+    const { extensions, source, stream, rateBpsMax } = other;
+    const shared = other.codecs.filter((codec) => own.codecs.some(({ name }) => isNamed(codec, name)));
+    // A peer that numbers formats anew should send ours (RFC 3264, 6.1), and may send its own.
+    if (own.receives && other.sends && shared.length > 0)
+      receiving.push({ kind, mid, codecs: [...shared, ...own.codecs], extensions, source, stream });
+    const codec = shared.find((each) => canSend(sends, kind, each));
+    if (!own.sends || !other.receives || codec === undefined) continue;
+    const rids = (own.simulcast?.rids ?? []).map((rid) => (askedRids(other).includes(rid) ? rid : null));
+    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? rids : [], rateBpsMax };
+  }
+  return { sending, receiving };
+}

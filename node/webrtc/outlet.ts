@@ -1,0 +1,151 @@
+// Where all RTP of a peer connection leaves: headers with the extensions that were agreed on, transport-wide numbers, and
+// the memory of when each packet left, which makes an estimate of the peer's feedback. A packet is written in three steps,
+// in the one buffer of all links: `begin`, extensions of the sender's own, `payloadAt`; then `send`.
+
+import { senderReport } from '../media/rtcp-session.ts';
+import { unwrap16, write16, write24, write32 } from '../wire/big-endian.ts';
+import type { SenderReport } from '../wire/rtcp.ts';
+import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
+import { ONE_BYTE_PROFILE, SEND_TIME_UNITS_PER_MS, TWO_BYTE_PROFILE } from '../wire/rtp-extensions.ts';
+import type { Estimate } from './estimate.ts';
+import type { Link } from './link/types.ts';
+import { ID_CHARACTERS_MAX, type Sending } from './negotiation.ts';
+import type { KindSeries } from './series.ts';
+
+const EXTENSIONS_AT = RTP_HEADER_BYTES + 4;
+/** Three seconds of the richest profile. A power of two. */
+const REMEMBERED = 1_024;
+
+/** One SSRC of ours. */
+export class Source {
+  readonly ssrc: number;
+  readonly series: KindSeries;
+  readonly #firstTimestamp: number;
+  readonly #ticksPerMs: number;
+  /** Of the next packet, beyond 16 bits. */
+  sequence: number;
+  packets = 0;
+  octets = 0;
+  /** The peer has reported on it, so it knows whose it is without MID and RID. */
+  isKnown = false;
+
+  constructor(ssrc: number, series: KindSeries, clockRateHz: number, random32: number) {
+    this.ssrc = ssrc;
+    this.series = series;
+    this.#ticksPerMs = clockRateHz / 1000;
+    this.#firstTimestamp = random32;
+    // In the lower half: who misses the first packets still knows SRTP's rollover counter.
+    this.sequence = 1 + (random32 & 0x7ffe);
+  }
+
+  timestampAt(ms: number): number {
+    return (this.#firstTimestamp + ms * this.#ticksPerMs) | 0;
+  }
+
+  report(nowMs: number): SenderReport {
+    return senderReport(
+      { ssrc: this.ssrc, nowMs, rtpTimestamp: this.timestampAt(nowMs), packetsSent: this.packets, octetsSent: this.octets },
+      [],
+    );
+  }
+}
+
+/** The form of extension headers that a stream needs: AV1's dependencies do not fit the short one. */
+export const hasLongHeaders = ({ codec, extensions }: Sending): boolean =>
+  Math.max(...Object.values(extensions)) > 14 || (extensions.dependencies !== 0 && codec.name.toUpperCase() === 'AV1');
+
+export class Outlet {
+  readonly out: Uint8Array;
+  /** When what is written now leaves. */
+  nowMs = 0;
+  readonly #link: Link;
+  readonly #estimate: Estimate | null;
+  /** Quarters of a millisecond, which wrap. */
+  readonly #sentQuarters: Int32Array;
+  /** Of the payloads; 0 once the peer has told of the packet. */
+  readonly #sentBytes: Uint16Array;
+  #number = 1;
+  #isNumbered = false;
+  #isLong = false;
+  #at = 0;
+
+  constructor(link: Link, out: Uint8Array, estimate: Estimate | null) {
+    this.#link = link;
+    this.out = out;
+    this.#estimate = estimate;
+    this.#sentQuarters = new Int32Array(estimate === null ? 0 : REMEMBERED);
+    this.#sentBytes = new Uint16Array(this.#sentQuarters.length);
+  }
+
+  begin({ extensions, mid }: Sending, isLong: boolean, source: Source, markerAndType: number, sequence: number, timestamp: number): void {
+    const { out } = this;
+    out[1] = markerAndType;
+    write32(out, write32(out, write16(out, 2, sequence), timestamp), source.ssrc);
+    this.#at = EXTENSIONS_AT;
+    this.#isLong = isLong;
+    this.#isNumbered = extensions.transport !== 0;
+    if (this.#isNumbered) write16(out, this.extend(extensions.transport, 2), this.#number);
+    if (extensions.sendTime !== 0) write24(out, this.extend(extensions.sendTime, 3), (this.nowMs * SEND_TIME_UNITS_PER_MS) | 0);
+    if (!source.isKnown) this.name(extensions.mid, mid);
+  }
+
+  /** Where the value of the next extension will be. */
+  get valueAt(): number {
+    return this.#at + (this.#isLong ? 2 : 1);
+  }
+
+  /** Makes room for an extension, and returns where its value belongs. */
+  extend(id: number, bytes: number): number {
+    const at = this.valueAt;
+    if (this.#isLong) write16(this.out, this.#at, (id << 8) | bytes);
+    else this.out[this.#at] = (id << 4) | (bytes - 1);
+    this.#at = at + bytes;
+    return at;
+  }
+
+  name(id: number, text: string): void {
+    if (id === 0 || text === '' || text.length > ID_CHARACTERS_MAX) return;
+    const at = this.extend(id, text.length);
+    for (let index = 0; index < text.length; index++) this.out[at + index] = text.charCodeAt(index);
+  }
+
+  payloadAt(): number {
+    const { out } = this;
+    out[0] = this.#at === EXTENSIONS_AT ? 0x80 : 0x90;
+    if (this.#at === EXTENSIONS_AT) this.#at = RTP_HEADER_BYTES;
+    else {
+      while ((this.#at & 3) !== 0) out[this.#at++] = 0;
+      write16(out, write16(out, RTP_HEADER_BYTES, this.#isLong ? TWO_BYTE_PROFILE : ONE_BYTE_PROFILE), (this.#at - EXTENSIONS_AT) / 4);
+    }
+    return this.#at;
+  }
+
+  send(source: Source, end: number): void {
+    const { counts } = source.series;
+    source.packets++;
+    source.octets += end - this.#at;
+    counts.packets_sent++;
+    counts.bytes_sent += end;
+    if (this.#isNumbered) {
+      const slot = this.#number++ & (REMEMBERED - 1);
+      if (this.#estimate !== null) {
+        this.#sentQuarters[slot] = this.nowMs * 4;
+        this.#sentBytes[slot] = end - this.#at;
+      }
+    }
+    this.#link.sendRtp(end);
+  }
+
+  /** As `FeedbackListener.arrival`. */
+  takeArrival(sequence: number, atMs: number): void {
+    const age = this.#number - unwrap16(sequence, this.#number);
+    if (this.#estimate === null || age < 1 || age > REMEMBERED) return;
+    const slot = sequence & (REMEMBERED - 1);
+    const bytes = this.#sentBytes[slot] as number;
+    if (bytes === 0) return;
+    this.#sentBytes[slot] = 0;
+    const agoMs = ((((this.nowMs * 4) | 0) - (this.#sentQuarters[slot] as number)) | 0) / 4;
+    if (Number.isNaN(atMs)) this.#estimate.missed(1);
+    else this.#estimate.arrived(this.nowMs - agoMs, atMs, bytes);
+  }
+}

@@ -1,0 +1,293 @@
+// One peer connection from its first description to its end: it opens the link, writes and takes offers and answers, times the
+// phases of the join, and has a session of media from when the link is secured.
+
+import type { Clock } from '../base/clock.ts';
+import { networkCause } from '../base/network-cause.ts';
+import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../wire/sdp-webrtc.ts';
+import type { Channel, Link, LinkFailure, LinkListener, LinkParameters, Links } from './link/types.ts';
+import { type Agreement, agree, answerSections, isMedia, MEDIA_KINDS, offerSections, type Party, sentCodecs } from './negotiation.ts';
+import type { Wishes } from './publisher.ts';
+import type { Schedule } from './schedule.ts';
+import type { PeerSeries } from './series.ts';
+import { Session } from './session.ts';
+import type { PairQuality, Peer, PeerInit } from './types.ts';
+
+const EARLY_CANDIDATES_MAX = 100;
+const PUBLISHERS_MAX = 1_024;
+
+export interface PeerComponents {
+  readonly clock: Clock;
+  readonly links: Links;
+  readonly schedule: Schedule;
+  readonly series: PeerSeries;
+  readonly admitTarget: (hostPort: string) => void;
+  readonly onPair: ((quality: PairQuality) => void) | undefined;
+  readonly onClosed: (peer: Peer) => void;
+}
+
+export class PeerConnection implements Peer, LinkListener {
+  readonly #init: PeerInit;
+  readonly #components: PeerComponents;
+  readonly #party: Party;
+  readonly #wishes: Wishes = { isTalking: true, unwantedLayers: 0 };
+  readonly #publishers = new Map<string, string | null>();
+  #link: Link | null = null;
+  #session: Session | null = null;
+  /** Descriptions are made one after the other. */
+  #describing: Promise<unknown> = Promise.resolve();
+  #sections: readonly RtcSection[] | null = null;
+  #version = 0;
+  #remote: LinkParameters | null = null;
+  #agreement: Agreement | null = null;
+  #hasReducedRtcp = true;
+  /** The peer's, before there is a link. */
+  readonly #early: (string | null)[] = [];
+  /** Our own, null after the last; and how many of them the peer was told, -1 before their description. */
+  #candidates: (string | null)[] = [];
+  #told = -1;
+  #onGathered: (() => void) | null = null;
+  #signalledMs: number | null = null;
+  #reachedMs: number | null = null;
+  #isClosed = false;
+
+  constructor(init: PeerInit, components: PeerComponents) {
+    this.#init = init;
+    this.#components = components;
+    const name = init.name.replace(/[^\w-]/g, '-').slice(-58);
+    this.#party = { name, sends: init.sends, ssrc: 0x1_0000 + init.rng.below(0x7ff0_0000), hasChannels: init.channels !== null };
+  }
+
+  offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
+    return this.#inTurn(async () => {
+      if (restartsIce && this.#link !== null) {
+        this.#forgetCandidates();
+        this.#link.restart();
+      }
+      const link = this.#link ?? (await this.#open(null));
+      this.#sections ??= offerSections(this.#party, this.#init.receives);
+      return link && this.#describe({ ...link.local, setup: 'actpass' }, this.#sections);
+    });
+  }
+
+  takeAnswer(sdp: string): void {
+    const answer = this.#read(sdp, 'answer');
+    if (answer === null) return;
+    if (this.#link === null || this.#sections === null)
+      return this.failed({ side: 'target', cause: 'sdp-garbage', detail: 'an answer to no offer' });
+    this.#apply(this.#link, this.#sections, answer);
+    this.#signalled();
+  }
+
+  answer(sdp: string): Promise<string | null> {
+    return this.#inTurn(async () => {
+      const offer = this.#read(sdp, 'offer');
+      if (offer === null) return null;
+      const link = this.#link ?? (await this.#open(offer.transport));
+      if (link === null) return null;
+      if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#forgetCandidates();
+      const sections = answerSections(this.#party, offer.sections);
+      // The roles of DTLS stay as they are, whoever offers later.
+      const ownSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
+      this.#sections = sections;
+      this.#apply(link, sections, offer);
+      const text = await this.#describe(link.local.setup === 'actpass' ? { ...link.local, setup: ownSetup } : link.local, sections);
+      this.#signalled();
+      return text;
+    });
+  }
+
+  takeCredentials(ufrag: string, password: string): void {
+    if (this.#remote === null) return;
+    this.#remote = { ...this.#remote, ufrag, password };
+    this.#link?.setRemote(this.#remote);
+  }
+
+  addCandidate(line: string | null): void {
+    if (this.#link !== null) this.#link.addCandidate(line);
+    else if (this.#early.length < EARLY_CANDIDATES_MAX) this.#early.push(line);
+  }
+
+  namePublisher(mid: string, publisher: string | null): void {
+    const before = this.#publishers.get(mid);
+    if (before === publisher || (before === undefined && this.#publishers.size >= PUBLISHERS_MAX)) return;
+    if (before !== undefined || publisher === null)
+      this.#session?.subscriber.vacate(mid, this.#components.clock.nowMs(), publisher !== null);
+    this.#publishers.set(mid, publisher);
+  }
+
+  setTalking(isTalking: boolean): void {
+    this.#wishes.isTalking = isTalking;
+  }
+
+  setLayerWanted(layer: number, isWanted: boolean): void {
+    if (isWanted) this.#wishes.unwantedLayers &= ~(1 << layer);
+    else this.#wishes.unwantedLayers |= 1 << layer;
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#session?.close(this.#components.clock.nowMs());
+    this.#link?.close();
+    this.#session = null;
+    this.#link = null;
+    this.#onGathered?.();
+    this.#components.onClosed(this);
+  }
+
+  #inTurn(describe: () => Promise<string | null>): Promise<string | null> {
+    const text = this.#describing.then(() => (this.#isClosed ? null : describe()));
+    // Without its value, which would be kept for the life of the connection.
+    this.#describing = text.then(() => {});
+    return text;
+  }
+
+  async #open(offered: LinkParameters | null): Promise<Link | null> {
+    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs } = this.#init;
+    const { links, admitTarget } = this.#components;
+    try {
+      const link = await links.open({ offered, toward, iceServers, isRelayOnly, ports, channels, timeoutMs, admitTarget, listener: this });
+      if (this.#isClosed) link.close();
+      else this.#link = link;
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      this.failed({ ...networkCause(error), detail: error.message });
+    }
+    for (const line of this.#early.splice(0)) this.#link?.addCandidate(line);
+    return this.#link;
+  }
+
+  #read(sdp: string, what: 'offer' | 'answer'): RtcDescription | null {
+    if (this.#isClosed) return null;
+    const read = readRtcDescription(sdp);
+    if (!('cause' in read)) return read;
+    this.failed({ side: 'target', cause: read.cause, detail: `the ${what}: ${read.detail}` });
+    return null;
+  }
+
+  #apply(link: Link, ours: readonly RtcSection[], theirs: RtcDescription): void {
+    const agreement = agree(this.#party, ours, theirs.sections);
+    if (this.#agreement === null) this.#judge(agreement, ours, theirs.sections);
+    if (this.#isClosed) return;
+    this.#agreement = agreement;
+    this.#hasReducedRtcp = theirs.hasReducedRtcp;
+    this.#remote = { ...theirs.transport, setup: this.#remote?.setup ?? theirs.transport.setup };
+    this.#session?.setAgreement(agreement, theirs.hasReducedRtcp, this.#components.clock.nowMs());
+    link.setRemote(this.#remote);
+    for (const line of theirs.candidates) link.addCandidate(line);
+    if (theirs.hasAllCandidates) link.addCandidate(null);
+  }
+
+  /** Load that was planned and will not flow is never passed over in silence. */
+  #judge({ sending, receiving }: Agreement, ours: readonly RtcSection[], theirs: readonly RtcSection[]): void {
+    const { sends } = this.#party;
+    const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
+    const untaken = MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
+    const unknown = theirs.filter((section, index) => isMedia(section.kind) && section.sends && ours[index]?.isRejected);
+    const complaints = [
+      ...untaken.map((kind) => `the server takes no ${kind} from us (${sentCodecs(sends, kind).join(', ')})`),
+      ...unknown.slice(0, 2).map((section) => `the server's ${section.kind} is in no format that is known here (${namesOf(section)})`),
+    ];
+    const isIdle = sending.audio === null && sending.video === null && receiving.length === 0;
+    if (isIdle && complaints.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: complaints.join('; ') });
+    else for (const complaint of complaints) this.#init.onTrouble('sdp-refused', complaint);
+    if (sending.video?.rids.length === 0 && (sends.video?.layers.length ?? 0) > 1)
+      this.#init.onTrouble('sdp-refused', 'the server takes no simulcast, and gets the largest layer alone');
+  }
+
+  async #describe(transport: LinkParameters, sections: readonly RtcSection[]): Promise<string | null> {
+    const { clock } = this.#components;
+    const isTrickling = this.#init.onCandidate !== undefined;
+    if (!isTrickling && !this.#isClosed && !this.#candidates.includes(null))
+      await new Promise<void>((resolve) => {
+        this.#onGathered = resolve;
+      });
+    if (this.#isClosed) return null;
+    const known = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#told)) : this.#candidates;
+    if (isTrickling) clock.at(clock.nowMs(), () => this.#trickle());
+    const candidates = known.filter((line) => line !== null);
+    const description = { transport, sections, candidates, hasAllCandidates: known.includes(null), hasReducedRtcp: this.#hasReducedRtcp };
+    return writeRtcDescription(description, this.#party.ssrc, ++this.#version);
+  }
+
+  #trickle(): void {
+    const mid = this.#sections?.find(({ isRejected }) => !isRejected)?.mid ?? '0';
+    this.#told = Math.max(0, this.#told);
+    while (!this.#isClosed && this.#told < this.#candidates.length) this.#init.onCandidate?.(this.#candidates[this.#told++] ?? null, mid);
+  }
+
+  #forgetCandidates(): void {
+    this.#candidates = [];
+    this.#told = -1;
+  }
+
+  /** When offer and answer were there for the first time. */
+  #signalled(): number {
+    if (this.#signalledMs !== null) return this.#signalledMs;
+    this.#signalledMs = this.#components.clock.nowMs();
+    if (!this.#isClosed) this.#components.series.signallingMs.record(this.#signalledMs - this.#init.dueMs);
+    return this.#signalledMs;
+  }
+
+  candidate(line: string | null): void {
+    this.#candidates.push(line);
+    if (this.#told >= 0) this.#trickle();
+    if (line === null) this.#onGathered?.();
+  }
+
+  reached(atMs: number, kind: string): void {
+    const { series } = this.#components;
+    series.countPath(kind);
+    if (this.#reachedMs === null) series.iceMs.record(Math.max(0, atMs - this.#signalled()));
+    this.#reachedMs ??= atMs;
+  }
+
+  secured(atMs: number): void {
+    const { clock, links, schedule, series, onPair } = this.#components;
+    const peer = this.#init;
+    const link = this.#link;
+    if (link === null || this.#agreement === null) return;
+    series.dtlsMs.record(Math.max(0, atMs - (this.#reachedMs ?? atMs)));
+    series.joinMs.record(Math.max(0, atMs - peer.dueMs));
+    this.#session = new Session(
+      {
+        party: this.#party,
+        wishes: this.#wishes,
+        publishers: this.#publishers,
+        rng: peer.rng,
+        out: links.out,
+        peer,
+        link,
+        clock,
+        schedule,
+        series,
+        onPair,
+      },
+      atMs,
+    );
+    this.#session.setAgreement(this.#agreement, this.#hasReducedRtcp, atMs);
+    peer.onConnected();
+  }
+
+  rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    this.#session?.takeRtp(bytes, start, end, atMs);
+  }
+
+  rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    this.#session?.takeRtcp(bytes.subarray(start, end), atMs);
+  }
+
+  rejected(kind: string): void {
+    this.#components.series.reject(kind);
+  }
+
+  channel(channel: Channel): void {
+    this.#init.onChannel?.(channel);
+  }
+
+  failed(failure: LinkFailure): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#init.onFailed(failure);
+  }
+}

@@ -1,0 +1,76 @@
+// The peer connections of a group, on what all groups of a worker share: one network, its links and one schedule. The first
+// group makes those and the last one closes them; they are kept by the worker's clock, as tests run several in one process.
+
+import type { Clock } from '../base/clock.ts';
+import type { GroupContext } from '../endpoints/endpoint.ts';
+import { createUdpNetwork } from '../media/udp-network.ts';
+import { createLinks } from './link/links.ts';
+import { type PeerComponents, PeerConnection } from './peer.ts';
+import { Schedule } from './schedule.ts';
+import { createPeerSeries } from './series.ts';
+import type { PairQuality, Peer, Peers } from './types.ts';
+
+export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget'> {
+  readonly onPair?: (quality: PairQuality) => void;
+}
+
+/** Errors that are the generator's own. A candidate without a route is an everyday thing. */
+const OVERFLOWS = ['EAGAIN', 'ENOBUFS'];
+
+function createShared(clock: Clock) {
+  const network = createUdpNetwork({ nowMs: clock.nowMs });
+  const links = createLinks({ clock, network });
+  const schedule = new Schedule(clock.nowMs(), network.wake);
+  const leaveTurns = network.joinTurns((nowMs) => schedule.advance(nowMs));
+  let told = { drops: 0, unsent: 0 };
+  return {
+    links,
+    schedule,
+    users: 0,
+    tell(health: PeersInit['health']): void {
+      const { receiveDrops: drops, sendFailures } = network.counters();
+      const unsent = OVERFLOWS.reduce((sum, code) => sum + (sendFailures.get(code) ?? 0), 0);
+      const taint = schedule.takeTaint();
+      if (taint !== null) health.taint(taint);
+      if (unsent > told.unsent) health.taint('media could not be sent');
+      if (drops > told.drops) health.socketDrops(drops - told.drops);
+      told = { drops, unsent };
+    },
+    close(): void {
+      leaveTurns();
+      links.close();
+      network.close();
+    },
+  };
+}
+
+const sharedBy = new WeakMap<Clock, ReturnType<typeof createShared>>();
+
+export function openPeers({ clock, recorder, health, admitTarget, onPair }: PeersInit): Peers {
+  const shared = sharedBy.get(clock) ?? createShared(clock);
+  sharedBy.set(clock, shared);
+  shared.users++;
+  const { links, schedule } = shared;
+  const series = createPeerSeries(recorder);
+  const peers = new Set<Peer>();
+  const components: PeerComponents = { clock, links, schedule, series, admitTarget, onPair, onClosed: (peer) => peers.delete(peer) };
+  return {
+    fallback: links.fallback,
+    open(init) {
+      const peer = new PeerConnection(init, components);
+      peers.add(peer);
+      return peer;
+    },
+    flush() {
+      series.flush();
+      shared.tell(health);
+    },
+    close() {
+      for (const peer of peers) peer.close();
+      series.flush();
+      if (--shared.users > 0) return;
+      sharedBy.delete(clock);
+      shared.close();
+    },
+  };
+}

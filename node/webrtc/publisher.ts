@@ -1,0 +1,186 @@
+// All that a peer connection sends, and what it makes of the peer's feedback: when frames are due (absolute times, so nothing
+// drifts), and how the rate that link and server allow is shared: sound first, then the layers of video from the smallest.
+
+import type { Rng } from '../base/rng.ts';
+import type { ReportBlock, SenderReport } from '../wire/rtcp.ts';
+import type { FeedbackListener } from '../wire/rtcp-feedback.ts';
+import { Encoding } from './encoding.ts';
+import { Estimate } from './estimate.ts';
+import type { Link } from './link/types.ts';
+import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
+import { type Agreement, type Party, videoSource } from './negotiation.ts';
+import { Outlet, Source } from './outlet.ts';
+import { onGrid, type Schedule } from './schedule.ts';
+import type { PeerSeries } from './series.ts';
+import type { MediaKind, Profile, VideoLayer } from './types.ts';
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** An upper layer rests when it would get less of its rate; the lowest never gets less than the least. */
+const LAYER_SHARE_MIN = 0.4;
+const VIDEO_BPS_MIN = 30_000;
+
+/** What a participant and its server want, which they may say before anything is sent. */
+export interface Wishes {
+  isTalking: boolean;
+  /** A bit for each. */
+  unwantedLayers: number;
+}
+
+export interface PublisherInit {
+  readonly party: Party;
+  readonly wishes: Readonly<Wishes>;
+  readonly rng: Rng;
+  readonly link: Link;
+  readonly out: Uint8Array;
+  readonly schedule: Schedule;
+  readonly series: PeerSeries;
+}
+
+export class Publisher implements FeedbackListener {
+  readonly #init: PublisherInit;
+  readonly #profile: Profile;
+  readonly #outlet: Outlet;
+  readonly #estimate: Estimate | null;
+  readonly #microphone: Microphone | null;
+  readonly #encodings: readonly Encoding[];
+  readonly #sources: readonly Source[];
+  #audioDueMs = NEVER;
+  /** Not yet on the grid. */
+  #videoDueMs = NEVER;
+  #isBursting = false;
+  /** By REMB, and by the description. */
+  #limitBps = NEVER;
+  #videoBpsMax = NEVER;
+  #hasArrivals = false;
+  #reportMs: number;
+
+  constructor(init: PublisherInit, nowMs: number) {
+    const { party, rng, series } = init;
+    const { audio, video } = party.sends;
+    this.#init = init;
+    this.#profile = party.sends;
+    this.#reportMs = nowMs;
+    this.#estimate = video && new Estimate(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
+    const outlet = new Outlet(init.link, init.out, this.#estimate);
+    this.#outlet = outlet;
+    this.#microphone = audio && new Microphone(audio, new Source(party.ssrc, series.audio, 48_000, rng.uint32()), outlet);
+    const sourceOf = (ssrc: number): Source => new Source(ssrc, series.video, 90_000, rng.uint32());
+    this.#encodings =
+      video?.layers.map((layer, index) => {
+        const { ssrc, repairSsrc } = videoSource(party, index);
+        return new Encoding(video, layer, sourceOf(ssrc), sourceOf(repairSsrc), outlet);
+      }) ?? [];
+    this.#sources = [this.#microphone, ...this.#encodings].flatMap((sender) => sender?.source ?? []);
+  }
+
+  setSending({ audio, video }: Agreement['sending'], nowMs: number): void {
+    const startMs = onGrid(nowMs + this.#init.rng.below(AUDIO_FRAME_MS));
+    const dueMs = (beforeMs: number): number => (beforeMs === NEVER ? startMs : beforeMs);
+    this.#audioDueMs = audio === null ? NEVER : dueMs(this.#audioDueMs);
+    this.#videoDueMs = video === null ? NEVER : dueMs(this.#videoDueMs);
+    this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
+    this.#microphone?.setSending(audio);
+    const layers = this.#profile.video?.layers ?? [];
+    // Who takes no simulcast gets the largest layer alone.
+    const isSingle = video?.rids.length === 0;
+    for (const [index, encoding] of this.#encodings.entries()) {
+      const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
+      encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
+    }
+  }
+
+  /** Before feedback is read: what it makes us send leaves now. */
+  setNow(nowMs: number): void {
+    this.#outlet.nowMs = nowMs;
+  }
+
+  /** Sends what is due, and returns when more is. */
+  turn(nowMs: number): number {
+    this.setNow(nowMs);
+    for (; this.#audioDueMs <= nowMs; this.#audioDueMs += AUDIO_FRAME_MS)
+      if (this.#admit(nowMs - this.#audioDueMs)) this.#microphone?.capture(this.#audioDueMs, this.#init.wishes.isTalking);
+    for (; onGrid(this.#videoDueMs) <= nowMs; this.#videoDueMs += 1000 / (this.#profile.video?.framesPerSecond ?? 1))
+      if (this.#admit(nowMs - onGrid(this.#videoDueMs))) this.#capture(onGrid(this.#videoDueMs));
+    if (this.#isBursting) {
+      this.#isBursting = false;
+      for (const encoding of this.#encodings) if (encoding.burst()) this.#isBursting = true;
+    }
+    return Math.min(this.#audioDueMs, onGrid(this.#isBursting ? nowMs + 1 : this.#videoDueMs));
+  }
+
+  #admit(lateMs: number): boolean {
+    this.#init.series.sendLatenessMs.record(lateMs);
+    return this.#init.schedule.admit(lateMs);
+  }
+
+  #videoBps(): number {
+    const audioBps = this.#audioDueMs === NEVER ? 0 : (this.#profile.audio?.rateBps ?? 0);
+    return Math.max(VIDEO_BPS_MIN, Math.min(this.#videoBpsMax, Math.min(this.#limitBps, this.#estimate?.rateBps ?? NEVER) - audioBps));
+  }
+
+  #wantedBps(index: number): number {
+    const { isAgreed, layer } = this.#encodings[index] as Encoding;
+    return isAgreed && ((this.#init.wishes.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
+  }
+
+  #capture(dueMs: number): void {
+    const allBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
+    let usedBps = 0;
+    for (let index = 0; index < this.#encodings.length; index++) {
+      const wantedBps = this.#wantedBps(index);
+      const leftBps = allBps - usedBps;
+      const rateBps = usedBps > 0 && leftBps < wantedBps * LAYER_SHARE_MIN ? 0 : Math.min(wantedBps, leftBps);
+      this.#encodings[index]?.capture(dueMs, rateBps);
+      usedBps += rateBps;
+    }
+    this.#isBursting = true;
+  }
+
+  endInterval(): void {
+    const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#wantedBps(index), 0);
+    if (wantedBps > 0) this.#init.series.grantedShare.record(Math.min(1, this.#videoBps() / wantedBps));
+  }
+
+  reports(kind: MediaKind, nowMs: number): SenderReport[] {
+    return this.#sources
+      .filter(({ packets, series }) => packets > 0 && series === this.#init.series[kind])
+      .map((source) => source.report(nowMs));
+  }
+
+  /** False: it is about none of our streams. */
+  takeReport({ ssrc, fractionLost }: ReportBlock, atMs: number): boolean {
+    const source = this.#sources.find((each) => each.ssrc === ssrc);
+    if (source === undefined) return false;
+    source.isKnown = true;
+    source.series.sentLossShare.record(fractionLost / 256);
+    if (!this.#hasArrivals && source === this.#encodings.find((_, index) => this.#wantedBps(index) > 0)?.source) {
+      this.#estimate?.reported(fractionLost / 256, atMs - this.#reportMs);
+      this.#reportMs = atMs;
+    }
+    return true;
+  }
+
+  nack(ssrc: number, sequence: number): void {
+    this.#init.series.nacks.peer.add(1);
+    this.#encodingOf(ssrc)?.resend(sequence);
+  }
+
+  keyRequest(ssrc: number): void {
+    this.#init.series.keyRequests.peer.add(1);
+    this.#encodingOf(ssrc)?.wantKeyFrame();
+  }
+
+  /** 0 lifts the limit. */
+  rateLimit(rateBps: number): void {
+    this.#limitBps = rateBps || NEVER;
+  }
+
+  arrival(sequence: number, atMs: number): void {
+    this.#hasArrivals = true;
+    this.#outlet.takeArrival(sequence, atMs);
+  }
+
+  #encodingOf(ssrc: number): Encoding | undefined {
+    return this.#encodings.find(({ source }) => source.ssrc === ssrc);
+  }
+}

@@ -1,0 +1,193 @@
+// All that a peer connection receives: which track a packet belongs to (RFC 8843, 9.2: by the SSRC that was told, by its MID,
+// by its format), tracks that come and go, and whether what should come does.
+
+import { read32 } from '../wire/big-endian.ts';
+import type { ReportBlock, SenderReport } from '../wire/rtcp.ts';
+import { rtpPayloadEnd, rtpPayloadStart } from '../wire/rtp.ts';
+import { extensionText } from '../wire/rtp-extensions.ts';
+import { CongestionFeedback } from './congestion-feedback.ts';
+import type { Receiving } from './negotiation.ts';
+import type { RtcpOut } from './rtcp-out.ts';
+import type { PeerSeries } from './series.ts';
+import { Track } from './track.ts';
+import type { MediaKind, PairQuality, PeerInit } from './types.ts';
+
+/** A track keeps its SSRC while that lives: longer than the pauses of DTX. */
+const TAKEN_MS = 500;
+/** Nothing on any track for so long: the server has stopped. One track may rest, as servers pause who is not on the screen. */
+const STOPPED_MS = 5_000;
+/** Who leaves before its time-out has still waited in vain, after so long. */
+const IN_VAIN_MS = 3_000;
+const SSRCS_MAX = 1_024;
+
+export interface SubscriberInit {
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onTrouble'>;
+  /** By mid, as `Peer.namePublisher` was told. */
+  readonly publishers: ReadonlyMap<string, string | null>;
+  readonly rtcp: RtcpOut;
+  readonly series: PeerSeries;
+  readonly path: { roundTripMs(): number; hasDropped(): boolean };
+  readonly onPair: ((quality: PairQuality) => void) | undefined;
+}
+
+export class Subscriber {
+  readonly #init: SubscriberInit;
+  readonly #congestion: CongestionFeedback;
+  #tracks: Track[] = [];
+  readonly #bySsrc = new Map<number, Track>();
+  #hasMedia = false;
+  #hasStopped = false;
+
+  constructor(init: SubscriberInit) {
+    this.#init = init;
+    this.#congestion = new CongestionFeedback(init.rtcp);
+  }
+
+  setLines(lines: readonly Receiving[], nowMs: number): void {
+    const before = new Set(this.#tracks);
+    this.#tracks = lines.map((line) => {
+      const kept = this.#tracks.find(
+        ({ line: { mid, kind, source } }) => mid === line.mid && kind === line.kind && source?.ssrc === line.source?.ssrc,
+      );
+      if (kept === undefined || !before.delete(kept)) return new Track(line, this.#init.series, nowMs);
+      kept.line = line;
+      return kept;
+    });
+    for (const track of before) this.#retire(track);
+    this.#congestion.setLines(lines);
+  }
+
+  /** The line's publisher is gone; what comes on it from now on is another's. */
+  vacate(mid: string, nowMs: number, isExpected: boolean): void {
+    this.#tracks = this.#tracks.map((track) => {
+      if (track.line.mid !== mid) return track;
+      this.#retire(track);
+      const next = new Track(track.line, this.#init.series, nowMs);
+      next.isUnjudged = isExpected;
+      return next;
+    });
+  }
+
+  /** It ended with its last packet, whenever we heard of that. */
+  #retire(track: Track): void {
+    this.#endInterval(track, track.lastMs, true);
+    for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
+  }
+
+  /** True: `ask` has something to do. */
+  take(bytes: Uint8Array, start: number, end: number, atMs: number): boolean {
+    const { series, peer } = this.#init;
+    const from = rtpPayloadStart(bytes, start, end);
+    const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, end);
+    if (to < 0) {
+      series.reject('malformed');
+      return false;
+    }
+    this.#congestion.take(bytes, start, from, end, atMs);
+    const track = this.#bySsrc.get(read32(bytes, start + 8)) ?? (from < to ? this.#learn(bytes, start, from, atMs) : undefined);
+    if (track === undefined) return false;
+    const { expected } = track.gaps;
+    track.take(bytes, start, from, to, atMs);
+    if (track.gaps.expected > expected + 1) this.#congestion.missed(track.gaps.expected - expected - 1);
+    if (!this.#hasMedia && track.ssrc !== null) {
+      this.#hasMedia = true;
+      peer.onMedia?.();
+    }
+    return track.isWanting;
+  }
+
+  #learn(bytes: Uint8Array, start: number, payloadAt: number, atMs: number): Track | undefined {
+    const ssrc = read32(bytes, start + 8);
+    const type = (bytes[start + 1] as number) & 0x7f;
+    const fitting = this.#tracks.filter((each) => each.codecOf(type) !== undefined);
+    const mid = extensionText(bytes, start, payloadAt, fitting[0]?.line.extensions.mid ?? 0);
+    const track =
+      fitting.find(({ line: { source } }) => source?.ssrc === ssrc >>> 0 || source?.repairSsrc === ssrc >>> 0) ??
+      fitting.find(({ line }) => line.mid === mid) ??
+      (fitting.length === 1 ? fitting[0] : fitting.find((each) => each.ssrc === null && each.line.source === null));
+    const isRepair = track?.codecOf(type)?.repairType === type;
+    if (
+      track === undefined ||
+      this.#init.publishers.get(track.line.mid) === null ||
+      (!isRepair && ssrc !== track.ssrc && atMs - track.lastMs < TAKEN_MS)
+    ) {
+      this.#init.series.reject('no-stream');
+      return undefined;
+    }
+    if (!isRepair && track.ssrc !== null) this.#bySsrc.delete(track.ssrc);
+    if (this.#bySsrc.size >= SSRCS_MAX) this.#bySsrc.clear();
+    this.#bySsrc.set(ssrc, track);
+    return track;
+  }
+
+  takeSenderReport(report: SenderReport, atMs: number): void {
+    this.#trackOf(report.ssrc)?.rtcp.takeSenderReport(report, atMs);
+  }
+
+  takeBye(ssrc: number, atMs: number): void {
+    const track = this.#trackOf(ssrc);
+    if (track !== undefined) this.vacate(track.line.mid, atMs, false);
+  }
+
+  #trackOf(ssrc: number): Track | undefined {
+    const track = this.#bySsrc.get(ssrc | 0);
+    return track?.ssrc === (ssrc | 0) ? track : undefined;
+  }
+
+  /** Asks for what is missing; true: something still is. */
+  ask(nowMs: number): boolean {
+    const wanting = this.#tracks.filter(({ isWanting }) => isWanting);
+    for (const track of wanting) track.ask(this.#init.rtcp, nowMs, this.#init.path.roundTripMs());
+    return wanting.some(({ isWanting }) => isWanting);
+  }
+
+  tellCongestion(nowMs: number): void {
+    this.#congestion.tell(nowMs, this.#videoSsrcs);
+  }
+
+  readonly #videoSsrcs = (): number[] => this.#tracks.flatMap(({ screen, ssrc }) => (screen === null || ssrc === null ? [] : [ssrc]));
+
+  blocks(kind: MediaKind, nowMs: number): ReportBlock[] {
+    return this.#tracks.flatMap((track) => (track.line.kind === kind ? (track.block(nowMs) ?? []) : []));
+  }
+
+  /** Tells, once each, what has not begun in time and that everything has stopped. */
+  watch(nowMs: number, isEnd: boolean): void {
+    const { peer, publishers } = this.#init;
+    let lastMs = Number.NEGATIVE_INFINITY;
+    for (const track of this.#tracks) {
+      lastMs = Math.max(lastMs, track.lastMs);
+      const waitedMs = nowMs - track.sinceMs;
+      if (!track.isUnjudged || waitedMs < (isEnd ? Math.min(IN_VAIN_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
+      track.isUnjudged = false;
+      const { kind, mid, source } = track.line;
+      const what = `${kind} of ${this.#publisherOf(track)} in ${Math.round(waitedMs / 1000)} s`;
+      // A line that names nobody may be a seat that is still empty.
+      const isPromised = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
+      if (track.ssrc === null && isPromised) peer.onTrouble('no-media', `connected, but no ${what}`);
+      if (track.ssrc !== null && track.screen?.hasPicture === false)
+        peer.onTrouble('no-key-frame', `packets, but no whole key frame in the ${what}`);
+    }
+    const hadStopped = this.#hasStopped;
+    this.#hasStopped = Number.isFinite(lastMs) && nowMs - lastMs > STOPPED_MS;
+    if (this.#hasStopped && !hadStopped)
+      peer.onTrouble('media-stopped', `nothing has come for ${STOPPED_MS / 1000} s, and nobody said that it would end`);
+  }
+
+  endInterval(nowMs: number, isEnd: boolean): void {
+    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd);
+  }
+
+  #endInterval(track: Track, nowMs: number, isEnd: boolean): void {
+    const { path, series, peer, onPair } = this.#init;
+    const { kind } = track.line;
+    const score = track.endInterval({ nowMs, isEnd, roundTripMs: path.roundTripMs(), isSpoiled: path.hasDropped() });
+    if (score === null) return;
+    series[kind].score.record(score);
+    onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });
+  }
+
+  #publisherOf({ line }: Track): string {
+    return this.#init.publishers.get(line.mid) ?? line.stream ?? `m-line ${line.mid}`;
+  }
+}

@@ -1,0 +1,204 @@
+// What comes on one m-line: one publisher's sound or video, from one SSRC at a time. It asks for packets and key frames as a
+// browser does, and records the quality of each interval. Whose a packet is, subscriber.ts decides.
+
+import { mosOf } from '../media/emodel.ts';
+import { RtcpSession } from '../media/rtcp-session.ts';
+import { read16, read32 } from '../wire/big-endian.ts';
+import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
+import type { PictureFormat, VideoCodec } from '../wire/pictures/types.ts';
+import type { ReportBlock } from '../wire/rtcp.ts';
+import { writeFir, writeNacks, writePli } from '../wire/rtcp-feedback.ts';
+import type { RtcCodec } from '../wire/sdp-webrtc.ts';
+import { Gaps, NOT_NEW } from './gaps.ts';
+import type { Receiving } from './negotiation.ts';
+import type { RtcpOut } from './rtcp-out.ts';
+import { NO_KEY, NO_PAYLOAD, Screen, type ScreenListener } from './screen.ts';
+import { addShare, type KindSeries, type PeerSeries } from './series.ts';
+import { videoScore } from './video-score.ts';
+
+/** How long a packet is waited for: when it can be asked for, and when it can only be late. */
+const REPAIR_MS = 1_000;
+const DISORDER_MS = 200;
+const KEY_AGAIN_MS = 500;
+/** Shorter spans tell no rates. */
+const SPAN_MS_MIN = 1_000;
+
+export interface IntervalFacts {
+  readonly nowMs: number;
+  readonly roundTripMs: number;
+  /** Our own socket dropped packets: loss and what follows from it are not the target's. */
+  readonly isSpoiled: boolean;
+  readonly isEnd: boolean;
+}
+
+export class Track implements ScreenListener {
+  line: Receiving;
+  /** From then on it could come. */
+  readonly sinceMs: number;
+  readonly gaps = new Gaps();
+  readonly screen: Screen | null;
+  rtcp = new RtcpSession();
+  /** Signed, as `read32` gives it; null before the first packet. */
+  ssrc: number | null = null;
+  lastMs = Number.NEGATIVE_INFINITY;
+  /** Nobody has said yet whether it began as it should. */
+  isUnjudged = true;
+  readonly #series: PeerSeries;
+  readonly #ofKind: KindSeries;
+  #codec: RtcCodec;
+  #format: PictureFormat | undefined;
+  #lastTimestamp = 0;
+  /** When the first packet with that timestamp came. */
+  #timestampMs = Number.NaN;
+  #jitterMs = 0;
+  #bytes = 0;
+  #spanStartMs = 0;
+  #keyAskedMs = Number.NEGATIVE_INFINITY;
+  #keysAsked = 0;
+
+  constructor(line: Receiving, series: PeerSeries, sinceMs: number) {
+    this.line = line;
+    this.sinceMs = sinceMs;
+    this.#series = series;
+    this.#ofKind = series[line.kind];
+    this.#codec = line.codecs[0] as RtcCodec;
+    this.#format = formatOf(this.#codec);
+    this.screen = line.kind === 'video' ? new Screen(this) : null;
+  }
+
+  codecOf(type: number): RtcCodec | undefined {
+    if (type === this.#codec.payloadType) return this.#codec;
+    return this.line.codecs.find(({ payloadType, repairType }) => payloadType === type || repairType === type);
+  }
+
+  /** The packet begins at `start`; its payload, without padding, is bytes[from, to). */
+  take(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
+    const markerAndType = bytes[start + 1] as number;
+    const codec = this.codecOf(markerAndType & 0x7f);
+    const isRepair = codec?.repairType === (markerAndType & 0x7f);
+    const ssrc = read32(bytes, start + 8);
+    const { counts } = this.#ofKind;
+    counts.packets_received++;
+    counts.bytes_received += to - start;
+    if (codec === undefined) this.#series.reject('payload-type');
+    // Senders probe the link with padding on the repair stream. An unknown format is numbered with the others.
+    if (isRepair ? to - from < 2 : codec === undefined && ssrc !== this.ssrc) return;
+    if (!isRepair && ssrc !== this.ssrc) this.#begin(ssrc, atMs);
+    if (codec !== undefined && codec !== this.#codec) {
+      this.#codec = codec;
+      this.#format = formatOf(codec);
+    }
+    const sequence = this.gaps.take(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
+    if (sequence === NOT_NEW) return;
+    const timestamp = read32(bytes, start + 4);
+    const payloadAt = isRepair ? from + 2 : from;
+    const isMedia = codec !== undefined && payloadAt < to;
+    this.#bytes += to - payloadAt;
+    if (isMedia) this.lastMs = atMs;
+    if (isMedia && !isRepair && sequence === this.gaps.highest) this.#time(timestamp, atMs);
+    this.screen?.take(
+      sequence,
+      timestamp,
+      markerAndType >= 0x80,
+      isMedia ? (this.#format?.keyHeight(bytes, payloadAt, to) ?? NO_KEY) : NO_PAYLOAD,
+      atMs,
+    );
+  }
+
+  #begin(ssrc: number, atMs: number): void {
+    if (this.ssrc === null) {
+      this.#ofKind.firstPacketMs.record(Math.max(0, atMs - this.sinceMs));
+      this.#spanStartMs = atMs;
+    } else {
+      this.gaps.restart();
+      this.screen?.restart();
+      this.rtcp = new RtcpSession();
+      this.#timestampMs = Number.NaN;
+    }
+    this.ssrc = ssrc;
+  }
+
+  /** RFC 3550, A.8, between frames. As in browsers, a jump of five seconds is the sender's and no jitter. */
+  #time(timestamp: number, atMs: number): void {
+    if (timestamp === this.#lastTimestamp) return;
+    const offMs = Math.abs(atMs - this.#timestampMs - (((timestamp - this.#lastTimestamp) | 0) * 1000) / this.#codec.clockRateHz);
+    if (offMs < 5_000) this.#jitterMs += (offMs - this.#jitterMs) / 16;
+    this.#lastTimestamp = timestamp;
+    this.#timestampMs = atMs;
+  }
+
+  /** There is something to ask for or to give up. A sender that has stopped is not asked for key frames. */
+  get isWanting(): boolean {
+    return this.gaps.isWaiting || (this.screen?.needsKey === true && this.lastMs > this.#keyAskedMs);
+  }
+
+  ask(rtcp: RtcpOut, nowMs: number, roundTripMs: number): void {
+    const { feedback } = this.#codec;
+    const canAsk = this.screen !== null && feedback.includes('nack');
+    const between = { from: rtcp.ssrc, about: this.ssrc ?? 0 };
+    this.gaps.giveUp(nowMs - (canAsk ? REPAIR_MS : DISORDER_MS));
+    this.screen?.goOn(nowMs);
+    const sequences = canAsk ? this.gaps.ask(nowMs, 1.5 * roundTripMs + 20) : [];
+    if (sequences.length > 0) {
+      this.#series.nacks.us.add(sequences.length);
+      rtcp.send(writeNacks(rtcp.out, rtcp.begin(), between, sequences));
+    }
+    if (this.screen?.needsKey !== true || nowMs - this.#keyAskedMs < KEY_AGAIN_MS + roundTripMs) return;
+    this.#keyAskedMs = nowMs;
+    this.#series.keyRequests.us.add(1);
+    const isFir = feedback.includes('ccm fir') && !feedback.includes('nack pli');
+    rtcp.send(isFir ? writeFir(rtcp.out, rtcp.begin(), between, this.#keysAsked++) : writePli(rtcp.out, rtcp.begin(), between));
+  }
+
+  block(nowMs: number): ReportBlock | null {
+    if (this.ssrc === null) return null;
+    const { expected, received, highest } = this.gaps;
+    const jitterTicks = (this.#jitterMs * this.#codec.clockRateHz) / 1000;
+    return this.rtcp.block({ ssrc: this.ssrc, expected, received, highestSequence: highest, jitterTicks }, nowMs);
+  }
+
+  /** Records the interval, and returns its score where it has one. */
+  endInterval({ nowMs, roundTripMs, isSpoiled, isEnd }: IntervalFacts): number | null {
+    const spanMs = nowMs - this.#spanStartMs;
+    if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;
+    const series = this.#ofKind;
+    const { direct, repaired, gone } = this.gaps.takeFates();
+    const all = direct + repaired + gone;
+    const seen = this.screen?.takeSeen(nowMs, isEnd) ?? null;
+    const rateBps = (this.#bytes * 8_000) / spanMs;
+    this.#bytes = 0;
+    this.#spanStartMs = nowMs;
+    if (isSpoiled) return null;
+    addShare(series.lost, repaired + gone, all);
+    addShare(series.unrepaired, gone, all);
+    if (seen !== null) addShare(this.#series.frozen, Math.round(seen.frozenMs), Math.round(seen.spanMs));
+    if (spanMs < SPAN_MS_MIN) return null;
+    series.rateBps.record(rateBps);
+    if (all > 0) series.jitterMs.record(this.#jitterMs);
+    if (this.screen === null)
+      return all === 0
+        ? null
+        : mosOf({ codec: this.#codec.name, lossShare: gone / all, oneWayDelayMs: roundTripMs / 2, jitterMs: this.#jitterMs });
+    if (seen === null) return this.isUnjudged ? null : 1;
+    if (seen.spanMs < SPAN_MS_MIN / 2) return null;
+    const { height } = this.screen;
+    const framesPerSecond = (seen.frames * 1000) / seen.spanMs;
+    this.#series.frameRate.record(framesPerSecond);
+    if (height > 0) this.#series.frameHeight.record(height);
+    return videoScore({ height, framesPerSecond, frozenShare: seen.frozenMs / seen.spanMs });
+  }
+
+  firstFrame(atMs: number): void {
+    this.#series.firstKeyFrameMs.record(Math.max(0, atMs - this.sinceMs));
+  }
+
+  freeze(durationMs: number): void {
+    this.#series.freezeMs.record(durationMs);
+  }
+
+  isAwaited(sequence: number): boolean {
+    return this.gaps.isAwaited(sequence);
+  }
+}
+
+const formatOf = ({ name }: RtcCodec): PictureFormat | undefined => PICTURE_FORMATS[name.toUpperCase() as VideoCodec];
