@@ -82,7 +82,9 @@ export class Encoding {
     const last = this.#last;
     this.#last = null;
     if (rateBps === 0) return;
-    const { framesPerSecond, keyEveryMs, isLayered } = this.#profile;
+    const { framesPerSecond, keyEveryMs } = this.#profile;
+    // The payloads of H.264 do not say which layer they are of.
+    const isLayered = this.#profile.isLayered && this.#format !== PICTURE_FORMATS.H264;
     const keyGapMs = this.#isKeyWanted ? KEY_GAP_MS_MIN : (keyEveryMs ?? Number.POSITIVE_INFINITY);
     const sinceKey = last === null || dueMs - this.#keyMs >= keyGapMs ? 0 : last.sinceKey + 1;
     const meanBytes = rateBps / 8 / framesPerSecond;

@@ -50,9 +50,8 @@ export class Source {
   }
 }
 
-/** The form of extension headers that a stream needs: AV1's dependencies do not fit the short one. */
-export const hasLongHeaders = ({ codec, extensions }: Sending): boolean =>
-  Math.max(...Object.values(extensions)) > 14 || (extensions.dependencies !== 0 && codec.name.toUpperCase() === 'AV1');
+/** Short headers of extensions have room for numbers up to 14. */
+export const hasLongHeaders = ({ extensions }: Sending): boolean => Math.max(...Object.values(extensions)) > 14;
 
 export class Outlet {
   readonly out: Uint8Array;

@@ -1,0 +1,82 @@
+// Feedback reads as it was written; and no description or packet of a stranger makes a peer connection throw, send more than
+// a packet holds, or record what is no figure.
+
+import { randomInt } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { createRng } from '../../node/base/rng.ts';
+import { PROFILES } from '../../node/webrtc/profiles.ts';
+import { parseRtcp } from '../../node/wire/rtcp.ts';
+import { readFeedback, writeArrivals, writeNacks } from '../../node/wire/rtcp-feedback.ts';
+import { createLine } from '../support/webrtc-line.ts';
+
+/** `npm run fuzz` has many more, and others each time. */
+const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
+const seed = fuzzTurns === '' ? 4585 : randomInt(1e6);
+const turns = Number(fuzzTurns || 10_000);
+const between = { from: 1, about: 2 };
+
+function heard(bytes: Uint8Array): number[][] {
+  const said: number[][] = [];
+  const note = (...numbers: number[]): void => void said.push(numbers);
+  const parsed = parseRtcp(bytes, 'reduced');
+  for (const part of parsed.ok ? parsed.packets : [])
+    if (part.type === 'unknown') readFeedback(part, { nack: note, keyRequest: note, rateLimit: note, arrival: note });
+  return said;
+}
+
+describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
+  const rng = createRng(seed);
+
+  it('feedback reads as it was written', () => {
+    const out = new Uint8Array(1_400);
+    for (let turn = 0; turn < 100; turn++) {
+      const first = 65_500 + rng.below(36);
+      const timesMs = [
+        ...Array.from({ length: rng.below(120) }, (_, at) => (rng.below(4) === 0 ? Number.NaN : 9_000 + at + rng.below(400) / 4)),
+        9_500,
+      ];
+      const end = writeArrivals(out, 0, between, { number: turn, first, count: timesMs.length, timesMs });
+      expect(heard(out.subarray(0, end))).toEqual(timesMs.map((atMs, at) => [(first + at) & 0xffff, atMs]));
+      const missing = timesMs.flatMap((atMs, at) => (Number.isNaN(atMs) ? [first + at] : []));
+      expect(heard(out.subarray(0, writeNacks(out, 0, between, missing)))).toEqual(missing.map((sequence) => [2, sequence & 0xffff]));
+    }
+  });
+
+  it('runs and one-bit vectors, which others write, are read', () => {
+    const bytes = Buffer.from('8fcd0006 00000001 00000002 0007 0004 000001 00 2002 9000 04 08 0c 00'.replaceAll(' ', ''), 'hex');
+    expect(heard(bytes).flat()).toEqual([7, 65, 8, 67, 9, Number.NaN, 10, 70]);
+  });
+
+  it('spoilt packets leave figures that are figures', async () => {
+    for (let round = 0; round < turns / 2_000; round++) {
+      const { publisher, viewer, sent, shape, play, connect, nowMs } = createLine(PROFILES['camera-360p']);
+      await connect();
+      shape.extraMs = () => (rng.below(20) === 0 ? Number.POSITIVE_INFINITY : 0);
+      play(1_000);
+      for (let turn = 0; turn < 2_000; turn++) {
+        const kind = turn % 2 === 0 ? 'rtp' : 'rtcp';
+        const packet = Buffer.from(sent[kind][rng.below(sent[kind].length)]!);
+        for (let count = rng.below(4); count >= 0; count--) packet[rng.below(Math.min(40, packet.length))] = rng.below(256);
+        for (const { peer } of [publisher, viewer])
+          peer[kind](packet, 0, rng.below(8) === 0 ? rng.below(packet.length) : packet.length, nowMs());
+        play(5);
+      }
+      for (const { peer, values } of [publisher, viewer]) {
+        peer.close();
+        expect([...values].filter(([, all]) => all.some((value) => !(value >= 0 && Number.isFinite(value)))).map(([key]) => key)).toEqual(
+          [],
+        );
+      }
+    }
+  });
+
+  it('spoilt descriptions are refused with a cause, or played', async () => {
+    const words = ['', '0', '255', '99999999999', '-1', '__proto__', 'rtx', 'audio', '\r\nm=', 'x'.repeat(300), 'é'];
+    for (let turn = 0; turn < turns / 100; turn++) {
+      const { publisher, viewer, play, connect } = createLine(PROFILES['camera-720p-simulcast']);
+      await connect((sdp) => sdp.replace(/\w+/g, (word) => (rng.below(80) === 0 ? words[rng.below(words.length)]! : word)));
+      play(150);
+      for (const { failures } of [publisher, viewer]) expect(failures.join()).toMatch(/^(sdp-[\w-]+)?$/);
+    }
+  });
+});

@@ -1,0 +1,271 @@
+// What a publisher sends and a viewer makes of it, on lines with known faults: the figures must be those faults.
+
+import { describe, expect, it } from 'vitest';
+import { createRng } from '../../node/base/rng.ts';
+import { PROFILES } from '../../node/webrtc/profiles.ts';
+import type { Profile, VideoProfile } from '../../node/webrtc/types.ts';
+import { writePli, writeRemb } from '../../node/wire/rtcp-feedback.ts';
+import { rtpPayloadStart } from '../../node/wire/rtp.ts';
+import { extensionAt, extensionText } from '../../node/wire/rtp-extensions.ts';
+import { createLine } from '../support/webrtc-line.ts';
+
+const LOST = Number.POSITIVE_INFINITY;
+const camera = (video: Partial<VideoProfile> = {}): Profile => ({
+  ...PROFILES.talker,
+  video: { ...PROFILES['camera-360p'].video, ...video },
+});
+const typeOf = (packet: Buffer): number => packet[1]! & 0x7f;
+const without = (words: string) => (sdp: string) => sdp.replace(new RegExp(`^.*(${words}).*\r\n`, 'gm'), '');
+const near = (value: number, share: number) =>
+  expect.toSatisfy((seen: number) => Math.abs(seen - value) <= value * share, `about ${value}`);
+
+async function connected(profile: Profile, edit?: (sdp: string) => string) {
+  const line = createLine(profile);
+  await line.connect(edit);
+  return line;
+}
+
+describe('a clean line', () => {
+  it.each(['VP8', 'VP9', 'H264', 'AV1'] as const)('carries %s as the profile has it', async (codec) => {
+    const { viewer, publisher, play } = await connected(camera({ codecs: [codec], isLayered: true }));
+    play(10_000);
+    expect(viewer.of('frame_rate')).toEqual([near(30, 0.01), near(30, 0.01)]);
+    expect(viewer.of('frame_height')).toEqual([360, 360]);
+    expect([viewer.of('bitrate video')[1], viewer.of('bitrate audio')[1]]).toEqual([near(500_000, 0.01), 32_000]);
+    expect(['lost video', 'lost audio', 'frozen'].map(viewer.share)).toEqual([0, 0, 0]);
+    expect(viewer.of('jitter video')[1]).toBeLessThan(0.1);
+    expect(publisher.of('rtt')[1]).toEqual(near(40, 0.01));
+    expect(publisher.of('bandwidth_granted')).toEqual([1, 1]);
+    expect(viewer.pairs[0]).toEqual({ publisher: 'publisher', subscriber: 'viewer', kind: 'audio', score: near(4.39, 0.01) });
+    expect([viewer.troubles, viewer.sum('key_requests us')]).toEqual([[], 0]);
+  });
+
+  it('loses nothing where numbers wrap', async () => {
+    const { viewer, publisher, play } = await connected(camera({ layers: [{ height: 720, rateBps: 20_000_000 }] }));
+    play(31_000);
+    expect(viewer.sum('not lost video')).toBeGreaterThan(65_536);
+    expect([viewer.share('lost video'), viewer.share('frozen'), Math.min(...publisher.of('bandwidth_granted'))]).toEqual([0, 0, 1]);
+  });
+
+  it('carries silence as one packet in 400 ms with its level, and that is no loss', async () => {
+    const { viewer, publisher, play, sent } = await connected(PROFILES.talker);
+    play(1_000);
+    const talked = sent.rtp.splice(0);
+    publisher.peer.setTalking(false);
+    play(4_000);
+    const levelOf = (packet: Buffer) => packet[extensionAt(packet, 0, rtpPayloadStart(packet, 0, packet.length), 1, 1)];
+    expect(levelOf(talked[0]!)).toBe(0x80 | 20);
+    expect(sent.rtp.map(levelOf)).toEqual(new Array(10).fill(127));
+    expect([viewer.share('lost audio'), viewer.troubles]).toEqual([0, []]);
+  });
+});
+
+describe('loss', () => {
+  it.each([
+    ['a repair stream', undefined],
+    ['the same stream', without('rtx|apt=')],
+  ])('is repaired on %s, and counted before and after', async (_, edit) => {
+    const { viewer, play, shape } = await connected(camera(), edit);
+    const rng = createRng(1);
+    const lost = { audio: 0, video: new Set<number>() };
+    play(200);
+    shape.extraMs = (packet) => {
+      if (rng.float() >= 0.04) return 0;
+      if (typeOf(packet) === 111) lost.audio++;
+      if (typeOf(packet) === 96) lost.video.add(packet.readUInt16BE(2));
+      return LOST;
+    };
+    play(13_000);
+    shape.extraMs = () => 0;
+    play(2_000);
+    expect(['lost video', 'unrepaired video', 'unrepaired audio'].map(viewer.sum)).toEqual([lost.video.size, 0, lost.audio]);
+    expect(viewer.of('frame_rate')[1]).toEqual(near(30, 0.03));
+    expect(viewer.of('mos')[1]).toBeLessThan(4.2);
+  });
+
+  it('is not what a little disorder is', async () => {
+    const { viewer, play, shape } = await connected(camera());
+    play(200);
+    shape.extraMs = (packet) => (packet[3]! % 3 === 0 ? 4 : 0);
+    play(5_000);
+    expect([viewer.share('lost video'), viewer.sum('nacks us'), viewer.of('frame_rate')[0]]).toEqual([0, 0, near(30, 0.01)]);
+  });
+
+  it.each([
+    ['PLI', 'nack$'],
+    ['FIR', 'nack'],
+  ])('without repair freezes the picture until %s has brought a key frame', async (_, words) => {
+    const { viewer, publisher, play, shape } = await connected(camera(), without(words));
+    play(1_000);
+    let count = 0;
+    shape.extraMs = (packet) => (typeOf(packet) === 96 && count++ === 0 ? LOST : 0);
+    play(4_000);
+    expect(viewer.of('freeze_duration')).toEqual([near(300, 0.15)]);
+    expect([viewer.sum('unrepaired video'), publisher.sum('key_requests peer')]).toEqual([1, 1]);
+  });
+
+  it('of everything for 3 s is one freeze, also across the end of an interval', async () => {
+    const { viewer, play, shape } = await connected(camera());
+    play(3_000);
+    shape.extraMs = () => LOST;
+    play(3_000);
+    shape.extraMs = () => 0;
+    play(9_000);
+    const [freezeMs = 0, ...more] = viewer.of('freeze_duration');
+    expect([freezeMs, more, viewer.sum('frozen')]).toEqual([near(3_600, 0.17), [], near(freezeMs, 0.01)]);
+  });
+
+  it('at our own socket is not held against the target', async () => {
+    const { viewer, play, shape } = await connected(PROFILES.audio);
+    shape.extraMs = (packet) => (packet[3]! % 9 === 0 && ++shape.drops > 0 ? LOST : 0);
+    play(5_000);
+    expect([viewer.sum('lost audio'), viewer.of('mos')]).toEqual([0, []]);
+  });
+});
+
+describe('the rate', () => {
+  it.each([
+    ['arrival times', undefined, 520_000],
+    ['REMB', without('transport-'), 520_000],
+    // Who knows only loss puts up with a tenth of it, and so stays above the line.
+    ['reports of loss', without('transport-|remb'), 600_000],
+  ])('follows a line that narrows and widens, by %s', async (_, edit, settledBps) => {
+    const { viewer, publisher, play, shape } = await connected(PROFILES['camera-720p'], edit);
+    play(5_000);
+    shape.rateBps = 600_000;
+    play(25_000);
+    expect(publisher.of('bandwidth_granted').at(-1)! * 1_400_000).toEqual(near(settledBps, 0.25));
+    expect(viewer.of('bitrate video').at(-1)).toEqual(near(490_000, 0.15));
+    shape.rateBps = Number.POSITIVE_INFINITY;
+    play(25_000);
+    expect(publisher.of('bandwidth_granted').at(-1)).toBe(1);
+  });
+
+  it('stays where it is told to, whatever the line', async () => {
+    const { publisher, play, shape } = await connected(camera({ isAdaptive: false }), without('nack'));
+    shape.rateBps = 200_000;
+    play(10_000);
+    expect((publisher.sum('bytes_sent video') * 8) / 10).toEqual(near(510_000, 0.05));
+    expect(publisher.of('bandwidth_granted')[1]).toBeLessThan(0.5);
+  });
+});
+
+describe('simulcast', () => {
+  it('has a RID for each layer, and rests those that the server or its limit do not want', async () => {
+    const { publisher, play, sent, shape, nowMs } = createLine(PROFILES['camera-720p-simulcast']);
+    const { peer } = publisher;
+    peer.takeAnswer((await peer.offer())!.replaceAll('send', 'recv'));
+    peer.secured(nowMs());
+    shape.extraMs = () => LOST;
+    const ridOf = (packet: Buffer) => extensionText(packet, 0, rtpPayloadStart(packet, 0, packet.length), 10) ?? [];
+    const rids = (): string => {
+      play(100);
+      sent.rtp.length = 0;
+      play(200);
+      return [...new Set(sent.rtp.flatMap(ridOf))].join('');
+    };
+    expect(rids()).toBe('qhf');
+    const remb = new Uint8Array(24);
+    peer.rtcp(remb, 0, writeRemb(remb, 0, 1, [1], 800_000), nowMs());
+    expect(rids()).toBe('qh');
+    peer.setLayerWanted(0, false);
+    expect(rids()).toBe('h');
+  });
+
+  it('that the server does not take is said, and the largest layer sent', async () => {
+    const { publisher, viewer, play } = await connected(PROFILES['camera-720p-simulcast']);
+    play(5_000);
+    expect([publisher.troubles, viewer.of('frame_height')]).toEqual([['sdp-refused'], [720]]);
+  });
+});
+
+describe('what does not come', () => {
+  it('is told once for each stream', async () => {
+    const { viewer, play, shape } = await connected(camera());
+    shape.extraMs = () => LOST;
+    play(12_000);
+    expect(viewer.troubles).toEqual(['no-media', 'no-media']);
+  });
+
+  it('may be a key frame', async () => {
+    const { viewer, play, shape } = await connected(camera(), without('nack$'));
+    shape.extraMs = (packet) => (packet.includes(Buffer.of(0x9d, 0x01, 0x2a)) ? LOST : 0);
+    play(5_000);
+    expect([viewer.troubles, viewer.of('video_score')]).toEqual([['no-key-frame'], [1]]);
+  });
+
+  it('any more is a freeze to the end', async () => {
+    const { viewer, play, shape } = await connected(camera());
+    play(4_000);
+    shape.extraMs = () => LOST;
+    play(8_000);
+    viewer.peer.close();
+    expect([viewer.troubles, viewer.of('freeze_duration'), viewer.share('frozen')]).toEqual([
+      ['media-stopped'],
+      [near(8_000, 0.01)],
+      near(2 / 3, 0.02),
+    ]);
+  });
+
+  it('of a publisher who has left is not missed', async () => {
+    const { viewer, publisher, play } = await connected(camera());
+    play(4_000);
+    publisher.peer.close();
+    play(12_000);
+    viewer.peer.close();
+    expect([viewer.troubles, viewer.share('frozen')]).toEqual([[], 0]);
+  });
+});
+
+it('answers a storm of requests with a key frame in 300 ms', async () => {
+  const { publisher, play, sent, nowMs } = await connected(camera());
+  play(1_000);
+  const pli = new Uint8Array(12);
+  writePli(pli, 0, {
+    from: 1,
+    about: sent.rtp
+      .splice(0)
+      .find((packet) => typeOf(packet) === 96)!
+      .readUInt32BE(8),
+  });
+  for (let count = 0; count < 300; count++) {
+    publisher.peer.rtcp(pli, 0, 12, nowMs());
+    play(10);
+  }
+  expect(sent.rtp.filter((packet) => packet.includes(Buffer.of(0x9d, 0x01, 0x2a))).length).toEqual(near(10, 0.1));
+});
+
+it('leaves out what a generator that stood still has missed, and says so', async () => {
+  const { play, sent, schedule } = await connected(PROFILES.audio);
+  play(1_000);
+  expect(schedule.takeTaint()).toBeNull();
+  sent.rtp.length = 0;
+  play(2_000, 2_000);
+  expect([sent.rtp.length, schedule.takeTaint()]).toEqual([near(10, 0.1), expect.stringContaining('left out')]);
+});
+
+describe('an answer', () => {
+  async function answered(edit: (sdp: string) => string) {
+    const { publisher, viewer } = createLine(camera());
+    publisher.peer.takeAnswer(edit((await viewer.peer.answer((await publisher.peer.offer())!))!));
+    return publisher;
+  }
+
+  it.each<[string, (sdp: string) => string]>([
+    ['sdp-garbage', () => '<html>'],
+    ['sdp-no-fingerprint', without('fingerprint')],
+    ['sdp-no-ice', without('ice-pwd')],
+    ['sdp-no-bundle', without('BUNDLE')],
+    ['sdp-refused', (sdp) => sdp.replaceAll(' 9 UDP', ' 0 UDP')],
+    ['sdp-refused', (sdp) => sdp.replaceAll('recvonly', 'inactive')],
+    ['sdp-too-large', (sdp) => sdp.repeat(200)],
+  ])('fails as %s', async (cause, edit) => {
+    const { failures, peer } = await answered(edit);
+    expect([failures, await peer.offer()]).toEqual([[cause], null]);
+  });
+
+  it('with 10,000 candidates gives the first hundred', async () => {
+    const lines = Array.from({ length: 10_000 }, (_, port) => `a=candidate:1 1 udp 1 127.0.0.1 ${port} typ host\n`);
+    expect((await answered((sdp) => sdp + lines.join(''))).candidates.filter(Boolean)).toHaveLength(100);
+  });
+});
