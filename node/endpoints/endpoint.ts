@@ -8,7 +8,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
-import type { MetricDeclaration, Recorder, Tags } from '../report/stats-types.ts';
+import type { MetricDeclaration, Recorder, Series, Tags } from '../report/stats-types.ts';
 
 /** What a check may ask of the machine; paths are relative to the scenario. */
 export interface MachineFacts {
@@ -64,13 +64,19 @@ export interface EndpointType<Options = unknown> {
   readonly prepare: (group: GroupContext<Options>) => Promise<EndpointFactory>;
 }
 
+export interface Admission {
+  (url: string): void;
+  /** They match host:port in lower case, for a program that must decide by itself. Left out: it may admit nothing. */
+  readonly patterns?: readonly RegExp[];
+}
+
 export interface GroupContext<Options> {
   readonly group: string;
   readonly options: Options;
   readonly recorder: Recorder;
   readonly clock: Clock;
   /** Refuses (throws TargetRefused) any host that the manifest does not list. Call before connecting anywhere. */
-  readonly admitTarget: (url: string) => void;
+  readonly admitTarget: Admission;
   /** What an endpoint type knows about the generator itself (P8): it marks the window of this second. */
   readonly health: GeneratorNotes;
   /** Folder for files of this run (logs of external programs). */
@@ -83,6 +89,8 @@ export interface EndpointFactory {
   readonly create: (context: EndpointContext) => Endpoint;
   /** Brings the recorder up to date with what is counted elsewhere (bytes of sockets). Called before every delta. */
   readonly flush?: () => void;
+  /** Rows for this delta alone, after `flush`: what has too many names for the recorder to keep (report/pairs.ts). */
+  readonly takeSeries?: () => readonly Series[];
   /** Releases what prepare made. */
   readonly close: () => Promise<void>;
 }

@@ -9,11 +9,13 @@ import type { NodeId } from '../core/messages.ts';
 import { isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { createHistogram, type Histogram, mergeEncoded } from './histogram.ts';
 import { type Mishap, noteMishaps, STILL_MS_MIN } from './mishaps.ts';
+import { absorbPair, isPair } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
 import { addToPlaces, type PlaceRules, type Places } from './places.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from './stats-types.ts';
+import type { PairSummary } from './summary-types.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
 
 export const AGGREGATE_BOUNDS = {
@@ -103,6 +105,7 @@ export interface Aggregate {
   readonly timeline: Timeline;
   readonly places: Places;
   readonly peaks: Peaks;
+  readonly worstPairs: PairSummary[];
   /** Null until a board asks for it. */
   requests: RecentRequests | null;
   readonly tainted: TaintedWindow[];
@@ -128,6 +131,7 @@ export const createAggregate = (init: AggregateInit): Aggregate => ({
   timeline: createTimeline({ pointsMax: init.pointsMax ?? TIMELINE_BOUNDS.pointsMax }),
   places: new Map(),
   peaks: createPeaks(),
+  worstPairs: [],
   requests: null,
   tainted: [],
   taintedReasons: new Map(),
@@ -215,6 +219,7 @@ function createFold(metric: string, tags: Tags, kind: Series['data']['kind']): S
 }
 
 function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
+  if (isPair(series)) return absorbPair(aggregate.worstPairs, series);
   if (isLoadLevel(series))
     return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? ALL_GROUPS, series.data.max);
   const fold = foldOf(aggregate, series);

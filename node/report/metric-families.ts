@@ -6,6 +6,7 @@
 import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from './histogram.ts';
 import { boundsOf, type Label, labelsOf, outsideName } from './metric-names.ts';
+import { isPair } from './pairs.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { MetricDeclaration, MetricKind, Series, Tags, Window } from './stats-types.ts';
 
@@ -206,7 +207,7 @@ export function absorbWindow(all: MetricFamilies, window: Window): void {
   addCounter(all, OWN.socketDrops, {}, health.socketDrops);
   absorbLoad(all, window);
   for (const { group, side, cause, count } of window.errors) addCounter(all, METRIC.errors, { group, side, cause }, count);
-  for (const series of window.series) if (!isLoadLevel(series)) absorbSeries(all, series);
+  for (const series of window.series) if (!isLoadLevel(series) && !isPair(series)) absorbSeries(all, series);
 }
 
 /** Sum of a histogram in the unit outside. */

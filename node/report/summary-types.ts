@@ -30,6 +30,8 @@ export interface Summary {
   readonly files: readonly FileSummary[];
   /** Absent in runs before there was this table, and where no endpoint type has requests. */
   readonly requests?: RequestsSummary;
+  /** Absent where nobody received media by WebRTC. */
+  readonly webrtc?: WebrtcSummary;
   /** Absent when the run had no artifact store. */
   readonly artifacts?: ArtifactsSummary;
 }
@@ -131,6 +133,33 @@ export interface RequestSummary {
   readonly p95: number | null;
   readonly p99: number | null;
   readonly max: number | null;
+}
+
+export interface WebrtcSummary {
+  /** At most ten, the worst first. */
+  readonly worstPairs: readonly PairSummary[];
+  /** What groups of both types, `browser` and `webrtc`, have measured. */
+  readonly besideBrowsers: readonly BesideBrowsers[];
+}
+
+export interface PairSummary {
+  /** The subscriber's. */
+  readonly group: string;
+  readonly publisher: string;
+  readonly subscriber: string;
+  readonly media: 'audio' | 'video';
+  /** MOS or video score of its worst interval. */
+  readonly score: number;
+}
+
+/** Medians of trends, shares of rates. */
+export interface BesideBrowsers {
+  readonly metric: string;
+  readonly unit: MetricUnit;
+  readonly browsers: number;
+  readonly light: number;
+  readonly differenceMax: number;
+  readonly isAlike: boolean;
 }
 
 export interface CategorySummary {

@@ -28,6 +28,7 @@ import {
   type Summary,
   type ThresholdResult,
 } from './summary-types.ts';
+import { browserRemarks, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { type GroupVerdictFacts, judge } from './verdict.ts';
 
@@ -229,6 +230,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
   const outages = outagesOf(aggregate, facts);
   const lost = new Set(facts.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
   const lostLoad = facts.nodes.filter(({ role, state }) => role === 'load' && state === 'lost');
+  const webrtc = webrtcSummary(aggregate, facts.groups);
   const verdict = judge({
     end: facts.end,
     endMessage: facts.endMessage,
@@ -258,7 +260,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
     teardownFailures: facts.teardownFailures,
     faultsNotReverted: facts.faultsNotReverted,
     orders: ordersText(facts.orders ?? [], durationMs),
-    remarks: remarksOf(aggregate, facts.groups, facts.types, facts.thresholds),
+    remarks: [...browserRemarks(webrtc), ...remarksOf(aggregate, facts.groups, facts.types, facts.thresholds)],
   });
   const requests = requestsOf(aggregate, facts.types, durationMs);
   return {
@@ -288,5 +290,6 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
     spending: spendingOf(aggregate, facts.costUsdMax ?? null),
     files: facts.files,
     ...(requests === null ? {} : { requests }),
+    ...(webrtc === null ? {} : { webrtc }),
   };
 }

@@ -37,6 +37,7 @@ export function createDeltas({ timers, statistics, health, send, groups, claims,
   const deliver = (nowMs: number, figures: WorkerHealth): void => {
     for (const { factory } of groups()) factory.flush?.();
     const { series, errors } = statistics.snapshot();
+    for (const { factory } of groups()) series.push(...(factory.takeSeries?.() ?? []));
     const { load, levels } = loadOf(groups(), claims(), takeEnded(), nowMs);
     send({ type: 'delta', series: [...series, ...levels], errors, load, health: figures });
   };

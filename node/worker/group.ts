@@ -3,7 +3,7 @@
 
 import { metricsOfBehavior } from '../../scenarios/check-groups.ts';
 import type { Clock } from '../base/clock.ts';
-import type { EndpointFactory, EndpointType, GeneratorNotes } from '../endpoints/endpoint.ts';
+import type { Admission, EndpointFactory, EndpointType, GeneratorNotes } from '../endpoints/endpoint.ts';
 import type { ValidGroup } from '../plan/scenario-types.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import type { Statistics } from '../report/stats.ts';
@@ -42,7 +42,7 @@ export interface GroupInit {
   readonly clock: Clock;
   readonly health: GeneratorNotes;
   readonly all: LevelCounts;
-  readonly admitTarget: (url: string) => void;
+  readonly admitTarget: Admission;
   readonly workFolder: string;
   readonly scenarioFolder: string;
   /** Told of every fault that is the generator's. */

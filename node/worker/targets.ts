@@ -3,6 +3,7 @@
 // goes is the same as not being invited.
 
 import { hostPortOf } from '../base/host-port.ts';
+import type { Admission } from '../endpoints/endpoint.ts';
 
 /** Thrown to endpoint code that asks for a target outside the manifest. */
 export class TargetRefused extends Error {
@@ -10,10 +11,10 @@ export class TargetRefused extends Error {
   readonly code = 'QUILT_TARGET_REFUSED';
 }
 
-export function createAdmission(patterns: readonly string[]): (url: string) => void {
+export function createAdmission(patterns: readonly string[]): Admission {
   const admitted = new Set<string>();
   const tests = patterns.map(patternOf);
-  return (url) => {
+  const admit = (url: string): void => {
     const hostPort = hostPortOf(url);
     if (hostPort !== null && (admitted.has(hostPort) || tests.some((test) => test.test(hostPort)))) {
       if (admitted.size < ADMITTED_MAX) admitted.add(hostPort);
@@ -21,6 +22,7 @@ export function createAdmission(patterns: readonly string[]): (url: string) => v
     }
     throw new TargetRefused(`${hostPort ?? url} is not among the run's targets (${patterns.join(', ')})`);
   };
+  return Object.assign(admit, { patterns: tests });
 }
 
 const ADMITTED_MAX = 10_000;

@@ -14,6 +14,7 @@ import { loadLines } from './summary-load.ts';
 import { placeLines } from './summary-places.ts';
 import { requestLines } from './summary-requests.ts';
 import { categoryLines } from './summary-results.ts';
+import { browserLines, pairLines } from './summary-webrtc.ts';
 import { renderTable } from './table.ts';
 import { spread, truncate, wrap } from './text.ts';
 
@@ -109,6 +110,8 @@ export function renderSummary(summary: Summary, format: PageFormat): string[] {
     requestLines(summary, page),
     loadLines(summary, page),
     ...categoryLines(summary, page),
+    browserLines(summary, page),
+    pairLines(summary, page),
     placeLines(summary, page),
     errorLines(summary, page),
     nodeLines(summary, page),

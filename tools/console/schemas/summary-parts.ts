@@ -145,6 +145,30 @@ export const artifacts = schemaOf<ArtifactsSummary>()(
   }),
 );
 
+export const webrtc = z
+  .strictObject({
+    worstPairs: z.array(
+      z.strictObject({
+        group: text('of the subscriber'),
+        publisher: text('as the target names it'),
+        subscriber: text('the endpoint'),
+        media: z.enum(['audio', 'video']).describe('which of its streams'),
+        score: figure('MOS or video score of its worst interval'),
+      }),
+    ),
+    besideBrowsers: z.array(
+      z.strictObject({
+        metric: text('its name'),
+        unit: metricUnit,
+        browsers: figure('median or share over all groups of type browser'),
+        light: figure('the same of type webrtc'),
+        differenceMax: figure('by how much they may differ'),
+        isAlike: flag('they differ by no more'),
+      }),
+    ),
+  })
+  .describe('the ten worst pairs, and light participants beside browsers; left out where nobody received media by WebRTC');
+
 export const requests = z
   .strictObject({
     rows: z.array(

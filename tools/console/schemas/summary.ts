@@ -7,7 +7,7 @@ import type { LoadSummary, RunSummary, Summary, Verdict } from '../../../node/re
 import type { RunReport } from '../../../node/runtime/collector.ts';
 import { metricSummary, spending, thresholdResult } from './figures.ts';
 import { count, figures, labels, maybe, ms, named, schemaOf, text, wallMs } from './parts.ts';
-import { artifacts, errors, events, files, integrity, nodes, places, requests } from './summary-parts.ts';
+import { artifacts, errors, events, files, integrity, nodes, places, requests, webrtc } from './summary-parts.ts';
 
 export const endReason = schemaOf<EndReason>()(
   'EndReason',
@@ -129,6 +129,7 @@ export const summary = schemaOf<Summary>()(
     files,
     artifacts: artifacts.optional(),
     requests: requests.optional(),
+    webrtc: webrtc.optional(),
   }),
 );
 

@@ -5,7 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { exitWords } from '../../../../node/base/errors.ts';
 import { firstReason } from '../../../../node/report/first-reason.ts';
-import type { MetricSummary, NodeSummary, Summary } from '../../../../node/report/summary-types.ts';
+import type { MetricSummary, NodeSummary, Summary, WebrtcSummary } from '../../../../node/report/summary-types.ts';
 import { formatDuration } from '../../../../node/report/units.ts';
 import { isCutShort, outcomeOf } from '../../../scoreboard/outcome.ts';
 import type { RunRow } from '../../protocol.ts';
@@ -164,6 +164,7 @@ export function ReportView({ summary, children }: { summary: Summary; children?:
       {summary.categories.map(({ category, metrics }) => (
         <Category key={category} category={category} metrics={metrics} />
       ))}
+      {summary.webrtc !== undefined && <Webrtc {...summary.webrtc} />}
       <Rest summary={summary} />
     </article>
   );
@@ -201,6 +202,39 @@ function Category({ category, metrics }: { category: string; metrics: readonly M
         <Grid caption="Counters and rates" head={['Metric', 'What it is', 'Value', 'Detail']} texts={2} rows={others} />
       )}
     </Card>
+  );
+}
+
+function Webrtc({ besideBrowsers, worstPairs }: WebrtcSummary) {
+  return (
+    <>
+      {besideBrowsers.length > 0 && (
+        <Card title="Beside browsers" id="run-browsers">
+          {besideBrowsers.some(({ isAlike }) => !isAlike) && (
+            <p class="warn">The light participants are not to be believed: real browsers measured something else.</p>
+          )}
+          <Grid
+            caption="Medians and shares of browsers and light participants"
+            head={['Metric', 'Browsers', 'Light', 'May differ by', 'Result']}
+            rows={besideBrowsers.map(({ metric, unit, browsers, light, differenceMax, isAlike }) => [
+              metric,
+              ...[browsers, light, differenceMax].map((value) => formatUnit(value, unit)),
+              isAlike ? 'alike' : '✗ differ',
+            ])}
+          />
+        </Card>
+      )}
+      {worstPairs.length > 0 && (
+        <Card title="Worst pairs" id="run-pairs">
+          <Grid
+            caption="Who got the worst of whom"
+            head={['Publisher', 'Subscriber', 'Media', 'Worst five seconds, 1 to 5']}
+            texts={3}
+            rows={worstPairs.map(({ publisher, subscriber, media, score }) => [publisher, subscriber, media, formatUnit(score, 'mos')])}
+          />
+        </Card>
+      )}
+    </>
   );
 }
 

@@ -1,0 +1,56 @@
+// What a summary says of WebRTC beyond its metrics: the worst pairs, and whether light participants measured what real
+// browsers did in the same run. All groups of a type are taken together. A difference is a remark and decides no verdict.
+
+import type { Aggregate } from './aggregate.ts';
+import { createHistogram, merge, valueAtPercentile } from './histogram.ts';
+import type { MetricUnit } from './stats-types.ts';
+import type { GroupFacts } from './summary-facts.ts';
+import type { BesideBrowsers, WebrtcSummary } from './summary-types.ts';
+
+/** They may differ by `by`, or by this `share` of the browsers' figure if that is more. */
+const BOUNDS: readonly { metric: string; unit: MetricUnit; by: number; share: number }[] = [
+  { metric: 'webrtc_mos', unit: 'mos', by: 0.3, share: 0 },
+  { metric: 'webrtc_video_score', unit: 'mos', by: 0.5, share: 0 },
+  { metric: 'webrtc_frozen', unit: 'percent', by: 0.02, share: 0.5 },
+  { metric: 'webrtc_lost', unit: 'percent', by: 0.01, share: 0.5 },
+  { metric: 'webrtc_frame_rate', unit: 'count', by: 2, share: 0.25 },
+  { metric: 'webrtc_frame_height', unit: 'count', by: 0, share: 0.25 },
+  { metric: 'webrtc_rtt', unit: 'ms', by: 20, share: 0.5 },
+  { metric: 'webrtc_first_key_frame', unit: 'ms', by: 500, share: 0.5 },
+];
+/** The median of fewer is chance. */
+const SAMPLES_MIN = 3;
+
+/** The median of a trend, the share of a rate. */
+function figureOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
+  const histogram = createHistogram();
+  let pass = 0;
+  let total = 0;
+  for (const fold of aggregate.series.values()) {
+    if (fold.metric !== metric || !groups.has(fold.tags.group)) continue;
+    if (fold.kind === 'trend') merge(histogram, fold.histogram);
+    if (fold.kind !== 'rate') continue;
+    pass += fold.pass;
+    total += fold.total;
+  }
+  if (total > 0) return pass / total;
+  return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
+}
+
+/** Null where there is nothing to say. */
+export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
+  const groupsOf = (wanted: string): Set<string> => new Set(groups.filter(({ type }) => type === wanted).map(({ group }) => group));
+  const besideBrowsers = BOUNDS.flatMap(({ metric, unit, by, share }): BesideBrowsers[] => {
+    const browsers = figureOf(aggregate, metric, groupsOf('browser'));
+    const light = figureOf(aggregate, metric, groupsOf('webrtc'));
+    if (browsers === null || light === null) return [];
+    const differenceMax = Math.max(by, share * browsers);
+    return [{ metric, unit, browsers, light, differenceMax, isAlike: Math.abs(light - browsers) <= differenceMax }];
+  });
+  return aggregate.worstPairs.length + besideBrowsers.length === 0 ? null : { worstPairs: [...aggregate.worstPairs], besideBrowsers };
+}
+
+export function browserRemarks(webrtc: WebrtcSummary | null): string[] {
+  const unlike = webrtc?.besideBrowsers.filter(({ isAlike }) => !isAlike).map(({ metric }) => metric) ?? [];
+  return unlike.length === 0 ? [] : [`the light WebRTC participants are not to be believed: real browsers differ in ${unlike.join(', ')}`];
+}

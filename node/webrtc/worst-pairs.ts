@@ -1,0 +1,38 @@
+// The worst pairs of one group in one worker. It tells its node of a pair when it comes among them or gets worse, so most
+// seconds carry none. How they are ranked, here and for the swarm, is in report/pairs.ts.
+
+import { rankPair, seriesOfPair } from '../report/pairs.ts';
+import type { Series } from '../report/stats-types.ts';
+import type { PairSummary } from '../report/summary-types.ts';
+import type { PairQuality } from './types.ts';
+
+/** Publishers are named by the target. */
+const NAME_LENGTH_MAX = 80;
+
+export interface WorstPairs {
+  readonly add: (quality: PairQuality) => void;
+  /** For `EndpointFactory.takeSeries`. */
+  readonly takeSeries: () => Series[];
+}
+
+export function createWorstPairs(group: string): WorstPairs {
+  const worst: PairSummary[] = [];
+  let told: readonly PairSummary[] = [];
+  return {
+    add({ publisher, subscriber, kind, score }) {
+      if (!Number.isFinite(score)) return;
+      rankPair(worst, {
+        group,
+        publisher: publisher.slice(0, NAME_LENGTH_MAX),
+        subscriber,
+        media: kind,
+        score: Math.round(score * 100) / 100,
+      });
+    },
+    takeSeries() {
+      const news = worst.filter((pair) => !told.includes(pair));
+      told = [...worst];
+      return news.map(seriesOfPair);
+    },
+  };
+}

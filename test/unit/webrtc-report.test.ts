@@ -1,0 +1,86 @@
+// What a report says of WebRTC: the worst pairs on their way from workers to the terminal, and light ones beside browsers.
+
+import { expect, it } from 'vitest';
+import { createRng } from '../../node/base/rng.ts';
+import { rowsOf } from '../../node/outputs/rows.ts';
+import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { absorbWindow, createFamilies } from '../../node/report/metric-families.ts';
+import { createStatistics } from '../../node/report/stats.ts';
+import type { Series, Window } from '../../node/report/stats-types.ts';
+import { summarize } from '../../node/report/summary.ts';
+import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
+import { createWorstPairs } from '../../node/webrtc/worst-pairs.ts';
+import { summary as summaryShape } from '../../tools/console/schemas/summary.ts';
+import { renderSummary } from '../../tools/scoreboard/summary.ts';
+import { sampleFacts } from '../support/sample-run.ts';
+import { makeWindow } from '../support/windows.ts';
+
+function windowOf(series: readonly Series[], index = 0): Window {
+  const read = decodeWindow(encodeWindow({ ...makeWindow({ number: index + 1 }), series }));
+  return read.ok ? read.value : expect.fail(read.problems[0]?.message);
+}
+
+function reportOf(deltas: readonly Series[][]) {
+  const aggregate = createAggregate({ isWinner: () => true });
+  for (const window of deltas.map(windowOf)) absorb(aggregate, 'node', window);
+  const groups = ['browser', 'webrtc'].map((type) => ({ group: type, type, livesDue: 0, activePeakPlanned: 0 }));
+  const summary = summarize(aggregate, sampleFacts({ groups }));
+  summaryShape.parse(summary);
+  return { aggregate, summary, text: renderSummary(summary, { color: false, columns: 140 }).join('\n') };
+}
+
+it('finds the worst ten of 100,000 pairs on 200 workers, in any order, and keeps no series for them', () => {
+  const rng = createRng(18);
+  const lowest = new Float64Array(100_000).fill(5);
+  const workers = Array.from({ length: 200 }, () => createWorstPairs('room'));
+  const deltas = [1, 2].flatMap(() => {
+    for (let pair = 0; pair < lowest.length; pair++) {
+      const score = (100 + Math.max(rng.below(400), rng.below(400))) / 100;
+      lowest[pair] = Math.min(lowest[pair]!, score);
+      workers[pair % 200]!.add({ publisher: 'ann', subscriber: String(pair), kind: 'video', score });
+    }
+    return workers.map((worker) => worker.takeSeries());
+  });
+  const { aggregate, summary } = reportOf(deltas);
+  const pairs = summary.webrtc!.worstPairs;
+  expect(pairs.map(({ score }) => score)).toEqual([...lowest.toSorted().slice(0, 10)]);
+  for (const { subscriber, score } of pairs) expect(lowest[Number(subscriber)]).toBe(score);
+  expect(reportOf(deltas.toReversed()).summary.webrtc).toEqual(summary.webrtc);
+  expect(Math.max(...deltas.map(({ length }) => length))).toBe(10);
+  expect(aggregate.series.size).toBe(0);
+});
+
+it('tells of a pair only when it gets worse, shows it once, and keeps it from outputs', () => {
+  const worker = createWorstPairs('room');
+  const deltas = [3, 3, 4, Number.NaN, 2.5].map((score) => {
+    worker.add({ publisher: '\u001b[2Jann', subscriber: 'room-1', kind: 'audio', score });
+    return worker.takeSeries();
+  });
+  expect(deltas.map(({ length }) => length)).toEqual([1, 0, 0, 0, 1]);
+  const { text } = reportOf(deltas);
+  expect(text).toMatch(/score\n.*ann +room-1 +audio +2\.50?\n\n/);
+  expect(text).not.toContain('\u001b');
+  const outputsOf = (window: Window) => {
+    const families = createFamilies({ declarations: () => new Map() });
+    absorbWindow(families, window);
+    const source = { id: 'node', name: 'node', vendor: '', region: '' };
+    return [families.seriesCount, rowsOf({ source, run: 'run', window, startWallMs: 0, declarations: new Map() }).length];
+  };
+  expect(outputsOf(windowOf(deltas[0]!))).toEqual(outputsOf(windowOf([])));
+});
+
+it.each([
+  [[4.2, 4.2, 1], 1, null],
+  [[3.9, 3.9, 4.4], 0, 'webrtc_mos'],
+  [[1, 1], 10, 'webrtc_frozen'],
+])('browsers with MOS %j, frozen %i of 100, beside flawless light ones differ in %s', (scores, frozen, unlike) => {
+  const statistics = createStatistics();
+  for (const score of scores) statistics.trend('webrtc_mos', { group: 'browser' }).record(score);
+  for (const score of [4.4, 4.4, 4.4]) statistics.trend('webrtc_mos', { group: 'webrtc' }).record(score);
+  statistics.rate('webrtc_frozen', { group: 'browser' }).add(true, frozen);
+  for (const group of ['browser', 'webrtc']) statistics.rate('webrtc_frozen', { group }).add(false, 100 - frozen);
+  const { summary, text } = reportOf([statistics.snapshot().series]);
+  const remark = summary.verdict.reasons.find(({ code }) => code === 'remarks')?.message;
+  expect(remark?.split('differ in ')[1] ?? null).toBe(unlike);
+  expect(text).toContain(unlike === null ? 'the light ones agree' : 'the light ones are not to be believed');
+});
