@@ -5,14 +5,16 @@
 import { createDtmfDetector, type DtmfDetector } from '../wire/dtmf.ts';
 import type { RtcpPacket } from '../wire/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
-import { createSrtpReceiver, createSrtpSender, type SrtpReceiver, type SrtpSender } from '../wire/srtp.ts';
+import { SrtpReceiver, SrtpSender } from '../wire/srtp.ts';
 import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from './demux.ts';
 import { DigitQueue } from './digit-queue.ts';
 import type { EnginePort } from './engine-port.ts';
 import { BYTES_RECEIVED, IS_RECEIVING, OCTETS_SENT, PACKETS_SENT, REMOTE, type StreamRows } from './engine-rows.ts';
 import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
+import { quickestCipher } from './openssl.ts';
 import type { CompiledScript, Pacer } from './pacer.ts';
 import type { PacketNetwork, PayloadStore } from './packet-batch.ts';
+import { PacketScratch } from './packet-scratch.ts';
 import { type IntervalFacts, QualityMeter } from './quality.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from './receive-stats.ts';
@@ -52,7 +54,7 @@ export interface StreamParts {
 }
 
 /** SRTP works on a copy, so that stored payloads stay what they are. */
-const scratch = Buffer.alloc(PACKET_BYTES_MAX);
+const scratch = new PacketScratch(PACKET_BYTES_MAX);
 
 export class EngineStream implements MediaStream {
   readonly id: number;
@@ -96,8 +98,8 @@ export class EngineStream implements MediaStream {
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
-    this.#srtpSender = srtp === null ? null : createSrtpSender(srtp.send);
-    this.srtpReceiver = srtp === null ? null : createSrtpReceiver(srtp.receive);
+    this.#srtpSender = srtp === null ? null : new SrtpSender(srtp.send, quickestCipher());
+    this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, quickestCipher());
     const { onDtmf } = init;
     this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(this.#clockRateHz(), onDtmf);
     this.remote = parts.network.address(remote.host, remote.port);
@@ -155,15 +157,16 @@ export class EngineStream implements MediaStream {
   }
 
   #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array): void {
-    scratch[0] = 0x80;
-    scratch[1] = markerAndType;
-    scratch.writeUInt16BE(sequence & 0xffff, 2);
-    scratch.writeInt32BE(timestamp | 0, 4);
-    scratch.writeInt32BE(this.ssrc | 0, 8);
-    scratch.set(payload, RTP_HEADER_BYTES);
+    const { bytes, view } = scratch;
+    bytes[0] = 0x80;
+    bytes[1] = markerAndType;
+    view.setUint16(2, sequence);
+    view.setInt32(4, timestamp);
+    view.setInt32(8, this.ssrc);
+    bytes.set(payload, RTP_HEADER_BYTES);
     let length = RTP_HEADER_BYTES + payload.length;
-    if (this.#srtpSender !== null) length = this.#srtpSender.protectInPlace(scratch, 0, length);
-    this.port.rtpSocket.send(scratch.subarray(0, length), this.remote);
+    if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
+    this.port.rtpSocket.send(scratch.head(length), this.remote);
     const { rows } = this.#parts;
     rows.add(this.id, PACKETS_SENT, 1);
     rows.add(this.id, OCTETS_SENT, payload.length);
@@ -281,7 +284,9 @@ export class EngineStream implements MediaStream {
   }
 
   #sendRtcp(bytes: Uint8Array): void {
-    this.port.rtcpSocket.send(this.#srtpSender === null ? bytes : this.#srtpSender.protectRtcp(bytes), this.#remoteRtcp);
+    scratch.bytes.set(bytes);
+    const length = this.#srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
+    this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
   }
 
   #reportFacts(nowMs: number): ReportFacts {

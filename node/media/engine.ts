@@ -233,7 +233,7 @@ class Engine implements MediaEngine, PacketSink {
     const counts = this.#counts[row[at + COUNTS] as number] as SeriesCounts;
     let length = wireLength;
     if (row[at + IS_PROTECTED] === 1) {
-      length = this.#streams[id]?.srtpReceiver?.unprotectInPlace(bytes, offset, wireLength) ?? -1;
+      length = this.#streams[id]?.srtpReceiver?.unprotect(bytes, offset, wireLength) ?? -1;
       if (length < 0) return counts.reject('auth');
     }
     let payloadStart = offset + RTP_HEADER_BYTES;
@@ -285,15 +285,15 @@ class Engine implements MediaEngine, PacketSink {
 
   #receiveRtcp(port: EnginePort, offset: number, length: number, from: number, atMs: number): void {
     if (length < 8) return port.counts?.reject('rtcp');
-    // A copy: SRTCP is opened out of place, and callbacks may see it later.
+    // A copy: callbacks may see it later.
     let bytes: Uint8Array = this.#received.slice(offset, offset + length);
     const sender = this.#view.getUint32(offset + 4);
     const reporter = this.#demux.ofReporter(port.id, from, sender);
     const reporting = reporter === undefined ? undefined : this.#streams[reporter.id];
     if (reporting?.srtpReceiver) {
-      const opened = reporting.srtpReceiver.unprotectRtcp(bytes);
-      if (opened === null) return reporting.counts.reject('auth');
-      bytes = opened;
+      const opened = reporting.srtpReceiver.unprotectRtcp(bytes, 0, length);
+      if (opened < 0) return reporting.counts.reject('auth');
+      bytes = bytes.subarray(0, opened);
     }
     const parsed = parseRtcp(bytes);
     const counts = reporting?.counts ?? port.counts;

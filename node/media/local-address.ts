@@ -15,6 +15,6 @@ export function localAddressToward(host: string, port: number): Promise<string> 
       else reject(error);
     };
     socket.once('error', finish);
-    socket.connect(port, host, () => finish(null));
+    socket.connect(port, host, (error?: Error) => finish(error ?? null));
   });
 }

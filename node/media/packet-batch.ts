@@ -73,6 +73,8 @@ export interface PacketNetwork extends UdpNetwork {
   readonly openPackets: (init: PacketSocketInit) => Promise<PacketSocket>;
   readonly storePayloads: (payloads: readonly Uint8Array[]) => PayloadStore;
   readonly addressAt: (index: number) => NetAddress;
+  /** Within the sink's call: who sent the packet at this offset, known from now on. Null: there is no room for another address. */
+  readonly senderAt: (offset: number) => NetAddress | null;
   /** Returns how to leave. */
   readonly joinTurns: (part: TurnPart) => () => void;
   /** The next turn is wanted now: something became due earlier than the parts said. */

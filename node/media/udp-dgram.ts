@@ -32,6 +32,8 @@ export class DgramNetwork implements PacketNetwork {
   readonly #open = new Set<Socket>();
   readonly #turns: Turns;
   #sink: PacketSink | null = null;
+  #senderHost = '';
+  #senderPort = 0;
   #packetsSent = 0;
   #packetsReceived = 0;
 
@@ -44,6 +46,14 @@ export class DgramNetwork implements PacketNetwork {
   readonly addressAt = (index: number): NetAddress => this.#addresses.at(index);
   readonly wake = (): void => this.#turns.wake();
   readonly turn = (): void => this.#turns.turn();
+
+  senderAt(): NetAddress | null {
+    try {
+      return this.#addresses.intern(this.#senderHost, this.#senderPort);
+    } catch {
+      return null;
+    }
+  }
 
   storePayloads(payloads: readonly Uint8Array[]): PayloadStore {
     const offsets = new Uint32Array(payloads.length + 1);
@@ -81,6 +91,8 @@ export class DgramNetwork implements PacketNetwork {
     const take = (bytes: Uint8Array, host: string, port: number): void => {
       this.received.set(bytes.subarray(0, PACKET_BYTES_MAX));
       const length = bytes.length > PACKET_BYTES_MAX ? -PACKET_BYTES_MAX : bytes.length;
+      this.#senderHost = host;
+      this.#senderPort = port;
       this.#sink?.packet(init.tag, 0, length, this.#addresses.lookUp(host, port), this.#nowMs());
     };
     const socket = await this.#bind({ ...init, take });

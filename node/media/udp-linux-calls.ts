@@ -43,21 +43,27 @@ let known: LinuxCalls | null | undefined;
 
 /** Null where koffi has no addon for this machine, or it is no Linux whose layouts we know. */
 export function linuxCalls(): LinuxCalls | null {
-  if (known === undefined) known = isKnownLayout() ? load() : null;
+  if (known === undefined) known = load();
   return known;
 }
 
 const isKnownLayout = (): boolean => process.platform === 'linux' && architectures.has(process.arch) && endianness() === 'LE';
 
-function load(): LinuxCalls | null {
-  let koffi: typeof Koffi;
+/** Null as for `linuxCalls`. */
+export function loadKoffi(): typeof Koffi | null {
+  if (!isKnownLayout()) return null;
   try {
     // Not an import: where the addon is missing, importing it would end the process; and a bundle finds the package
     // beside itself.
-    koffi = createRequire(import.meta.url)('koffi') as typeof Koffi;
+    return createRequire(import.meta.url)('koffi') as typeof Koffi;
   } catch {
     return null;
   }
+}
+
+function load(): LinuxCalls | null {
+  const koffi = loadKoffi();
+  if (koffi === null) return null;
   const libc = koffi.load(null);
   const names = new Map(Object.entries(constants.errno).map(([name, number]) => [number as number, name]));
   return {

@@ -51,6 +51,8 @@ export interface Receiver {
   lengthAt(slot: number): number;
   /** Index of the sender's address, -1 when unknown. */
   fromAt(slot: number): number;
+  /** The same for the packet at an offset, and made where it is unknown; -1 when the table is full. */
+  addSender(offset: number): number;
   /** Clock time. */
   receivedAtMs(slot: number): number;
   /** The socket's drop counter as of this packet; -1 when the kernel did not say (none yet). */
@@ -101,6 +103,7 @@ export function createReceiver({ calls, addresses, nowMs, slots, slotBytes, unkn
       return ((words[header + MSG_FLAGS] as number) & MSG_TRUNC) === 0 ? length : -length;
     },
     fromAt: (slot) => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, look),
+    addSender: (offset) => readSockaddr(arena, namesAt + ((offset - bytesAt) / slotBytes) * SOCKADDR_BYTES, addresses.add),
     receivedAtMs: (slot) => stamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
     dropsAt(slot) {
       const length = words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] as number;

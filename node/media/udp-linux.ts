@@ -93,6 +93,11 @@ export class LinuxNetwork implements PacketNetwork {
   readonly wake = (): void => this.#turns.wake();
   readonly turn = (): void => this.#turns.turn();
 
+  senderAt(offset: number): NetAddress | null {
+    const index = this.#media.addSender(offset);
+    return index < 0 ? null : this.#addresses.at(index);
+  }
+
   storePayloads(payloads: readonly Uint8Array[]): PayloadStore {
     return storeInArena(this.#calls, payloads);
   }

@@ -1,9 +1,31 @@
-// Keys and keystream of SRTP: session keys from a master key (RFC 3711, 4.3, key derivation rate 0) and AES in counter
-// mode (4.1.1). A call into node:crypto costs as much as a kilobyte of AES, so each session keeps one AES-128-ECB
-// cipher, feeds it the counter blocks of several packets to come, and takes the keystream out of that store. Which
-// packet has which index is srtp.ts.
+// Keys and ciphers of SRTP: session keys from a master key (RFC 3711, 4.3, key derivation rate 0), what a cipher must do,
+// and one for machines where media/openssl.ts cannot be had. That one has AES in counter mode (4.1.1) only. A call into
+// node:crypto costs as much as a kilobyte of AES, so it feeds one AES-128-ECB cipher the counter blocks of several
+// packets to come, and takes the keystream out of that store. Which packet has which index is srtp.ts.
 
 import { createCipheriv } from 'node:crypto';
+import { assert } from '../base/assert.ts';
+import { createAuthenticator, TAG_BYTES } from './srtp-auth.ts';
+
+/** `rtcpTagAt`, `rtcpIndexAt`: where these stand behind an RTCP packet (RFC 7714, 9.2; RFC 3711, 3.4). */
+export const SUITES = {
+  AEAD_AES_128_GCM: { saltBytes: 12, tagBytes: 16, rtcpTagAt: 0, rtcpIndexAt: 16 },
+  AES_CM_128_HMAC_SHA1_80: { saltBytes: 14, tagBytes: TAG_BYTES, rtcpTagAt: 4, rtcpIndexAt: 0 },
+} as const;
+
+export type Suite = keyof typeof SUITES;
+
+/**
+ * Works on a packet where it stands: bytes[start, payload) stay readable, bytes[payload, end) are secret, the tag is at
+ * `tagAt`. `suffix`: the rollover counter of RTP, or the word with the index of RTCP.
+ */
+export interface PacketCipher {
+  seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void;
+  /** False: not authentic, and the payload may be spoiled. */
+  open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): boolean;
+}
+
+export type CipherMaker = (suite: Suite, keys: SessionKeys, isRtcp: boolean) => PacketCipher;
 
 type Cipher = ReturnType<typeof createCipheriv>;
 
@@ -18,7 +40,7 @@ export interface SessionKeys {
 }
 
 const BLOCK_BYTES = 16;
-const MASTER_KEY_BYTES = 16;
+export const MASTER_KEY_BYTES = 16;
 const SALT_BYTES = 14;
 
 function ecb(key: Uint8Array): Cipher {
@@ -27,7 +49,7 @@ function ecb(key: Uint8Array): Cipher {
   return cipher;
 }
 
-/** Session keys for RTP (labels 0 to 2) and RTCP (3 to 5). `keyAndSalt`: 30 bytes. */
+/** Session keys for RTP (labels 0 to 2) and RTCP (3 to 5). `keyAndSalt`: 30 bytes, or 28 for GCM. */
 export function deriveKeys(keyAndSalt: Uint8Array): { readonly rtp: SessionKeys; readonly rtcp: SessionKeys } {
   const salt = keyAndSalt.subarray(MASTER_KEY_BYTES, MASTER_KEY_BYTES + SALT_BYTES);
   /** Of each label two blocks: 32 bytes, of which the authentication key takes 20. */
@@ -96,3 +118,20 @@ export function createKeystream({ cipher: key, salt }: Pick<SessionKeys, 'cipher
     }
   };
 }
+
+export const portableCipher: CipherMaker = (suite, keys) => {
+  assert(suite === 'AES_CM_128_HMAC_SHA1_80', 'the one suite that needs no OpenSSL');
+  const keystream = createKeystream(keys);
+  const authenticator = createAuthenticator(keys.auth);
+  return {
+    seal(bytes, start, payload, end, ssrc, index, suffix, tagAt) {
+      keystream(bytes, payload, end, ssrc, index);
+      authenticator.sign(bytes, start, end, suffix, tagAt);
+    },
+    open(bytes, start, payload, end, ssrc, index, suffix, tagAt) {
+      if (!authenticator.verify(bytes, start, end, suffix, tagAt)) return false;
+      keystream(bytes, payload, end, ssrc, index);
+      return true;
+    },
+  };
+};

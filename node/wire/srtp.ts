@@ -1,61 +1,41 @@
-// SRTP and SRTCP with AES_CM_128_HMAC_SHA1_80 (RFC 3711): protects what we send, and opens what came - authentic, not
-// seen before - in place, so that the packet engine can work in its arenas. No key identifiers, no rekeying, no other
-// suite: SDP (sdp-negotiate.ts) accepts no line that needs them. A sender has one SSRC at a time; a receiver keeps a
-// rollover counter and a replay window for each SSRC.
+// SRTP and SRTCP (RFC 3711, and RFC 7714 for GCM): protects what we send, and opens what came - authentic, not seen
+// before - in place, so that the packet engine can work in its arenas. It decides which packet has which index, for each
+// SSRC; the cipher is handed in. No key identifiers and no rekeying: SDP (sdp-negotiate.ts) accepts no line that needs them.
 
 import { assert } from '../base/assert.ts';
-import { type Authenticator, createAuthenticator, TAG_BYTES } from './srtp-auth.ts';
-import { createKeystream, deriveKeys, type Keystream, type SessionKeys } from './srtp-cipher.ts';
+import { type CipherMaker, deriveKeys, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from './srtp-cipher.ts';
 
-/** Keys of one direction, RFC 4568 inline: master key (16 bytes) and salt (14). */
-export interface SrtpKey {
-  readonly suite: 'AES_CM_128_HMAC_SHA1_80';
+/** Of one direction: 16 bytes, and the salt of the suite. */
+export interface MasterKey {
+  readonly suite: Suite;
   readonly keyAndSalt: Uint8Array;
 }
 
-/** What protection adds to a packet. */
-export const SRTP_OVERHEAD_BYTES = TAG_BYTES;
-export const SRTCP_OVERHEAD_BYTES = 4 + TAG_BYTES;
+/** One that stands in SDP (RFC 4568). */
+export interface SrtpKey extends MasterKey {
+  readonly suite: 'AES_CM_128_HMAC_SHA1_80';
+}
 
 /** Results of opening a packet beside its length: counted by kind. */
 export const SRTP_MALFORMED = -1;
 export const SRTP_NOT_AUTHENTIC = -2;
 export const SRTP_REPLAYED = -3;
 
-export interface SrtpSender {
-  /**
-   * Protects the RTP packet at bytes[start, start + length) where it stands and returns its new length, 10 more: that
-   * room must be there. Sequence numbers must go up, a little disorder apart, and should begin below 32,768: else a
-   * receiver that misses the first packets may take the wrong rollover counter (RFC 3711, 3.3.1).
-   */
-  readonly protectInPlace: (bytes: Uint8Array, start: number, length: number) => number;
-  /** A protected copy. */
-  readonly protect: (packet: Uint8Array) => Uint8Array;
-  /** A protected copy of a compound RTCP packet. */
-  readonly protectRtcp: (packet: Uint8Array) => Uint8Array;
-}
-
-export interface SrtpReceiver {
-  /**
-   * Opens the packet at bytes[start, start + length) where it stands: its length without protection, or one of
-   * SRTP_MALFORMED ... (bytes untouched).
-   */
-  readonly unprotectInPlace: (bytes: Uint8Array, start: number, length: number) => number;
-  /** An opened copy; null: malformed, not authentic or replayed. */
-  readonly unprotect: (packet: Uint8Array) => Uint8Array | null;
-  readonly unprotectRtcp: (packet: Uint8Array) => Uint8Array | null;
-}
-
 const RTP_HEADER_BYTES = 12;
 /** Sender's packet type and SSRC stay readable (RFC 3711, 3.4). */
 const RTCP_CLEAR_BYTES = 8;
-/** Bound on SSRCs of one peer: each new authentic one beyond it forgets the oldest. */
-const SSRC_COUNT_MAX = 16;
-/** Packets behind the newest that can still be told from replays (RFC 3711, 3.3.2: at least 64). */
-const REPLAY_WINDOW = 64;
+const RTCP_INDEX_BYTES = 4;
+/** A bit that says "encrypted" stands before the 31 of the index. */
+const ENCRYPTED = 1 << 31;
+/** Bound on the SSRCs of one direction: each new one beyond it forgets the one that has been silent longest. */
+export const SSRC_COUNT_MAX = 1_024;
+/** Packets behind the newest that can still be told from replays. As in browsers: a retransmission of video must fit. */
+export const REPLAY_WINDOW = 1_024;
 
 const uint16 = (bytes: Uint8Array, at: number): number => ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
-const uint32 = (bytes: Uint8Array, at: number): number => (uint16(bytes, at) * 0x1_0000 + uint16(bytes, at + 2)) >>> 0;
+/** Signed, because those are no objects of the heap. */
+const int32 = (bytes: Uint8Array, at: number): number => (uint16(bytes, at) << 16) | uint16(bytes, at + 2);
+const rolloversOf = (index: number): number => Math.floor(index / 0x1_0000);
 
 /**
  * Where the payload of the RTP packet in bytes[start, end) begins, after CSRCs and extension; -1 when it is no RTP
@@ -82,145 +62,158 @@ function indexOf(highest: number, sequence: number): number {
   return index < 0 ? index + 0x1_0000 : index;
 }
 
-/** What was received of one SSRC: `seen[index mod 64]` is the last index in that place. */
-interface Window {
+interface Source {
   highest: number;
-  readonly seen: Float64Array;
+  /** By the count of all packets. */
+  lastUse: number;
+  /** A ring with a bit for each index; made with the first gap. Until then all from `first` to `highest` have come. */
+  seen: Uint8Array | null;
+  readonly first: number;
 }
 
-const newWindow = (highest: number): Window => ({ highest, seen: new Float64Array(REPLAY_WINDOW).fill(-1) });
-
-const isReplay = ({ highest, seen }: Window, index: number): boolean =>
-  index <= highest - REPLAY_WINDOW || seen[index % REPLAY_WINDOW] === index;
-
-function accept(windows: Map<number, Window>, ssrc: number, window: Window, index: number): void {
-  window.seen[index % REPLAY_WINDOW] = index;
-  if (index > window.highest) window.highest = index;
-  if (windows.has(ssrc)) return;
-  if (windows.size === SSRC_COUNT_MAX) windows.delete(windows.keys().next().value as number);
-  windows.set(ssrc, window);
+function mark(seen: Uint8Array, index: number, bit: 0 | 1): void {
+  const at = (index % REPLAY_WINDOW) >> 3;
+  seen[at] = ((seen[at] as number) & ~(1 << (index & 7))) | (bit << (index & 7));
 }
 
-/** `key.keyAndSalt`: 30 bytes. */
-export function createSrtpSender(key: SrtpKey): SrtpSender {
-  const keys = deriveKeys(key.keyAndSalt);
-  const keystream = createKeystream(keys.rtp);
-  const authenticator = createAuthenticator(keys.rtp.auth);
-  let senderSsrc = -1;
-  let highest = 0;
+function isReplay(source: Source | undefined, index: number): boolean {
+  if (source === undefined || index > source.highest) return false;
+  if (index <= source.highest - REPLAY_WINDOW) return true;
+  if (source.seen === null) return index >= source.first;
+  return (((source.seen[(index % REPLAY_WINDOW) >> 3] as number) >> (index & 7)) & 1) === 1;
+}
 
-  function protectInPlace(bytes: Uint8Array, start: number, length: number): number {
+function noteSeen(source: Source, index: number): void {
+  const { first, highest } = source;
+  if (source.seen === null) {
+    if (index === highest + 1) return;
+    source.seen = new Uint8Array(REPLAY_WINDOW / 8);
+    for (let came = Math.max(first, highest - REPLAY_WINDOW); came <= highest; came++) mark(source.seen, came, 1);
+  }
+  for (let missed = Math.max(highest + 1, index - REPLAY_WINDOW); missed < index; missed++) mark(source.seen, missed, 0);
+  mark(source.seen, index, 1);
+}
+
+/** One kind of packet in one direction. */
+class Flow {
+  readonly sources = new Map<number, Source>();
+  readonly #make: () => PacketCipher;
+  #cipher: PacketCipher | null = null;
+  #uses = 0;
+
+  constructor(maker: CipherMaker, suite: Suite, keys: SessionKeys, isRtcp: boolean) {
+    this.#make = () => maker(suite, keys, isRtcp);
+  }
+
+  /** Made with the first packet: many flows never have one. */
+  get cipher(): PacketCipher {
+    this.#cipher ??= this.#make();
+    return this.#cipher;
+  }
+
+  advance(ssrc: number, source: Source | undefined, index: number): void {
+    if (source === undefined) return this.#add(ssrc, index);
+    source.lastUse = this.#uses++;
+    if (index > source.highest) source.highest = index;
+  }
+
+  #add(ssrc: number, index: number): void {
+    const { sources } = this;
+    if (sources.size === SSRC_COUNT_MAX) {
+      const [stalest] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
+      sources.delete(stalest);
+    }
+    sources.set(ssrc, { highest: index, lastUse: this.#uses++, seen: null, first: index });
+  }
+}
+
+/** Protects the packet at bytes[start, start + length) where it stands and returns its new length: that room must be there. */
+export class SrtpSender {
+  readonly #layout: (typeof SUITES)[Suite];
+  readonly #rtp: Flow;
+  readonly #rtcp: Flow;
+  /** One count for all SSRCs: a receiver only asks that it goes up. */
+  #rtcpIndex = 0;
+
+  constructor({ suite, keyAndSalt }: MasterKey, maker: CipherMaker = portableCipher) {
+    const keys = deriveKeys(keyAndSalt);
+    this.#layout = SUITES[suite];
+    this.#rtp = new Flow(maker, suite, keys.rtp, false);
+    this.#rtcp = new Flow(maker, suite, keys.rtcp, true);
+  }
+
+  /**
+   * Sequence numbers go up, retransmissions apart, and should begin below 32,768: else a receiver that misses the first
+   * packets may take the wrong rollover counter (RFC 3711, 3.3.1).
+   */
+  protect(bytes: Uint8Array, start: number, length: number): number {
+    const { tagBytes } = this.#layout;
     const end = start + length;
     const payload = payloadStart(bytes, start, end);
-    assert(payload >= 0 && end + TAG_BYTES <= bytes.length, 'an RTP packet with room for its tag');
-    const ssrc = uint32(bytes, start + 8);
+    assert(payload >= 0 && end + tagBytes <= bytes.length, 'an RTP packet with room for its tag');
+    const ssrc = int32(bytes, start + 8);
     const sequence = uint16(bytes, start + 2);
-    if (ssrc !== senderSsrc) {
-      senderSsrc = ssrc;
-      highest = sequence;
-    }
-    const index = indexOf(highest, sequence);
-    if (index > highest) highest = index;
-    keystream(bytes, payload, end, ssrc, index);
-    authenticator.sign(bytes, start, end, Math.floor(index / 0x1_0000), end);
-    return length + TAG_BYTES;
+    const source = this.#rtp.sources.get(ssrc);
+    const index = indexOf(source?.highest ?? sequence, sequence);
+    this.#rtp.advance(ssrc, source, index);
+    this.#rtp.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
+    return length + tagBytes;
   }
 
-  return {
-    protectInPlace,
-    protect(packet) {
-      const bytes = Buffer.allocUnsafe(packet.length + TAG_BYTES);
-      bytes.set(packet);
-      protectInPlace(bytes, 0, packet.length);
-      return bytes;
-    },
-    protectRtcp: createRtcpProtector(keys.rtcp),
-  };
+  protectRtcp(bytes: Uint8Array, start: number, length: number): number {
+    const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.#layout;
+    const end = start + length;
+    assert(length >= RTCP_CLEAR_BYTES && end + RTCP_INDEX_BYTES + tagBytes <= bytes.length, 'an RTCP packet with room for its tag');
+    const index = this.#rtcpIndex;
+    const word = ENCRYPTED | index;
+    this.#rtcpIndex = (index + 1) & ~ENCRYPTED;
+    for (let byte = 0; byte < RTCP_INDEX_BYTES; byte++) bytes[end + rtcpIndexAt + byte] = word >> (24 - 8 * byte);
+    this.#rtcp.cipher.seal(bytes, start, start + RTCP_CLEAR_BYTES, end, int32(bytes, start + 4), index, word, end + rtcpTagAt);
+    return length + RTCP_INDEX_BYTES + tagBytes;
+  }
 }
 
-interface RtcpSession {
-  readonly keystream: Keystream;
-  readonly authenticator: Authenticator;
-}
+/** Opens the packet at bytes[start, start + length) where it stands: its length without protection, or one of SRTP_MALFORMED ... */
+export class SrtpReceiver {
+  readonly #layout: (typeof SUITES)[Suite];
+  readonly #rtp: Flow;
+  readonly #rtcp: Flow;
 
-/** RTCP is a packet in some seconds: its cipher is made with the first. */
-function lazyRtcpSession(keys: SessionKeys): () => RtcpSession {
-  let session: RtcpSession | null = null;
-  return () => {
-    session ??= { keystream: createKeystream(keys), authenticator: createAuthenticator(keys.auth) };
-    return session;
-  };
-}
+  constructor({ suite, keyAndSalt }: MasterKey, maker: CipherMaker = portableCipher) {
+    const keys = deriveKeys(keyAndSalt);
+    this.#layout = SUITES[suite];
+    this.#rtp = new Flow(maker, suite, keys.rtp, false);
+    this.#rtcp = new Flow(maker, suite, keys.rtcp, true);
+  }
 
-/** A bit that says "encrypted" stands before the 31 of the index (RFC 3711, 3.4). */
-const ENCRYPTED = 0x8000_0000;
-
-function createRtcpProtector(keys: SessionKeys): (packet: Uint8Array) => Uint8Array {
-  const session = lazyRtcpSession(keys);
-  let index = 0;
-  return (packet) => {
-    assert(packet.length >= RTCP_CLEAR_BYTES, 'an RTCP packet');
-    const { keystream, authenticator } = session();
-    const end = packet.length;
-    const bytes = Buffer.allocUnsafe(end + SRTCP_OVERHEAD_BYTES);
-    bytes.set(packet);
-    keystream(bytes, RTCP_CLEAR_BYTES, end, uint32(bytes, 4), index);
-    bytes.writeUInt32BE(ENCRYPTED + index, end);
-    authenticator.sign(bytes, 0, end, ENCRYPTED + index, end + 4);
-    index = (index + 1) % ENCRYPTED;
-    return bytes;
-  };
-}
-
-/** `key.keyAndSalt`: 30 bytes. */
-export function createSrtpReceiver(key: SrtpKey): SrtpReceiver {
-  const keys = deriveKeys(key.keyAndSalt);
-  const keystream = createKeystream(keys.rtp);
-  const authenticator = createAuthenticator(keys.rtp.auth);
-  const windows = new Map<number, Window>();
-
-  function unprotectInPlace(bytes: Uint8Array, start: number, length: number): number {
-    const end = start + length - TAG_BYTES;
+  unprotect(bytes: Uint8Array, start: number, length: number): number {
+    const end = start + length - this.#layout.tagBytes;
     const payload = payloadStart(bytes, start, end);
     if (payload < 0) return SRTP_MALFORMED;
-    const ssrc = uint32(bytes, start + 8);
+    const ssrc = int32(bytes, start + 8);
     const sequence = uint16(bytes, start + 2);
-    const window = windows.get(ssrc) ?? newWindow(sequence);
-    const index = indexOf(window.highest, sequence);
-    if (isReplay(window, index)) return SRTP_REPLAYED;
-    if (!authenticator.verify(bytes, start, end, Math.floor(index / 0x1_0000), end)) return SRTP_NOT_AUTHENTIC;
-    accept(windows, ssrc, window, index);
-    keystream(bytes, payload, end, ssrc, index);
-    return length - TAG_BYTES;
+    const source = this.#rtp.sources.get(ssrc);
+    const index = indexOf(source?.highest ?? sequence, sequence);
+    if (isReplay(source, index)) return SRTP_REPLAYED;
+    if (!this.#rtp.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
+    if (source !== undefined) noteSeen(source, index);
+    this.#rtp.advance(ssrc, source, index);
+    return end - start;
   }
 
-  return {
-    unprotectInPlace,
-    unprotect(packet) {
-      const bytes = Buffer.allocUnsafe(packet.length);
-      bytes.set(packet);
-      const length = unprotectInPlace(bytes, 0, packet.length);
-      return length < 0 ? null : bytes.subarray(0, length);
-    },
-    unprotectRtcp: createRtcpOpener(keys.rtcp),
-  };
-}
-
-function createRtcpOpener(keys: SessionKeys): (packet: Uint8Array) => Uint8Array | null {
-  const session = lazyRtcpSession(keys);
-  const windows = new Map<number, Window>();
-  return (packet) => {
-    const end = packet.length - SRTCP_OVERHEAD_BYTES;
-    if (end < RTCP_CLEAR_BYTES || (packet[0] as number) >> 6 !== 2) return null;
-    const { keystream, authenticator } = session();
-    const ssrc = uint32(packet, 4);
-    const word = uint32(packet, end);
-    const index = word % ENCRYPTED;
-    const window = windows.get(ssrc) ?? newWindow(index);
-    if (isReplay(window, index) || !authenticator.verify(packet, 0, end, word, end + 4)) return null;
-    accept(windows, ssrc, window, index);
-    const bytes = Buffer.from(packet.subarray(0, end));
-    if (word >= ENCRYPTED) keystream(bytes, RTCP_CLEAR_BYTES, end, ssrc, index);
-    return bytes;
-  };
+  unprotectRtcp(bytes: Uint8Array, start: number, length: number): number {
+    const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.#layout;
+    const end = start + length - RTCP_INDEX_BYTES - tagBytes;
+    if (end - start < RTCP_CLEAR_BYTES || (bytes[start] as number) >> 6 !== 2) return SRTP_MALFORMED;
+    const ssrc = int32(bytes, start + 4);
+    const word = int32(bytes, end + rtcpIndexAt);
+    const index = word & ~ENCRYPTED;
+    const source = this.#rtcp.sources.get(ssrc);
+    if (isReplay(source, index)) return SRTP_REPLAYED;
+    const payload = (word & ENCRYPTED) === 0 ? end : start + RTCP_CLEAR_BYTES;
+    if (!this.#rtcp.cipher.open(bytes, start, payload, end, ssrc, index, word, end + rtcpTagAt)) return SRTP_NOT_AUTHENTIC;
+    if (source !== undefined) noteSeen(source, index);
+    this.#rtcp.advance(ssrc, source, index);
+    return end - start;
+  }
 }

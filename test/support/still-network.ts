@@ -33,6 +33,7 @@ export function createStillNetwork(): StillNetwork {
     received,
     address: addresses.intern,
     addressAt: addresses.at,
+    senderAt: () => null,
     counters: () => ({ packetsSent: sentCount, packetsReceived: 0, sendFailures: new Map(), receiveDrops: 0 }),
     setSink(given) {
       sink = given;

@@ -1,0 +1,477 @@
+// The OpenSSL inside the node binary, called through koffi: the ciphers of SRTP without an object for each packet, and
+// the DTLS handshake, which Node does not offer. No pointer leaves this file and every range is checked before it
+// crosses, because a wrong one ends the process without a word. Public functions of OpenSSL 3 only. Its queue of errors
+// is also node:crypto's, so it is left empty.
+
+import { generateKeyPairSync, randomInt } from 'node:crypto';
+import type Koffi from 'koffi';
+import { assert } from '../base/assert.ts';
+import { type CipherMaker, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from '../wire/srtp-cipher.ts';
+import { loadKoffi } from './udp-linux-calls.ts';
+
+/** What is left of a handshake. */
+export interface DtlsSession {
+  /** Null: none in common. */
+  readonly suite: Suite | null;
+  /** RFC 5764, 4.2: both keys, then both salts, the client's first; as long as the longest suite needs it. */
+  readonly keyingMaterial: Uint8Array;
+  /** DER. */
+  readonly peerCertificate: Uint8Array;
+  /** Master secret (48 bytes), the server's random and the client's (32 each). */
+  readonly secrets: Uint8Array;
+  /** Our close_notify as a record, for when we leave. */
+  readonly farewell: Uint8Array;
+}
+
+export interface DtlsStep {
+  /** To be sent; none is longer than DTLS_MTU_BYTES. */
+  readonly records: Uint8Array;
+  /** A text says why it failed. Unless null, the handshake is over and has been freed. */
+  readonly outcome: DtlsSession | string | null;
+}
+
+/** DTLS 1.2 with AES-128-GCM, which every WebRTC peer must have (RFC 8827, 6.5). Holds 80 kB until it is freed. */
+export interface DtlsHandshake {
+  /** Without a datagram: begins, or repeats a flight whose time is up. */
+  step(datagram: Uint8Array | null): DtlsStep;
+  free(): void;
+}
+
+export interface OpenSsl {
+  readonly cipher: CipherMaker;
+  /** Ours, DER: self-signed, one for the process. */
+  certificate(): Uint8Array;
+  /** `suites`: by preference. */
+  handshake(isClient: boolean, suites: readonly Suite[]): DtlsHandshake;
+}
+
+export const DTLS_MTU_BYTES = 1_200;
+
+/** The result, then the parameters: `p` a pointer or another number of 64 bits, `i` an int, `s` a text, `v` nothing. */
+const SIGNATURES = {
+  ASN1_INTEGER_set: 'i pp',
+  BIO_ctrl: 'p pipp',
+  BIO_new: 'p p',
+  BIO_read: 'i ppi',
+  BIO_s_mem: 'p',
+  BIO_write: 'i ppi',
+  d2i_AutoPrivateKey: 'p ppp',
+  DTLS_method: 'p',
+  DTLS_set_timer_cb: 'v pp',
+  ERR_clear_error: 'v',
+  ERR_get_error: 'p',
+  ERR_reason_error_string: 's p',
+  EVP_aes_128_ctr: 'p',
+  EVP_aes_128_gcm: 'p',
+  EVP_CIPHER_CTX_ctrl: 'i piip',
+  EVP_CIPHER_CTX_free: 'v p',
+  EVP_CIPHER_CTX_new: 'p',
+  EVP_CipherFinal_ex: 'i ppp',
+  EVP_CipherInit_ex: 'i pppppi',
+  EVP_CipherUpdate: 'i ppppi',
+  EVP_sha1: 'p',
+  EVP_sha256: 'p',
+  HMAC_CTX_free: 'v p',
+  HMAC_CTX_new: 'p',
+  HMAC_Final: 'i ppp',
+  HMAC_Init_ex: 'i ppipp',
+  HMAC_Update: 'i ppp',
+  i2d_X509: 'i pp',
+  SSL_ctrl: 'p pipp',
+  SSL_CTX_ctrl: 'p pipp',
+  SSL_CTX_new: 'p p',
+  SSL_CTX_set_cert_verify_callback: 'v ppp',
+  SSL_CTX_set_cipher_list: 'i ps',
+  SSL_CTX_set_options: 'p pp',
+  SSL_CTX_set_verify: 'v pip',
+  SSL_CTX_use_certificate: 'i pp',
+  SSL_CTX_use_PrivateKey: 'i pp',
+  SSL_do_handshake: 'i p',
+  SSL_export_keying_material: 'i pppspppi',
+  SSL_free: 'v p',
+  SSL_get_client_random: 'p ppp',
+  SSL_get_error: 'i pi',
+  SSL_get_selected_srtp_profile: 'p p',
+  SSL_get_server_random: 'p ppp',
+  SSL_get_session: 'p p',
+  SSL_get0_peer_certificate: 'p p',
+  SSL_new: 'p p',
+  SSL_SESSION_get_master_key: 'p ppp',
+  SSL_set_accept_state: 'v p',
+  SSL_set_bio: 'v ppp',
+  SSL_set_connect_state: 'v p',
+  SSL_set_tlsext_use_srtp: 'i ps',
+  SSL_shutdown: 'i p',
+  X509_get_serialNumber: 'p p',
+  X509_get_subject_name: 'p p',
+  X509_getm_notAfter: 'p p',
+  X509_getm_notBefore: 'p p',
+  X509_gmtime_adj: 'p pp',
+  X509_NAME_add_entry_by_txt: 'i psisiii',
+  X509_new: 'p',
+  X509_set_issuer_name: 'i pp',
+  X509_set_pubkey: 'i pp',
+  X509_set_version: 'i pp',
+  X509_sign: 'i ppp',
+} as const;
+const TYPES: Readonly<Record<string, string>> = { p: 'int64', i: 'int', s: 'str', v: 'void' };
+
+type Calls = {
+  readonly [Name in keyof typeof SIGNATURES]: (
+    ...values: (number | string)[]
+  ) => (typeof SIGNATURES)[Name] extends `s${string}` ? string | null : number;
+};
+
+const BIO_CTRL_RESET = 1;
+const BIO_CTRL_PENDING = 10;
+const DTLS_CTRL_HANDLE_TIMEOUT = 74;
+const DTLS1_2_VERSION = 0xfefd;
+const EVP_CTRL_AEAD_GET_TAG = 0x10;
+const EVP_CTRL_AEAD_SET_TAG = 0x11;
+const MBSTRING_ASC = 0x1001;
+const SSL_CTRL_SET_MTU = 17;
+const SSL_CTRL_MODE = 33;
+const SSL_CTRL_SET_SESS_CACHE_MODE = 44;
+const SSL_CTRL_SET_MAX_PROTO_VERSION = 124;
+const SSL_ERROR_WANT_READ = 2;
+const SSL_MODE_NO_AUTO_CHAIN = 8;
+const SSL_OP_NO_QUERY_MTU = 0x1000;
+const SSL_OP_NO_TICKET = 0x4000;
+const SSL_VERIFY_PEER = 1;
+const SSL_VERIFY_FAIL_IF_NO_PEER_CERT = 2;
+const X509_VERSION_3 = 2;
+
+const PROFILES: Readonly<Record<Suite, string>> = {
+  AEAD_AES_128_GCM: 'SRTP_AEAD_AES_128_GCM',
+  AES_CM_128_HMAC_SHA1_80: 'SRTP_AES128_CM_SHA1_80',
+};
+const EXPORTER_LABEL = 'EXTRACTOR-dtls_srtp';
+const DAY_S = 86_400;
+/** OpenSSL waits a second before it repeats a flight, which would be most of a join; browsers wait less, too. */
+const REPEAT_US_FIRST = 250_000;
+const REPEAT_US_MAX = 8_000_000;
+
+/** Places in the scratch memory, one for each purpose. */
+const IV = 0;
+const SUFFIX = 16;
+const WRITTEN = 20;
+const CURSOR = 24;
+const DIGEST = 32;
+const KEY = 64;
+const scratch = new Uint8Array(new ArrayBuffer(96));
+const scratchView = new DataView(scratch.buffer);
+
+// Set by `load`, before anything below can be reached.
+let koffi: typeof Koffi;
+let c: Calls;
+let scratchAt = 0;
+let known: OpenSsl | string | undefined;
+
+/** The library, once it has proved itself; else why it cannot be had. */
+export function openSsl(): OpenSsl | string {
+  known ??= load();
+  return known;
+}
+
+/** For AES in counter mode, which can do without the library at a multiple of the cost. */
+export function quickestCipher(): CipherMaker {
+  const library = openSsl();
+  return typeof library === 'string' ? portableCipher : library.cipher;
+}
+
+function load(): OpenSsl | string {
+  const found = loadKoffi();
+  if (found === null) return 'calls into OpenSSL need Linux on a 64-bit machine, and koffi with its addon';
+  koffi = found;
+  try {
+    const binary = koffi.load(null);
+    const calls = Object.entries(SIGNATURES).map(([name, signature]) => {
+      const [result, ...parameters] = [...signature.replace(' ', '')].map((letter) => TYPES[letter] as string);
+      return [name, binary.func(name, result as string, parameters)];
+    });
+    c = Object.fromEntries(calls) as Calls;
+    scratchAt = addressOf(scratch);
+    proveCipher();
+  } catch (error) {
+    return `the OpenSSL of this Node cannot be used (${(error as Error).message})`;
+  }
+  let identity: Identity | undefined;
+  const ours = (): Identity => (identity ??= createIdentity());
+  return {
+    cipher: (suite, keys, isRtcp) => (suite === 'AEAD_AES_128_GCM' ? new GaloisCipher(keys, isRtcp) : new CounterCipher(keys)),
+    certificate: () => ours().certificate,
+    handshake: (isClient, suites) => new Handshake(ours(), isClient, suites),
+  };
+}
+
+/** RFC 7714, 16.1.1. */
+function proveCipher(): void {
+  const keys = { cipher: Uint8Array.from({ length: 16 }, (_, at) => at), salt: Buffer.from('Quid pro quo'), auth: new Uint8Array() };
+  const packet = Buffer.alloc(66);
+  packet.write('8040f17b8041f8d35501a0b2', 'hex');
+  packet.write('Gallia est omnis divisa in partes tres', 12);
+  new GaloisCipher(keys, false).seal(packet, 0, 12, 50, 0x5501a0b2, 0xf17b, 0, 50);
+  const sealed = 'f24de3a3fb34de6cacba861c9d7e4bcabe633bd50d294e6f42a5f47a51c7d19b36de3adf8833899d7f27beb16a9152cf765ee4390cce';
+  assert(packet.toString('hex', 12) === sealed, 'it fails the test vector of RFC 7714');
+}
+
+/** Good while `bytes` is held: the memory of an ArrayBuffer does not move. */
+const addressOf = (bytes: Uint8Array): number => Number(koffi.address(bytes.buffer)) + bytes.byteOffset;
+
+function takeError(): string {
+  const reason = c.ERR_reason_error_string(c.ERR_get_error());
+  c.ERR_clear_error();
+  return reason ?? 'no reason given';
+}
+
+/** For calls that fail only without memory or without an algorithm: no null pointer gets past it. */
+function must(result: number): number {
+  if (result <= 0) throw new Error(`OpenSSL: ${takeError()}`);
+  return result;
+}
+
+/** Nearly all packets lie in the same few arrays, and asking for an address costs as much as a packet. */
+const addresses = new WeakMap<Uint8Array, number>();
+
+function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: number, tagAt: number, tagBytes: number): number {
+  assert(start >= 0 && start <= payload && payload <= end && end <= tagAt && tagAt + tagBytes <= bytes.length, 'a packet within its bytes');
+  let address = addresses.get(bytes);
+  if (address === undefined) {
+    address = addressOf(bytes);
+    addresses.set(bytes, address);
+  }
+  return address;
+}
+
+// Contexts go with the object that holds them, so that none can be used after it was freed. Each has about 1 kB.
+const cipherContexts = new FinalizationRegistry<number>((context) => c.EVP_CIPHER_CTX_free(context));
+const hmacContexts = new FinalizationRegistry<number>((context) => c.HMAC_CTX_free(context));
+
+function cipherContext(holder: object, algorithm: number, key: Uint8Array): number {
+  const context = must(c.EVP_CIPHER_CTX_new());
+  cipherContexts.register(holder, context);
+  scratch.set(key, KEY);
+  must(c.EVP_CipherInit_ex(context, algorithm, 0, scratchAt + KEY, 0, 1));
+  return context;
+}
+
+/** The salt, with SSRC and index in its last ten bytes (RFC 3711, 4.1.1; RFC 7714, 8.1 and 9.1). */
+function writeIv(salt: Uint8Array, ssrc: number, index: number): void {
+  const { length } = salt;
+  scratchView.setInt32(IV, 0);
+  scratchView.setInt32(IV + length - 10, ssrc);
+  scratchView.setInt32(IV + length - 6, index / 0x1_0000);
+  scratchView.setUint16(IV + length - 2, index);
+  for (let at = 0; at < length; at++) scratch[IV + at] = (scratch[IV + at] as number) ^ (salt[at] as number);
+}
+
+const GALOIS = SUITES.AEAD_AES_128_GCM;
+const COUNTER = SUITES.AES_CM_128_HMAC_SHA1_80;
+
+class GaloisCipher implements PacketCipher {
+  readonly #context: number;
+  readonly #salt: Uint8Array;
+  readonly #isRtcp: boolean;
+
+  constructor(keys: SessionKeys, isRtcp: boolean) {
+    this.#context = cipherContext(this, c.EVP_aes_128_gcm(), keys.cipher);
+    this.#salt = keys.salt.slice(0, GALOIS.saltBytes);
+    this.#isRtcp = isRtcp;
+  }
+
+  seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, GALOIS.tagBytes);
+    writeIv(this.#salt, ssrc, index);
+    this.#crypt(1, at + start, payload - start, end - payload, suffix);
+    c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN);
+    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_GET_TAG, GALOIS.tagBytes, at + tagAt);
+  }
+
+  open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, GALOIS.tagBytes);
+    writeIv(this.#salt, ssrc, index);
+    this.#crypt(0, at + start, payload - start, end - payload, suffix);
+    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_SET_TAG, GALOIS.tagBytes, at + tagAt);
+    if (c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN) === 1) return true;
+    c.ERR_clear_error();
+    return false;
+  }
+
+  #crypt(encrypts: 0 | 1, at: number, clearBytes: number, secretBytes: number, suffix: number): void {
+    const context = this.#context;
+    const written = scratchAt + WRITTEN;
+    c.EVP_CipherInit_ex(context, 0, 0, 0, scratchAt + IV, encrypts);
+    c.EVP_CipherUpdate(context, 0, written, at, clearBytes);
+    // The rollover counter of RTP is in the IV alone.
+    if (this.#isRtcp) {
+      scratchView.setInt32(SUFFIX, suffix);
+      c.EVP_CipherUpdate(context, 0, written, scratchAt + SUFFIX, 4);
+    }
+    c.EVP_CipherUpdate(context, at + clearBytes, written, at + clearBytes, secretBytes);
+  }
+}
+
+class CounterCipher implements PacketCipher {
+  readonly #context: number;
+  readonly #hmac: number;
+  readonly #salt: Uint8Array;
+
+  constructor(keys: SessionKeys) {
+    this.#context = cipherContext(this, c.EVP_aes_128_ctr(), keys.cipher);
+    this.#salt = keys.salt;
+    this.#hmac = must(c.HMAC_CTX_new());
+    hmacContexts.register(this, this.#hmac);
+    scratch.set(keys.auth, KEY);
+    must(c.HMAC_Init_ex(this.#hmac, scratchAt + KEY, keys.auth.length, c.EVP_sha1(), 0));
+  }
+
+  seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, COUNTER.tagBytes);
+    this.#crypt(at + payload, end - payload, ssrc, index);
+    this.#digest(at + start, end - start, suffix);
+    for (let byte = 0; byte < COUNTER.tagBytes; byte++) bytes[tagAt + byte] = scratch[DIGEST + byte] as number;
+  }
+
+  open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, COUNTER.tagBytes);
+    this.#digest(at + start, end - start, suffix);
+    let difference = 0;
+    for (let byte = 0; byte < COUNTER.tagBytes; byte++) difference |= (bytes[tagAt + byte] as number) ^ (scratch[DIGEST + byte] as number);
+    if (difference === 0) this.#crypt(at + payload, end - payload, ssrc, index);
+    return difference === 0;
+  }
+
+  #crypt(at: number, length: number, ssrc: number, index: number): void {
+    writeIv(this.#salt, ssrc, index);
+    c.EVP_CipherInit_ex(this.#context, 0, 0, 0, scratchAt + IV, 1);
+    c.EVP_CipherUpdate(this.#context, at, scratchAt + WRITTEN, at, length);
+  }
+
+  #digest(at: number, length: number, suffix: number): void {
+    scratchView.setInt32(SUFFIX, suffix);
+    c.HMAC_Init_ex(this.#hmac, 0, 0, 0, 0);
+    c.HMAC_Update(this.#hmac, at, length);
+    c.HMAC_Update(this.#hmac, scratchAt + SUFFIX, 4);
+    c.HMAC_Final(this.#hmac, scratchAt + DIGEST, 0);
+  }
+}
+
+/** Lasts as long as the process. */
+interface Identity {
+  readonly context: number;
+  readonly certificate: Uint8Array;
+  readonly repeatCallback: number;
+}
+
+/** A pointer to a pointer to `bytes`, as the DER functions want it. */
+function cursorAt(bytes: Uint8Array): number {
+  scratchView.setBigInt64(CURSOR, BigInt(addressOf(bytes)), true);
+  return scratchAt + CURSOR;
+}
+
+function derOf(certificate: number): Uint8Array {
+  const bytes = new Uint8Array(certificate === 0 ? 0 : Math.max(0, c.i2d_X509(certificate, 0)));
+  if (bytes.length > 0) c.i2d_X509(certificate, cursorAt(bytes));
+  return bytes;
+}
+
+const callbackOf = (parameters: string[], callback: (first: number, second: number) => number): number =>
+  Number(koffi.address(koffi.register(callback, koffi.pointer(koffi.proto('int', parameters)))));
+
+function createIdentity(): Identity {
+  const keyBytes = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'der' });
+  const key = must(c.d2i_AutoPrivateKey(0, cursorAt(keyBytes), keyBytes.length));
+  keyBytes.fill(0);
+  const certificate = must(c.X509_new());
+  const name = c.X509_get_subject_name(certificate);
+  must(c.X509_set_version(certificate, X509_VERSION_3));
+  must(c.ASN1_INTEGER_set(c.X509_get_serialNumber(certificate), randomInt(1, 2 ** 47)));
+  must(c.X509_gmtime_adj(c.X509_getm_notBefore(certificate), -DAY_S));
+  must(c.X509_gmtime_adj(c.X509_getm_notAfter(certificate), 365 * DAY_S));
+  must(c.X509_NAME_add_entry_by_txt(name, 'CN', MBSTRING_ASC, 'quilt-swarm', -1, -1, 0));
+  must(c.X509_set_issuer_name(certificate, name));
+  must(c.X509_set_pubkey(certificate, key));
+  must(c.X509_sign(certificate, key, c.EVP_sha256()));
+
+  const context = must(c.SSL_CTX_new(c.DTLS_method()));
+  must(c.SSL_CTX_use_certificate(context, certificate));
+  must(c.SSL_CTX_use_PrivateKey(context, key));
+  // Level 1, as browsers: some servers still show RSA keys of 1,024 bits.
+  must(c.SSL_CTX_set_cipher_list(context, 'ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:@SECLEVEL=1'));
+  must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, DTLS1_2_VERSION, 0));
+  c.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, 0, 0);
+  c.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, 0);
+  c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET);
+  // Any certificate passes here: the caller holds it against the fingerprint.
+  const passes = callbackOf(['int64', 'int64'], () => 1);
+  c.SSL_CTX_set_cert_verify_callback(context, passes, 0);
+  c.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, 0);
+  const repeatCallback = callbackOf(['int64', 'int'], (_, lastUs) => Math.min(REPEAT_US_MAX, 2 * lastUs || REPEAT_US_FIRST));
+  c.ERR_clear_error();
+  return { context, certificate: derOf(certificate), repeatCallback };
+}
+
+class Handshake implements DtlsHandshake {
+  /** 0 once freed. It owns the two buffers. */
+  #ssl: number;
+  readonly #input = must(c.BIO_new(c.BIO_s_mem()));
+  readonly #output = must(c.BIO_new(c.BIO_s_mem()));
+  readonly #suites: readonly Suite[];
+
+  constructor(identity: Identity, isClient: boolean, suites: readonly Suite[]) {
+    const ssl = must(c.SSL_new(identity.context));
+    this.#ssl = ssl;
+    this.#suites = suites;
+    c.SSL_set_bio(ssl, this.#input, this.#output);
+    c.SSL_ctrl(ssl, SSL_CTRL_SET_MTU, DTLS_MTU_BYTES, 0);
+    c.SSL_set_tlsext_use_srtp(ssl, suites.map((suite) => PROFILES[suite]).join(':'));
+    c.DTLS_set_timer_cb(ssl, identity.repeatCallback);
+    if (isClient) c.SSL_set_connect_state(ssl);
+    else c.SSL_set_accept_state(ssl);
+  }
+
+  step(datagram: Uint8Array | null): DtlsStep {
+    const ssl = this.#ssl;
+    assert(ssl !== 0, 'a handshake that goes on');
+    if (datagram === null) c.SSL_ctrl(ssl, DTLS_CTRL_HANDLE_TIMEOUT, 0, 0);
+    else if (datagram.length > 0) c.BIO_write(this.#input, addressOf(datagram), datagram.length);
+    const result = c.SSL_do_handshake(ssl);
+    const failure = result === 1 || c.SSL_get_error(ssl, result) === SSL_ERROR_WANT_READ ? null : takeError();
+    // What was left unread must not run into the next datagram.
+    c.BIO_ctrl(this.#input, BIO_CTRL_RESET, 0, 0);
+    const records = this.#written();
+    const outcome = result === 1 ? this.#session() : failure;
+    if (outcome !== null) this.free();
+    c.ERR_clear_error();
+    return { records, outcome };
+  }
+
+  free(): void {
+    c.SSL_free(this.#ssl);
+    this.#ssl = 0;
+  }
+
+  #written(): Uint8Array {
+    const bytes = new Uint8Array(c.BIO_ctrl(this.#output, BIO_CTRL_PENDING, 0, 0));
+    if (bytes.length > 0) c.BIO_read(this.#output, addressOf(bytes), bytes.length);
+    return bytes;
+  }
+
+  #session(): DtlsSession {
+    const ssl = this.#ssl;
+    // A structure that begins with its name.
+    const profile = c.SSL_get_selected_srtp_profile(ssl);
+    const name: unknown = profile === 0 ? null : koffi.decode(BigInt(profile), 'str');
+    const keyingMaterial = new Uint8Array(60);
+    must(c.SSL_export_keying_material(ssl, addressOf(keyingMaterial), 60, EXPORTER_LABEL, EXPORTER_LABEL.length, 0, 0, 0));
+    const secrets = new Uint8Array(48 + 32 + 32);
+    const at = addressOf(secrets);
+    c.SSL_SESSION_get_master_key(must(c.SSL_get_session(ssl)), at, 48);
+    c.SSL_get_server_random(ssl, at + 48, 32);
+    c.SSL_get_client_random(ssl, at + 80, 32);
+    const peerCertificate = derOf(c.SSL_get0_peer_certificate(ssl));
+    c.SSL_shutdown(ssl);
+    const suite = this.#suites.find((each) => PROFILES[each] === name) ?? null;
+    return { suite, keyingMaterial, peerCertificate, secrets, farewell: this.#written() };
+  }
+}

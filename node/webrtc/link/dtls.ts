@@ -1,0 +1,191 @@
+// DTLS-SRTP (RFC 5764) of one link: drives the handshake, holds the certificate against the fingerprint, and hands out
+// the keys. OpenSSL's state is larger than all else of a participant, so it goes when the handshake ends. The three
+// things that are left to do need none of it: to repeat our last flight, to read an alert, and to send our own.
+
+import { createDecipheriv, createHmac, hash } from 'node:crypto';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
+import type { MasterKey } from '../../wire/srtp.ts';
+import { MASTER_KEY_BYTES, SUITES, type Suite } from '../../wire/srtp-cipher.ts';
+import type { LinkParameters } from './types.ts';
+
+type Fingerprints = LinkParameters['fingerprints'];
+
+export interface DtlsInit {
+  readonly clock: Clock;
+  readonly library: OpenSsl;
+  readonly isClient: boolean;
+  readonly fingerprints: Fingerprints;
+  readonly timeoutMs: number;
+  readonly send: (datagram: Uint8Array) => void;
+  readonly onKeys: (ours: MasterKey, theirs: MasterKey) => void;
+  /** Once; it has closed itself. `what` goes on a sentence that begins with the peer. */
+  readonly onEnded: (cause: string, what: string) => void;
+}
+
+const OFFERED: readonly Suite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
+const HASHES = ['sha-512', 'sha-384', 'sha-256', 'sha-224', 'sha-1'];
+/** How often OpenSSL is asked whether a flight is to be repeated. */
+const POLL_MS = 130;
+/** Of our last flight; peers give up before. */
+const REPEATS_MAX = 16;
+const RECORD_HEADER_BYTES = 13;
+const ALERT = 21;
+const HANDSHAKE = 22;
+/** Header, explicit nonce, level and description, tag. */
+const ALERT_BYTES = RECORD_HEADER_BYTES + 8 + 2 + 16;
+const FATAL = 2;
+const CLOSE_NOTIFY = 0;
+
+export const fingerprintOf = (certificate: Uint8Array, algorithm: string): string =>
+  hash(algorithm.replace('-', ''), certificate)
+    .toUpperCase()
+    .replace(/..(?!$)/g, '$&:');
+
+/** The well-formed ones of the strongest hash that we know (RFC 8122, 5.1), in their one spelling. */
+export function usableFingerprints(fingerprints: Fingerprints): Fingerprints {
+  const all = fingerprints
+    .map(({ algorithm, value }) => ({ algorithm: algorithm.toLowerCase(), value: value.toUpperCase() }))
+    .filter(({ value }) => /^[\dA-F]{2}(:[\dA-F]{2}){19,63}$/.test(value));
+  const strongest = HASHES.find((name) => all.some(({ algorithm }) => algorithm === name));
+  return all.filter(({ algorithm }) => algorithm === strongest);
+}
+
+/** The whole ones. */
+function* recordsOf(bytes: Uint8Array): Generator<Uint8Array> {
+  for (let at = 0; at + RECORD_HEADER_BYTES <= bytes.length; ) {
+    const end = at + RECORD_HEADER_BYTES + (((bytes[at + 11] as number) << 8) | (bytes[at + 12] as number));
+    if (end > bytes.length) return;
+    yield bytes.subarray(at, end);
+    at = end;
+  }
+}
+
+/** Level and description; null where it is not authentic. Keys by RFC 5246 (5 and 6.3), the record by RFC 5288. */
+function openAlert(record: Uint8Array, secrets: Uint8Array, isFromClient: boolean): Buffer | null {
+  const sign = (...parts: Uint8Array[]): Buffer => createHmac('sha256', secrets.subarray(0, 48)).update(Buffer.concat(parts)).digest();
+  const seed = Buffer.concat([Buffer.from('key expansion'), secrets.subarray(48)]);
+  const first = sign(seed);
+  const keys = sign(first, seed);
+  const salts = sign(sign(first), seed);
+  const [key, salt] = isFromClient ? [keys.subarray(0, 16), salts.subarray(0, 4)] : [keys.subarray(16), salts.subarray(4, 8)];
+  const body = record.subarray(RECORD_HEADER_BYTES);
+  const decipher = createDecipheriv('aes-128-gcm', key, Buffer.concat([salt, body.subarray(0, 8)]));
+  decipher.setAAD(Buffer.concat([record.subarray(3, 11), record.subarray(0, 3), Uint8Array.of(0, 2)]));
+  decipher.setAuthTag(body.subarray(10));
+  try {
+    return Buffer.concat([decipher.update(body.subarray(8, 10)), decipher.final()]);
+  } catch {
+    return null;
+  }
+}
+
+export class Dtls {
+  readonly #init: DtlsInit;
+  #handshake: DtlsHandshake | null;
+  /** `lastFlight` is empty for a client: the server has the last word. */
+  #kept: (Pick<DtlsSession, 'secrets' | 'farewell'> & { readonly lastFlight: Uint8Array }) | null = null;
+  #timer: TimerEntry | null = null;
+  #hasHeard = false;
+  #repeats = 0;
+
+  constructor(init: DtlsInit) {
+    this.#init = init;
+    this.#handshake = init.library.handshake(init.isClient, OFFERED);
+  }
+
+  start(): void {
+    this.#poll(this.#init.clock.nowMs() + this.#init.timeoutMs);
+  }
+
+  take(datagram: Uint8Array): void {
+    this.#hasHeard = true;
+    if (this.#handshake !== null) return this.#step(datagram);
+    const kept = this.#kept;
+    const record = recordsOf(datagram).find(([type, , , , epoch]) => epoch === 1 && (type === HANDSHAKE || type === ALERT));
+    if (kept === null || record === undefined) return;
+    if (record[0] === HANDSHAKE) {
+      if (this.#repeats++ < REPEATS_MAX) this.#send(kept.lastFlight);
+    } else if (record.length === ALERT_BYTES) {
+      const [level, description] = openAlert(record, kept.secrets, !this.#init.isClient) ?? [];
+      if (description === CLOSE_NOTIFY) this.#end('dtls-closed', 'closed the connection (DTLS close_notify)');
+      else if (level === FATAL) this.#end('dtls-alert', `ended the connection with DTLS alert ${description}`);
+    }
+  }
+
+  /** Tells the peer, where the handshake is through. */
+  close(): void {
+    this.#endHandshake();
+    if (this.#kept !== null) this.#send(this.#kept.farewell);
+    this.#kept = null;
+  }
+
+  #poll(untilMs: number): void {
+    const { clock, isClient, timeoutMs } = this.#init;
+    const nowMs = clock.nowMs();
+    if (nowMs < untilMs) {
+      this.#timer = clock.at(Math.min(untilMs, nowMs + POLL_MS), () => this.#poll(untilMs));
+      this.#step(null);
+    } else if (this.#hasHeard) {
+      this.#end('dtls-timeout', `began DTLS and did not finish in ${timeoutMs} ms: it is overloaded, or large packets are lost (MTU)`);
+    } else {
+      const missed = isClient ? 'did not answer our ClientHello' : 'sent no ClientHello, although its a=setup says that it would';
+      this.#end('dtls-no-answer', `answered ICE, but in ${timeoutMs} ms ${missed}`);
+    }
+  }
+
+  #step(datagram: Uint8Array | null): void {
+    const { records, outcome } = (this.#handshake as DtlsHandshake).step(datagram);
+    if (outcome !== null && typeof outcome !== 'string') return this.#finish(outcome, records);
+    this.#send(records);
+    if (outcome !== null) this.#end('dtls-handshake', `failed the DTLS handshake: ${outcome}`);
+  }
+
+  #finish({ suite, keyingMaterial, peerCertificate, secrets, farewell }: DtlsSession, lastFlight: Uint8Array): void {
+    const { isClient, onKeys } = this.#init;
+    this.#endHandshake();
+    this.#kept = { secrets, farewell, lastFlight: isClient ? new Uint8Array() : lastFlight };
+    this.#send(lastFlight);
+    const promised = usableFingerprints(this.#init.fingerprints);
+    const shown = fingerprintOf(peerCertificate, promised[0]?.algorithm ?? 'sha-256');
+    if (!promised.some(({ value }) => value === shown))
+      return this.#end('dtls-fingerprint', `showed a certificate that is not the one of its a=fingerprint, but ${shown}`);
+    if (suite === null) return this.#end('dtls-no-srtp', `takes none of the SRTP profiles ${OFFERED.join(' and ')}`);
+    const { saltBytes } = SUITES[suite];
+    const part = (at: number, bytes: number): Uint8Array => keyingMaterial.subarray(at, at + bytes);
+    const keyOf = (side: number): MasterKey => ({
+      suite,
+      keyAndSalt: Buffer.concat([
+        part(side * MASTER_KEY_BYTES, MASTER_KEY_BYTES),
+        part(2 * MASTER_KEY_BYTES + side * saltBytes, saltBytes),
+      ]),
+    });
+    onKeys(keyOf(isClient ? 0 : 1), keyOf(isClient ? 1 : 0));
+  }
+
+  /** As many records in a datagram as fit. */
+  #send(records: Uint8Array): void {
+    let start = 0;
+    let end = 0;
+    for (const { length } of recordsOf(records)) {
+      if (end > start && end + length - start > DTLS_MTU_BYTES) {
+        this.#init.send(records.subarray(start, end));
+        start = end;
+      }
+      end += length;
+    }
+    if (end > start) this.#init.send(records.subarray(start, end));
+  }
+
+  #endHandshake(): void {
+    this.#handshake?.free();
+    this.#handshake = null;
+    if (this.#timer !== null) this.#init.clock.cancel(this.#timer);
+    this.#timer = null;
+  }
+
+  #end(cause: string, what: string): void {
+    this.close();
+    this.#init.onEnded(cause, what);
+  }
+}

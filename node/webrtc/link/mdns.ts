@@ -1,0 +1,71 @@
+// Asks the local network for the address behind a `.local` name, which browsers put into candidates in its stead. A
+// one-shot query (RFC 6762, 5.1): it is answered to the asker's own port, so no group is joined.
+
+import { randomBytes } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import type { Clock } from '../../base/clock.ts';
+import { formatIpv4, formatIpv6 } from '../../media/ip-text.ts';
+import type { Place } from './candidate.ts';
+
+export const MDNS_GROUP: Place = { host: '224.0.0.251', port: 5353 };
+const HEADER_BYTES = 12;
+const A = 1;
+const AAAA = 28;
+const INTERNET = 1;
+const TRIES = 3;
+const REPEAT_MS = 1_000;
+
+function queryOf(id: Buffer, name: string, type: number): Buffer {
+  const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]);
+  return Buffer.from([...id, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, ...labels, 0, 0, type, 0, INTERNET]);
+}
+
+/** A name ends with an empty label or a pointer, which is not followed. */
+function behindName(bytes: Buffer, start: number): number {
+  for (let at = start; ; ) {
+    const length = bytes[at] ?? 0;
+    if (length === 0 || length >= 0xc0) return at + (length === 0 ? 1 : 2);
+    at += 1 + length;
+  }
+}
+
+/** The first address among the records of a response; takes any bytes. */
+export function addressIn(bytes: Buffer): string | null {
+  if (bytes.length < HEADER_BYTES) return null;
+  let at = HEADER_BYTES;
+  for (let questions = bytes.readUInt16BE(4); questions > 0 && at < bytes.length; questions--) at = behindName(bytes, at) + 4;
+  for (;;) {
+    // Type, class, time to live and length stand before it.
+    const data = behindName(bytes, at) + 10;
+    if (data > bytes.length) return null;
+    const type = bytes.readUInt16BE(data - 10);
+    at = data + bytes.readUInt16BE(data - 2);
+    if (at > bytes.length) return null;
+    if (type === A && at - data === 4) return formatIpv4(bytes.readInt32BE(data));
+    if (type === AAAA && at - data === 16) return formatIpv6([0, 4, 8, 12].map((word) => bytes.readInt32BE(data + word)));
+  }
+}
+
+/** On the interface of `source`, an IPv4 address of ours, and on no other. Null: nobody answered. */
+export async function askMdns(name: string, source: string, clock: Clock, signal: AbortSignal): Promise<string | null> {
+  const socket = createSocket('udp4');
+  const id = randomBytes(2);
+  const answered = new AbortController();
+  const over = AbortSignal.any([signal, answered.signal]);
+  let address: string | null = null;
+  socket.on('message', (bytes) => {
+    address ??= addressIn(bytes);
+    if (address !== null) answered.abort();
+  });
+  try {
+    await new Promise<void>((resolve, reject) => socket.on('error', reject).bind(0, source, resolve));
+    socket.setMulticastInterface(source);
+    for (let tries = 0; tries < TRIES && !over.aborted; tries++) {
+      for (const type of [A, AAAA]) socket.send(queryOf(id, name, type), MDNS_GROUP.port, MDNS_GROUP.host);
+      await clock.until(clock.nowMs() + REPEAT_MS, over);
+    }
+    return address;
+  } finally {
+    socket.close();
+  }
+}

@@ -1,0 +1,159 @@
+// The ways between one link and its peer. Each candidate of the peer is paired with the socket that the routing table
+// names for it, opened when it is needed, and with each relay; the peer learns of such a socket by our checks. So a
+// second interface, IPv6 and a shared socket that is taken for this peer are one case. Which way works is ice.ts.
+
+import { isIP } from 'node:net';
+import type { PacketNetwork } from '../../media/packet-batch.ts';
+import type { NetAddress } from '../../media/udp.ts';
+import { type Candidate, placeText } from './candidate.ts';
+import type { Gate } from './gate.ts';
+import type { IcePath } from './ice.ts';
+import type { Base, Ports, Receiver, Sharing } from './ports.ts';
+import type { Routes } from './routes.ts';
+
+/** Candidates leave room for the addresses that only the peer's checks tell. */
+const CANDIDATES_MAX = 24;
+const PATHS_MAX = 100;
+
+export interface PathOwner {
+  found(path: Path): void;
+  receive(path: Path, bytes: Uint8Array, start: number, end: number, atMs: number): void;
+}
+
+export interface PathsInit {
+  readonly network: PacketNetwork;
+  readonly ports: Ports;
+  readonly routes: Routes;
+  readonly gate: Gate;
+  /** Null: the link's sockets are its own. */
+  readonly sharing: Sharing | null;
+  readonly isRelayOnly: boolean;
+  readonly owner: PathOwner;
+}
+
+export class Path implements IcePath, Receiver {
+  readonly base: Base;
+  readonly remote: NetAddress;
+  readonly priority: number;
+  /** The peer has named or used it since the last restart. */
+  isFresh = true;
+  readonly #owner: PathOwner;
+
+  constructor(base: Base, remote: NetAddress, priority: number, owner: PathOwner) {
+    this.base = base;
+    this.remote = remote;
+    this.priority = priority;
+    this.#owner = owner;
+  }
+
+  get isRelayed(): boolean {
+    return this.base.isRelay;
+  }
+
+  send(bytes: Uint8Array): void {
+    this.base.send(bytes, this.remote);
+  }
+
+  receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    this.#owner.receive(this, bytes, start, end, atMs);
+  }
+}
+
+export class Paths {
+  all: readonly Path[] = [];
+  readonly #init: PathsInit;
+  readonly #isShared: boolean;
+  readonly #sockets = new Map<string, Promise<Base>>();
+  readonly #bases: Base[] = [];
+  /** The peer's, with their priorities: for relays that come after them. */
+  readonly #candidates = new Map<NetAddress, number>();
+  #isClosed = false;
+
+  constructor(init: PathsInit) {
+    this.#init = init;
+    this.#isShared = init.sharing?.isSafe ?? false;
+  }
+
+  /** The link's socket at this address of ours. Rejects as Node's sockets do. */
+  socketAt(host: string, isShared = this.#isShared): Promise<Base> {
+    const key = `${host} ${isShared}`;
+    const socket = this.#sockets.get(key) ?? this.#init.ports.take(host, isShared).then((base) => this.adopt(base));
+    this.#sockets.set(key, socket);
+    return socket;
+  }
+
+  /** It is left with the link. */
+  adopt(base: Base): Base {
+    if (this.#isClosed) base.leave();
+    else this.#bases.push(base);
+    if (base.isRelay) for (const [remote, priority] of this.#candidates) this.#pair(base, remote, priority);
+    return base;
+  }
+
+  /** One that has passed the gate. Never rejects. */
+  async add(candidate: Candidate): Promise<void> {
+    const { network, routes, gate, isRelayOnly } = this.#init;
+    const { host, port, priority } = candidate;
+    if (this.#isClosed || this.#candidates.size >= CANDIDATES_MAX) return;
+    let remote: NetAddress | null = null;
+    try {
+      remote = network.address(host, port);
+      this.#candidates.set(remote, priority);
+      if (!isRelayOnly) {
+        const source = await routes.sourceToward(host);
+        if (this.#pair(await this.socketAt(source), remote, priority) === null)
+          this.#pair(await this.socketAt(source, false), remote, priority);
+      }
+    } catch (error) {
+      gate.noteError('ice', placeText(candidate), error);
+    }
+    for (const base of this.#bases) if (base.isRelay && remote !== null) this.#pair(base, remote, priority);
+  }
+
+  /** The path on which an authentic check came; null where we may not answer on it. */
+  ofCheck(base: Base, remote: NetAddress, priority: number): Path | null {
+    const isAdmitted = this.all.some((path) => path.remote === remote) || this.#init.gate.admits(remote);
+    return isAdmitted && this.#bases.includes(base) ? this.#pair(base, remote, priority) : null;
+  }
+
+  /** Paths outlast one restart, because a peer need not repeat its candidates, or may send new ones ahead. */
+  restart(inUse: Path | null): void {
+    this.#keep((path) => path.isFresh || path === inUse);
+    for (const path of this.all) path.isFresh = false;
+    this.#candidates.clear();
+  }
+
+  drops(): number {
+    return this.#bases.reduce((sum, base) => sum + base.drops(), 0);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#keep(() => false);
+    for (const base of this.#bases) base.leave();
+  }
+
+  #keep(isKept: (path: Path) => boolean): void {
+    for (const { base, remote } of this.all.filter((path) => !isKept(path))) {
+      base.release(remote);
+      this.#init.sharing?.forget(remote, this);
+    }
+    this.all = this.all.filter(isKept);
+  }
+
+  #pair(base: Base, remote: NetAddress, priority: number): Path | null {
+    const { owner, sharing } = this.#init;
+    const known = this.all.find((path) => path.base === base && path.remote === remote);
+    if (known !== undefined) {
+      known.isFresh = true;
+      return known;
+    }
+    if (this.#isClosed || this.all.length >= PATHS_MAX || isIP(base.local.host) !== remote.family) return null;
+    const path = new Path(base, remote, priority, owner);
+    if (!base.claim(remote, path)) return null;
+    sharing?.note(remote, this);
+    this.all = [...this.all, path];
+    owner.found(path);
+    return path;
+  }
+}

@@ -1,0 +1,36 @@
+// What links ask the machine, asked once for all of them: the addresses of a name, and which of our own addresses leads
+// to a host. Answers are kept for a while; failures are not.
+
+import { lookup } from 'node:dns/promises';
+import type { Clock } from '../../base/clock.ts';
+import { localAddressToward } from '../../media/local-address.ts';
+
+const KEPT_MS = 30_000;
+const KEPT_MAX = 1_024;
+/** Nothing is sent there. */
+const ANY_PORT = 9;
+
+/** Both reject with a `code` as Node has it. */
+export interface Routes {
+  /** At least one, IPv4 first; a literal is its own. */
+  readonly addressesOf: (host: string) => Promise<readonly string[]>;
+  readonly sourceToward: (address: string) => Promise<string>;
+}
+
+function remembering<T>(clock: Clock, ask: (key: string) => Promise<T>): (key: string) => Promise<T> {
+  const answers = new Map<string, { readonly answer: Promise<T>; readonly untilMs: number }>();
+  return (key) => {
+    const kept = answers.get(key);
+    if (kept !== undefined && clock.nowMs() < kept.untilMs) return kept.answer;
+    if (answers.size >= KEPT_MAX) answers.clear();
+    const answer = ask(key);
+    answers.set(key, { answer, untilMs: clock.nowMs() + KEPT_MS });
+    answer.catch(() => answers.delete(key));
+    return answer;
+  };
+}
+
+export const createRoutes = (clock: Clock): Routes => ({
+  addressesOf: remembering(clock, async (host) => (await lookup(host, { all: true, order: 'ipv4first' })).map(({ address }) => address)),
+  sourceToward: remembering(clock, (address) => localAddressToward(address, ANY_PORT)),
+});

@@ -1,0 +1,159 @@
+// Links on loopback with a listener that writes everything down, and signalling between two of them by function call.
+
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import type { OpenSsl } from '../../node/media/openssl.ts';
+import { createUdpNetwork } from '../../node/media/udp-network.ts';
+import { createLinks } from '../../node/webrtc/link/links.ts';
+import type { Channel, Link, LinkFailure, LinkInit, LinkParameters, Links } from '../../node/webrtc/link/types.ts';
+import { createAdmission } from '../../node/worker/targets.ts';
+import { createTimers } from '../../node/worker/timers.ts';
+import { until } from './until.ts';
+
+export class End {
+  link!: Link;
+  readonly candidates: (string | null)[] = [];
+  readonly reached: string[] = [];
+  readonly rtp: Buffer[] = [];
+  readonly rtcp: Buffer[] = [];
+  readonly rejected: string[] = [];
+  readonly channels: Channel[] = [];
+  isSecured = false;
+  failure: LinkFailure | null = null;
+  readonly #out: Uint8Array;
+
+  constructor(out: Uint8Array) {
+    this.#out = out;
+  }
+
+  send(packet: Uint8Array, kind: 'sendRtp' | 'sendRtcp' = 'sendRtp'): void {
+    this.#out.set(packet);
+    this.link[kind](packet.length);
+  }
+
+  async failed(): Promise<LinkFailure> {
+    await until('the link fails', () => this.failure !== null);
+    return this.failure as LinkFailure;
+  }
+}
+
+export class LinkLab {
+  /** Added to the clock, so that what is due in minutes can be seen. */
+  #aheadMs = 0;
+  readonly clock = createTimers({
+    nowMs: () => monotonicNowMs() + this.#aheadMs,
+    onFired() {},
+    onFault(error) {
+      throw error;
+    },
+  });
+  readonly network;
+  readonly links: Links;
+
+  constructor({ library, kind }: { library?: OpenSsl | string; kind?: 'dgram' } = {}) {
+    this.network = createUdpNetwork({ nowMs: this.clock.nowMs, kind });
+    this.links = createLinks({ clock: this.clock, network: this.network }, library);
+  }
+
+  /** Resolves when what became due has been called. */
+  skip(ms: number): Promise<void> {
+    this.#aheadMs += ms;
+    this.clock.at(0, () => {});
+    return new Promise((resolve) => this.clock.at(this.clock.nowMs(), resolve));
+  }
+
+  /** Resolves when it has all its candidates, or has failed. */
+  async open(init: Partial<LinkInit> = {}): Promise<End> {
+    const end = new End(this.links.out);
+    const gathered = Promise.withResolvers<End>();
+    end.link = await this.links.open({
+      offered: null,
+      toward: '127.0.0.1',
+      iceServers: [],
+      isRelayOnly: false,
+      ports: 'own',
+      channels: null,
+      timeoutMs: 20_000,
+      admitTarget: createAdmission(['127.0.0.*:*', '[::1]:*']),
+      listener: {
+        candidate(line) {
+          end.candidates.push(line);
+          if (line === null) gathered.resolve(end);
+        },
+        reached: (_, kind) => end.reached.push(kind),
+        secured() {
+          end.isSecured = true;
+        },
+        rtp: (bytes, start, stop) => end.rtp.push(Buffer.from(bytes.subarray(start, stop))),
+        rtcp: (bytes, start, stop) => end.rtcp.push(Buffer.from(bytes.subarray(start, stop))),
+        rejected: (kind) => end.rejected.push(kind),
+        channel: (channel) => end.channels.push(channel),
+        failed(failure) {
+          end.failure = failure;
+          gathered.resolve(end);
+        },
+      },
+      ...init,
+    });
+    return gathered.promise;
+  }
+
+  close(): void {
+    this.links.close();
+    this.network.close();
+    this.clock.close();
+  }
+}
+
+export interface Signalling {
+  readonly offerer?: Partial<LinkInit>;
+  readonly answerer?: Partial<LinkInit>;
+  /** What is changed on the way. */
+  readonly offer?: Partial<LinkParameters>;
+  readonly answer?: Partial<LinkParameters>;
+  /** With this, the answerer gets no candidates at all, and the offerer these. */
+  readonly candidates?: (line: string) => string[];
+}
+
+export async function signal(here: LinkLab, there: LinkLab, how: Signalling = {}): Promise<[End, End]> {
+  const offerer = await here.open(how.offerer);
+  const answerer = await there.open({ offered: { ...offerer.link.local, ...how.offer }, ...how.answerer });
+  if (how.candidates === undefined) for (const line of offerer.candidates) answerer.link.addCandidate(line);
+  offerer.link.setRemote({ ...answerer.link.local, ...how.answer });
+  for (const line of answerer.candidates.flatMap((each) => (each === null ? [null] : (how.candidates?.(each) ?? [each]))))
+    offerer.link.addCandidate(line);
+  return [offerer, answerer];
+}
+
+export async function connect(here: LinkLab, there: LinkLab, how: Signalling = {}): Promise<[End, End]> {
+  const ends = await signal(here, there, how);
+  await until('both are secured', () => {
+    for (const { failure } of ends) if (failure !== null) throw new Error(`${failure.cause}: ${failure.detail}`);
+    return ends.every(({ isSecured }) => isSecured);
+  });
+  return ends;
+}
+
+export function rtpOf(ssrc: number, sequence: number, bytes = 100): Buffer {
+  const packet = Buffer.alloc(bytes, sequence);
+  packet.writeUInt16BE(0x8060, 0);
+  packet.writeUInt16BE(sequence & 0xffff, 2);
+  packet.writeUInt32BE(ssrc, 8);
+  return packet;
+}
+
+let ssrcs = 0;
+
+/** RTP and RTCP of a new source go both ways, and come as they were sent. */
+export async function exchange([one, other]: readonly [End, End]): Promise<void> {
+  for (const [from, to] of [
+    [one, other],
+    [other, one],
+  ] as const) {
+    const rtp = rtpOf(++ssrcs, 1, 1_201);
+    const rtcp = Buffer.from('81ce000200000000cafebabe', 'hex');
+    rtcp.writeUInt32BE(ssrcs, 4);
+    from.send(rtp);
+    from.send(rtcp, 'sendRtcp');
+    await until('both packets have come', () => to.rtp.some((each) => each.equals(rtp)) && to.rtcp.some((each) => each.equals(rtcp)));
+  }
+}
