@@ -1,0 +1,135 @@
+// The Chromium of one group in one worker: started for the first life, and again after a crash. It runs as any external
+// program does (programs/program.ts), so it is gone with the worker, and Playwright talks to it over its pipes: no port is
+// open by which others could steer it. What it would fetch for itself meets a gate that admits nothing.
+
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
+import type { Browser, BrowserType, ConnectOverCDPTransport } from 'playwright-core';
+import { type Program, startProgram } from '../../programs/program.ts';
+import type { GroupContext } from '../endpoint.ts';
+import { openGate } from './gate.ts';
+import type { BrowserOptions } from './options.ts';
+
+/** The one without a window first: it needs half as much of the processor. */
+const PROGRAMS = ['chromium-headless-shell', 'chrome-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
+export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or name the program with `chromium`';
+
+export const programsOf = ({ chromium }: BrowserOptions): readonly string[] => (chromium === undefined ? PROGRAMS : [chromium]);
+
+const NOT_FOUND = 127;
+/** Runs the first program that there is of the lines of $0, with its pipes where Chromium wants them. */
+const LAUNCHER = `IFS='\n'; for name in $0; do command -v "$name" >/dev/null && exec "$name" "$@" 3<&0 4>&1 </dev/null >&2; done; exit ${NOT_FOUND}`;
+const START_MS_MAX = 60_000;
+const LOG_BYTES_MAX = 1024 * 1024;
+
+const FLAGS = [
+  '--headless',
+  '--remote-debugging-pipe',
+  '--no-startup-window',
+  '--no-first-run',
+  '--password-store=basic',
+  '--disable-gpu',
+  '--disable-dev-shm-usage',
+  '--disable-breakpad',
+  '--disable-background-networking',
+  '--disable-component-update',
+  // These would send past the gate, over UDP.
+  '--disable-quic',
+  '--disable-features=WebRtcHideLocalIpsWithMdns,MediaRouter',
+  // Every page is in front.
+  '--disable-background-timer-throttling',
+  '--disable-renderer-backgrounding',
+  '--autoplay-policy=no-user-gesture-required',
+  '--mute-audio',
+  '--use-fake-ui-for-media-stream',
+  '--use-fake-device-for-media-stream=fps=30',
+];
+
+/** By itself Chromium goes past a proxy to loopback and link-local addresses. */
+export const NO_BYPASS = '<-loopback>';
+
+function flagsOf({ options: { camera, microphone, flags }, scenarioFolder }: GroupContext<BrowserOptions>): string[] {
+  return [
+    ...FLAGS,
+    // It has none for root, and does not start unless told so.
+    ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+    ...(camera === undefined ? [] : [`--use-file-for-fake-video-capture=${resolve(scenarioFolder, camera)}`]),
+    ...(microphone === undefined ? [] : [`--use-file-for-fake-audio-capture=${resolve(scenarioFolder, microphone)}`]),
+    ...flags,
+  ];
+}
+
+/** JSON, with a zero after each message. */
+function transportOf(program: Program): ConnectOverCDPTransport {
+  const transport: ConnectOverCDPTransport = {
+    send: (message) => program.stdin.write(`${JSON.stringify(message)}\0`),
+    close: program.kill,
+  };
+  const deliver = (text: string): void => {
+    try {
+      transport.onmessage?.(JSON.parse(text));
+    } catch {
+      program.kill();
+    }
+  };
+  let begun = '';
+  program.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    const texts = chunk.split('\0');
+    texts[0] = begun + texts[0];
+    begun = texts.pop() ?? '';
+    // Playwright counts on the promises of one message being settled before the next.
+    for (const text of texts) setImmediate(deliver, text);
+  });
+  void program.ended.then(() => setImmediate(() => transport.onclose?.()));
+  return transport;
+}
+
+export interface Chromium {
+  /** Rejects with words for people when it does not start. */
+  readonly browser: () => Promise<Browser>;
+  readonly close: () => Promise<void>;
+}
+
+export async function prepareChromium(group: GroupContext<BrowserOptions>): Promise<Chromium> {
+  // No import: it stays a package beside the bundle. Now, because loading it holds up the worker for half a second.
+  const driver: BrowserType = createRequire(import.meta.url)('playwright-core').chromium;
+  const wall = await openGate({ admits: () => false });
+  const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
+  let running: { program: Program; browser: Promise<Browser>; gone: Promise<void> } | null = null;
+
+  const connect = async (program: Program, artifactsDir: string): Promise<Browser> => {
+    const ended = program.ended.then(() => null);
+    const browser = await Promise.race([
+      driver.connectOverCDP(transportOf(program), { timeout: START_MS_MAX, artifactsDir }).catch(() => null),
+      ended,
+    ]);
+    if (browser !== null) return browser;
+    program.kill();
+    const { code, how } = await program.ended;
+    throw new Error(code === NOT_FOUND ? `no Chromium on this node: ${INSTALL_HINT}` : `Chromium did not start (${how}): see ${logPath}`);
+  };
+  const start = (): NonNullable<typeof running> => {
+    const profile = mkdtempSync(resolve(group.workFolder, '.chromium-'));
+    const own = [`--user-data-dir=${profile}`, `--proxy-server=${wall.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
+    const command = ['/bin/sh', '-c', LAUNCHER, programsOf(group.options).join('\n'), ...flagsOf(group), ...own];
+    const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX });
+    const gone = program.ended.then(async () => {
+      running = null;
+      await Promise.allSettled([rm(profile, { recursive: true, maxRetries: 3 })]);
+    });
+    return { program, browser: connect(program, profile), gone };
+  };
+  return {
+    browser() {
+      running ??= start();
+      return running.browser;
+    },
+    async close() {
+      wall.close();
+      running?.program.kill();
+      await running?.gone;
+    },
+  };
+}

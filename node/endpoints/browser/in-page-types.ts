@@ -1,0 +1,65 @@
+// As much of a browser's window as in-page.ts uses. The program is compiled without the DOM's types, which would let any
+// of its files name what Node does not have.
+
+import type { Message } from './messages.ts';
+
+export interface Stats {
+  readonly type: string;
+  readonly kind: 'audio' | 'video';
+  readonly mid?: string;
+  readonly trackIdentifier?: string;
+  readonly codecId?: string;
+  readonly mimeType?: string;
+  readonly packetsReceived?: number;
+  readonly framesDecoded?: number;
+  readonly selectedCandidatePairId?: string;
+  readonly localCandidateId?: string;
+  readonly candidateType?: string;
+  readonly currentRoundTripTime?: number;
+}
+export type StatsReport = ReadonlyMap<string | undefined, Stats>;
+
+export interface Configuration {
+  readonly iceServers?: readonly { readonly urls: string | readonly string[] }[];
+}
+
+export interface TrackEvent {
+  readonly track: { readonly id: string };
+  readonly streams: readonly { readonly id: string }[];
+}
+
+export interface Connection {
+  readonly signalingState: string;
+  readonly iceConnectionState: string;
+  readonly connectionState: string;
+  addEventListener(name: string, listener: (event: TrackEvent) => void): void;
+  getStats(): Promise<StatsReport>;
+  getTransceivers(): { readonly mid: string | null; readonly currentDirection: string | null }[];
+  setConfiguration(configuration?: Configuration): void;
+  setRemoteDescription(description: { type: string; sdp?: string | undefined }, ...callbacks: unknown[]): Promise<void>;
+  addIceCandidate(candidate?: { candidate?: string } | null, ...callbacks: unknown[]): Promise<void>;
+  close(): void;
+}
+
+export interface Entry {
+  readonly name: string;
+  readonly startTime: number;
+  readonly duration: number;
+  readonly responseStart: number;
+  readonly value: number;
+  readonly hadRecentInput: boolean;
+  readonly interactionId: number;
+}
+
+export interface PageWindow {
+  readonly top: unknown;
+  readonly location: { readonly protocol: string };
+  readonly performance: { now(): number; readonly timeOrigin: number; getEntriesByType(type: string): Entry[] };
+  readonly PerformanceObserver: new (take: (list: { getEntries(): Entry[] }) => void) => { observe(options: object): void };
+  RTCPeerConnection: { new (configuration?: Configuration): Connection; readonly prototype: Connection };
+  webkitRTCPeerConnection: unknown;
+  /** The worker's ear. */
+  quiltTell(message: { readonly what: Message['what']; readonly [field: string]: unknown }): Promise<void>;
+  /** Tells what has not been told yet. */
+  quiltFlush(): Promise<unknown>;
+}

@@ -1,0 +1,192 @@
+// What runs in every document before its own scripts. Each function goes there as its source text, so it may use nothing
+// but its arguments. They watch and tell (messages.ts); figures are worked out in the worker.
+
+import type { Configuration, Connection, Entry, PageWindow, Stats, StatsReport } from './in-page-types.ts';
+
+/** Tells each vital whenever it changes. */
+function watchVitals(window: PageWindow): void {
+  if (window.top !== window || !window.location.protocol.startsWith('http')) return;
+  const tell = (name: string, value = 0): unknown => window.quiltTell({ what: 'vital', name, value });
+  const observe = (type: string, take: (entry: Entry) => void): void =>
+    new window.PerformanceObserver((list) => list.getEntries().forEach(take)).observe({ type, buffered: true, durationThreshold: 16 });
+  tell('ttfb', window.performance.getEntriesByType('navigation')[0]?.responseStart);
+  tell('cls', 0);
+  observe('paint', ({ name, startTime }) => name === 'first-contentful-paint' && tell('fcp', startTime));
+  observe('largest-contentful-paint', ({ startTime }) => tell('lcp', startTime));
+  observe('first-input', ({ duration }) => tell('inp', duration));
+  observe('event', ({ interactionId, duration }) => interactionId > 0 && tell('inp', duration));
+  // Shifts add up while they are less than a second apart, for five seconds at most.
+  let burst = { fromMs: 0, lastMs: Number.NEGATIVE_INFINITY, sum: 0 };
+  observe('layout-shift', ({ hadRecentInput, startTime, value }) => {
+    if (hadRecentInput) return;
+    const goesOn = startTime - burst.lastMs < 1000 && startTime - burst.fromMs < 5000;
+    burst = { fromMs: goesOn ? burst.fromMs : startTime, lastMs: startTime, sum: (goesOn ? burst.sum : 0) + value };
+    tell('cls', burst.sum);
+  });
+}
+
+interface Guard {
+  readonly admitted: (configuration?: Configuration) => Configuration;
+  /** It was given candidates, and none was of a target. */
+  readonly isShutOut: (connection: Connection) => boolean;
+}
+
+/** P7 for UDP, which no proxy sees: ICE servers and candidates that are not among the targets are left out. */
+function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
+  const hasWay = new WeakMap<Connection, boolean>();
+  const admits = (hostPort: string): boolean => {
+    const isTarget = patterns.some((pattern) => pattern.test(hostPort.toLowerCase()));
+    if (!isTarget) void window.quiltTell({ what: 'refused', hostPort });
+    return isTarget;
+  };
+  const admitsServer = (url: string): boolean => {
+    const [, secure, host, port] = /^(?:stun|turn)(s?):(.*?)(?::(\d+))?(?:\?.*)?$/i.exec(url) ?? [];
+    return admits(`${host}:${port ?? (secure ? 5349 : 3478)}`);
+  };
+  const admitsCandidate = (connection: Connection, line: string): boolean => {
+    const [host = '', port] = line.trim().split(' ').slice(4);
+    const isTarget = admits(host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+    hasWay.set(connection, isTarget || hasWay.get(connection) === true);
+    return isTarget;
+  };
+  const admitted: Guard['admitted'] = (configuration) => {
+    const servers = (configuration?.iceServers ?? []).map((server) => ({ ...server, urls: [server.urls].flat().filter(admitsServer) }));
+    return { ...configuration, iceServers: servers.filter(({ urls }) => urls.length > 0) };
+  };
+  const { prototype } = window.RTCPeerConnection;
+  const { setConfiguration, setRemoteDescription, addIceCandidate } = prototype;
+  prototype.setConfiguration = function (configuration) {
+    setConfiguration.call(this, admitted(configuration));
+  };
+  prototype.setRemoteDescription = function ({ type, sdp }, ...callbacks) {
+    const kept = sdp?.replace(/^a=candidate:.*\r?\n?/gm, (line) => (admitsCandidate(this, line) ? line : ''));
+    return setRemoteDescription.call(this, { type, sdp: kept }, ...callbacks);
+  };
+  prototype.addIceCandidate = function (...all) {
+    const line = all[0]?.candidate;
+    return line && !admitsCandidate(this, line) ? Promise.resolve() : addIceCandidate.apply(this, all);
+  };
+  return { admitted, isShutOut: (connection) => hasWay.get(connection) === false };
+}
+
+/** The phases of joining, from when the page made the connection, or what it failed of. */
+function watchJoin(window: PageWindow, connection: Connection, guard: Guard, timeoutMs: number): void {
+  const clock = window.performance;
+  const madeMs = clock.now();
+  const ahead = ['signalling', 'ice', 'dtls'];
+  let lastMs = madeMs;
+  let hasFailed = false;
+  const reach = (phase: string): void => {
+    for (const name of ahead.splice(0, ahead.indexOf(phase) + 1)) {
+      void window.quiltTell({ what: 'phase', name, ms: clock.now() - lastMs });
+      lastMs = clock.now();
+      if (name === 'dtls') void window.quiltTell({ what: 'phase', name: 'join', ms: lastMs - madeMs });
+      // Without candidates Chromium waits for ever.
+      if (name === 'signalling') setTimeout(() => ahead.length > 0 && fail(), timeoutMs);
+    }
+  };
+  const fail = (): void => {
+    if (hasFailed || connection.signalingState === 'closed') return;
+    hasFailed = true;
+    const noWay = guard.isShutOut(connection) ? 'target-refused' : 'ice-failed';
+    const cause = ahead.includes('ice') ? noWay : ahead.includes('dtls') ? 'dtls-failed' : 'consent-expired';
+    void window.quiltTell({ what: 'failed', cause });
+  };
+  connection.addEventListener('signalingstatechange', () => connection.signalingState === 'stable' && reach('signalling'));
+  connection.addEventListener('iceconnectionstatechange', () => connection.iceConnectionState === 'connected' && reach('ice'));
+  connection.addEventListener('connectionstatechange', () => {
+    if (connection.connectionState === 'connected') reach('dtls');
+    if (connection.connectionState === 'failed') fail();
+  });
+}
+
+/** Tells the statistics every five seconds, and whenever what it returns is called. */
+function watchStreams(window: PageWindow, connection: Connection, id: string): () => Promise<void> {
+  const INTERVAL_MS = 5000;
+  // No event tells of a first packet or frame: for so long after a track has come, it is looked for so often.
+  const EAGER_MS = 10_000;
+  const LOOK_MS = 50;
+  const clock = window.performance;
+  const tracks = new Map<string | undefined, { publisher: string | undefined; dueMs: number; hasPacket?: true; flowsSinceMs?: number }>();
+  let toldMs = 0;
+  let isBegun = false;
+
+  const pairOf = (report: StatsReport): Stats | undefined =>
+    report.get([...report.values()].find((stats) => stats.selectedCandidatePairId)?.selectedCandidatePairId);
+  const noteFirsts = ({ type, kind, trackIdentifier, packetsReceived, framesDecoded }: Stats): void => {
+    const track = tracks.get(trackIdentifier);
+    if (type !== 'inbound-rtp' || !packetsReceived || track === undefined || track.flowsSinceMs !== undefined) return;
+    const ms = clock.now() - track.dueMs;
+    if (!track.hasPacket) void window.quiltTell({ what: 'first-packet', media: kind, ms });
+    if (framesDecoded) void window.quiltTell({ what: 'phase', name: 'first_key_frame', ms });
+    // Video that comes and is never shown counts as frozen.
+    if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > EAGER_MS)) track.flowsSinceMs = clock.now();
+    track.hasPacket = true;
+  };
+  const tell = async (): Promise<void> => {
+    if (!isBegun) return;
+    const received = connection.getTransceivers().flatMap(({ mid, currentDirection }) => (currentDirection?.includes('recv') ? [mid] : []));
+    const report = await connection.getStats();
+    toldMs = clock.now();
+    report.forEach(noteFirsts);
+    const streams = [...report.values()]
+      .filter(({ type, mid = '' }) =>
+        type === 'inbound-rtp' ? received.includes(mid) : type === 'outbound-rtp' || type === 'remote-inbound-rtp',
+      )
+      .map((stats) => {
+        const { publisher = `mid ${stats.mid}`, flowsSinceMs = toldMs } = tracks.get(stats.trackIdentifier) ?? {};
+        return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs: toldMs - flowsSinceMs };
+      });
+    const rttS = pairOf(report)?.currentRoundTripTime;
+    await window.quiltTell({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
+  };
+  const watch = async (): Promise<void> => {
+    isBegun = true;
+    toldMs = clock.now();
+    for (const track of tracks.values()) track.dueMs = toldMs;
+    const report = await connection.getStats();
+    void window.quiltTell({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
+    while (connection.signalingState !== 'closed') {
+      const isEager = [...tracks.values()].some(({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + EAGER_MS);
+      if (clock.now() >= toldMs + INTERVAL_MS) await tell();
+      else if (isEager) (await connection.getStats()).forEach(noteFirsts);
+      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    }
+  };
+  connection.addEventListener('track', ({ track, streams }) => tracks.set(track.id, { publisher: streams[0]?.id, dueMs: clock.now() }));
+  // A connection that is closed meanwhile may refuse its statistics, which must not look like an error of the page.
+  connection.addEventListener(
+    'connectionstatechange',
+    () => !isBegun && connection.connectionState === 'connected' && watch().catch(() => {}),
+  );
+  return () => tell().catch(() => {});
+}
+
+/** Every peer connection that the page makes is guarded and watched. */
+function watchPeers(window: PageWindow, guard: Guard, join: typeof watchJoin, streams: typeof watchStreams, timeoutMs: number): void {
+  const clock = window.performance;
+  const open = new Map<Connection, () => Promise<void>>();
+  let madeCount = 0;
+  const { prototype } = window.RTCPeerConnection;
+  const { close } = prototype;
+  prototype.close = function () {
+    void open.get(this)?.();
+    open.delete(this);
+    close.call(this);
+  };
+  window.RTCPeerConnection = new Proxy(window.RTCPeerConnection, {
+    construct(native, [configuration], derived) {
+      const connection: Connection = Reflect.construct(native, [guard.admitted(configuration)], derived);
+      join(window, connection, guard, timeoutMs);
+      open.set(connection, streams(window, connection, `${clock.timeOrigin} ${madeCount++}`));
+      return connection;
+    },
+  });
+  window.webkitRTCPeerConnection = window.RTCPeerConnection;
+  window.quiltFlush = () => Promise.all([...open.values()].map((tell) => tell()));
+}
+
+/** `patterns` match host:port of the run's targets. */
+export const pageScript = (patterns: readonly RegExp[], timeoutMs: number): string => `
+  (${watchPeers})(window, (${guardPeers})(window, [${patterns.join()}]), ${watchJoin}, ${watchStreams}, ${timeoutMs});
+  (${watchVitals})(window);`;

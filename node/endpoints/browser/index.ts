@@ -1,0 +1,61 @@
+// Endpoint type `browser`: a real Chromium on the user's own page, as a sample among light participants. options.ts is what
+// a scenario may say, visit.ts one life; here is what is checked before a run, and what the lives of a worker share.
+
+import type { Problem } from '../../base/errors.ts';
+import { missingFiles } from '../../http/link.ts';
+import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
+import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
+import { INSTALL_HINT, prepareChromium, programsOf } from './chromium.ts';
+import { browserMetrics } from './metrics.ts';
+import { type BrowserOptions, optionsShape } from './options.ts';
+import { isWebUrl, loadSteps, stepNames } from './steps.ts';
+import { Visit } from './visit.ts';
+
+function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] {
+  return [
+    { key: 'url', url },
+    ...steps.flatMap(({ goto }, index) => (goto === undefined ? [] : [{ key: `steps[${index}].goto`, url: goto }])),
+  ];
+}
+
+function check(options: BrowserOptions, facts: MachineFacts): Problem[] {
+  const files = (['script', 'camera', 'microphone'] as const).flatMap((key) =>
+    options[key] === undefined ? [] : [{ key, path: options[key] }],
+  );
+  const problems = missingFiles(files, facts);
+  for (const { key, url } of urlsOf(options)) {
+    if (!url.includes('${') && !isWebUrl(url)) problems.push({ code: 'QUILT_BROWSER_URL', message: `not an http(s) URL: ${url}`, key });
+  }
+  if (!programsOf(options).some((name) => facts.commandExists(name))) {
+    problems.push({
+      code: 'QUILT_BROWSER_MISSING',
+      message: `there is no ${options.chromium ?? 'Chromium'} on this machine`,
+      hint: INSTALL_HINT,
+    });
+  }
+  return problems;
+}
+
+async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFactory> {
+  for (const { url } of urlsOf(group.options)) if (!url.includes('${')) group.admitTarget(url);
+  const steps = await loadSteps(group.options, group.scenarioFolder);
+  const chromium = await prepareChromium(group);
+  const pairs = createWorstPairs(group.group);
+  return {
+    create: (context) => new Visit({ group, chromium, steps, onPair: pairs.add }, context),
+    takeSeries: pairs.takeSeries,
+    close: chromium.close,
+  };
+}
+
+export const endpointType: EndpointType<BrowserOptions> = {
+  type: 'browser',
+  summary: 'a real Chromium on your page: steps or a script, its WebRTC statistics, page errors, web vitals',
+  options: optionsShape,
+  check,
+  targets: (options) => urlsOf(options).map(({ url }) => url),
+  metrics: browserMetrics,
+  tagValues: (options) => ({ name: stepNames(options) }),
+  costMillicores: ({ costMillicores }) => costMillicores,
+  prepare,
+};

@@ -1,0 +1,50 @@
+// What the scripts in a page (in-page.ts) tell the worker. The page is the target's and may say anything in their place, so
+// all is checked. Statistics keep the names and units of the W3C's "Identifiers for WebRTC's Statistics API".
+
+import { z } from 'zod';
+
+const amount = z.number().min(0).max(1e12);
+const total = amount.catch(0);
+const text = z.string().transform((all) => all.slice(0, 200));
+const media = z.enum(['audio', 'video']);
+
+const streamShape = z.object({
+  id: text,
+  type: z.enum(['inbound-rtp', 'outbound-rtp', 'remote-inbound-rtp']),
+  kind: media,
+  /** These three are ours: from the codec's entry, the description, and since when the stream is known to flow. */
+  codec: text.catch(''),
+  publisher: text.catch(''),
+  flowingMs: total,
+  packetsSent: total,
+  bytesSent: total,
+  headerBytesSent: total,
+  packetsReceived: total,
+  retransmittedPacketsReceived: total,
+  bytesReceived: total,
+  headerBytesReceived: total,
+  packetsLost: total,
+  fractionLost: total,
+  jitter: total,
+  nackCount: total,
+  pliCount: total,
+  firCount: total,
+  framesDecoded: total,
+  frameHeight: total,
+  freezeCount: total,
+  totalFreezesDuration: total,
+});
+
+export const messageShape = z.discriminatedUnion('what', [
+  z.object({ what: z.literal('vital'), name: z.enum(['ttfb', 'fcp', 'lcp', 'inp', 'cls']), value: amount }),
+  z.object({ what: z.literal('phase'), name: z.enum(['join', 'signalling', 'ice', 'dtls', 'first_key_frame']), ms: amount }),
+  z.object({ what: z.literal('first-packet'), media, ms: amount }),
+  z.object({ what: z.literal('path'), kind: z.enum(['host', 'srflx', 'relay']).catch('srflx') }),
+  z.object({ what: z.literal('refused'), hostPort: text }),
+  z.object({ what: z.literal('failed'), cause: z.enum(['ice-failed', 'dtls-failed', 'consent-expired', 'target-refused']) }),
+  z.object({ what: z.literal('stats'), connection: text, rttMs: amount.nullable(), streams: z.array(streamShape).max(1000) }),
+]);
+
+export type StreamStats = z.output<typeof streamShape>;
+export type Message = z.output<typeof messageShape>;
+export type StatsMessage = Extract<Message, { what: 'stats' }>;

@@ -1,0 +1,109 @@
+// From the statistics of a browser's peer connections, which count from their start, to the metrics of light participants,
+// interval by interval and by the same formulas.
+
+import { mosOf } from '../../media/emodel.ts';
+import type { Recorder, Tags } from '../../report/stats-types.ts';
+import type { PairQuality } from '../../webrtc/types.ts';
+import { videoScore } from '../../webrtc/video-score.ts';
+import type { StatsMessage, StreamStats } from './messages.ts';
+
+/** A shorter rest has too few packets and frames for a quality. */
+const INTERVAL_MS_MIN = 1_000;
+/** Of one life; those that were not heard of longest are forgotten. */
+const STREAMS_MAX = 2_000;
+/** A freeze lasts 150 ms at least, so an interval has fewer. */
+const FREEZES_MAX = 40;
+
+type Total = { [Key in keyof StreamStats]: StreamStats[Key] extends number ? Key : never }[keyof StreamStats];
+/** By how much a total has grown in the interval. */
+type Growth = (total: Total) => number;
+
+interface Stream {
+  stats: StreamStats;
+  /** Of a freeze that goes on: counted here already, and by the browser only when it ends. */
+  stillMs: number;
+}
+
+export class PeerMeter {
+  readonly #recorder: Recorder;
+  readonly #onScore: (quality: Omit<PairQuality, 'subscriber'>) => void;
+  readonly #streams = new Map<string, Stream>();
+
+  constructor(recorder: Recorder, onScore: (quality: Omit<PairQuality, 'subscriber'>) => void) {
+    this.#recorder = recorder;
+    this.#onScore = onScore;
+  }
+
+  take({ connection, rttMs, streams }: StatsMessage): void {
+    if (rttMs !== null) this.#recorder.trend('webrtc_rtt').record(rttMs);
+    for (const stats of streams) {
+      const key = `${connection} ${stats.id}`;
+      const before = this.#streams.get(key);
+      const stream = { stats, stillMs: before?.stillMs ?? 0 };
+      this.#streams.delete(key);
+      this.#streams.set(key, stream);
+      if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
+      const grown: Growth = (total) => Math.max(0, stats[total] - (before?.stats[total] ?? 0));
+      if (stats.type === 'remote-inbound-rtp') this.#recorder.trend('webrtc_sent_loss', { media: stats.kind }).record(stats.fractionLost);
+      else this.#count(stats, grown);
+      if (stats.type === 'inbound-rtp' && grown('flowingMs') >= INTERVAL_MS_MIN) this.#judge(stream, grown, rttMs ?? 0);
+    }
+  }
+
+  #count({ type, kind: media }: StreamStats, grown: Growth): void {
+    const recorder = this.#recorder;
+    const by = type === 'inbound-rtp' ? 'us' : 'peer';
+    recorder.counter('webrtc_packets_sent', { media }).add(grown('packetsSent'));
+    recorder.counter('webrtc_bytes_sent', { media }).add(grown('bytesSent') + grown('headerBytesSent'));
+    recorder.counter('webrtc_packets_received', { media }).add(grown('packetsReceived'));
+    recorder.counter('webrtc_bytes_received', { media }).add(grown('bytesReceived') + grown('headerBytesReceived'));
+    recorder.counter('webrtc_nacks', { by }).add(grown('nackCount'));
+    recorder.counter('webrtc_key_requests', { by }).add(grown('pliCount') + grown('firCount'));
+  }
+
+  /** Windows carry whole counts only. */
+  #share(metric: string, part: number, whole: number, tags: Tags = {}): void {
+    const rate = this.#recorder.rate(metric, tags);
+    rate.add(true, Math.round(part));
+    rate.add(false, Math.round(whole - part));
+  }
+
+  #judge(stream: Stream, grown: Growth, rttMs: number): void {
+    const { kind, codec, jitter, publisher } = stream.stats;
+    const tags = { media: kind };
+    this.#recorder.trend('webrtc_bitrate', tags).record((8000 * grown('bytesReceived')) / grown('flowingMs'));
+    if (kind === 'video') this.#onScore({ publisher, kind, score: this.#judgeVideo(stream, grown) });
+    // What comes again in a stream of its own (RTX) is among the received, and stays among the lost.
+    const repeated = grown('retransmittedPacketsReceived');
+    const lost = grown('packetsLost');
+    const expected = Math.max(0, grown('packetsReceived') - repeated) + lost;
+    if (expected === 0) return;
+    const unrepaired = Math.max(0, lost - repeated);
+    this.#share('webrtc_lost', lost, expected, tags);
+    this.#share('webrtc_unrepaired', unrepaired, expected, tags);
+    this.#recorder.trend('webrtc_jitter', tags).record(1000 * jitter);
+    const score = mosOf({ codec, lossShare: unrepaired / expected, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter });
+    if (score === null) return;
+    this.#recorder.trend('webrtc_mos').record(score);
+    this.#onScore({ publisher, kind, score });
+  }
+
+  #judgeVideo(stream: Stream, grown: Growth): number {
+    const recorder = this.#recorder;
+    const intervalMs = grown('flowingMs');
+    const framesPerSecond = (1000 * grown('framesDecoded')) / intervalMs;
+    const endedMs = 1000 * grown('totalFreezesDuration');
+    const freezeCount = Math.min(grown('freezeCount'), FREEZES_MAX);
+    for (let left = freezeCount; left > 0; left--) recorder.trend('webrtc_freeze_duration').record(endedMs / freezeCount);
+    const isStill = framesPerSecond === 0;
+    const frozenMs = isStill ? intervalMs : Math.min(intervalMs, Math.max(0, endedMs - stream.stillMs));
+    stream.stillMs = isStill ? stream.stillMs + intervalMs : 0;
+    const height = stream.stats.frameHeight;
+    const score = videoScore({ height, framesPerSecond, frozenShare: frozenMs / intervalMs });
+    this.#share('webrtc_frozen', frozenMs, intervalMs);
+    recorder.trend('webrtc_frame_rate').record(framesPerSecond);
+    if (height > 0) recorder.trend('webrtc_frame_height').record(height);
+    recorder.trend('webrtc_video_score').record(score);
+    return score;
+  }
+}

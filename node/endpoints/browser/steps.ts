@@ -1,0 +1,82 @@
+// What is done on a page, as one list: opening it, the scenario's steps, and the user's script.
+
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Page } from 'playwright-core';
+import { urlEscape } from '../../plan/filters.ts';
+import { compileTemplate, missingNames, type Template } from '../../plan/template.ts';
+import type { EndpointContext } from '../endpoint.ts';
+import type { BrowserOptions, WrittenStep } from './options.ts';
+
+/** What a step gets, and so a user's script. */
+export interface Stage extends Pick<EndpointContext, 'values' | 'signal' | 'joined'> {
+  readonly page: Page;
+}
+
+export interface Step {
+  /** Null: it is not measured. */
+  readonly name: string | null;
+  readonly perform: (stage: Stage) => Promise<unknown>;
+}
+
+/** A step that could not be tried as it is written: the generator's fault. */
+export class StepUnusable extends Error {
+  override readonly cause: string;
+
+  constructor(cause: string, message: string) {
+    super(message);
+    this.cause = cause;
+  }
+}
+
+/** A page did not come. Why is told by its request, as of any other. */
+export class PageMissing extends Error {}
+
+export const isWebUrl = (url: string): boolean => /^https?:\/\//i.test(url) && URL.canParse(url);
+
+function render(template: Template, { values }: Stage): string {
+  const text = template.render(values);
+  if (text === undefined) throw new StepUnusable('cannot-render', `no value for ${missingNames(template, values).join(', ')}`);
+  return text;
+}
+
+/** The last figures of a document go with it, unless they are asked for. */
+export const flushPage = (page: Page): Promise<unknown> => Promise.allSettled(page.frames().map((frame) => frame.evaluate('quiltFlush()')));
+
+async function open(page: Page, url: string): Promise<void> {
+  if (!isWebUrl(url)) throw new StepUnusable('invalid-request', `not an http(s) URL: ${url}`);
+  void flushPage(page);
+  const response = await page.goto(url).catch((error: Error) => {
+    throw /net::ERR_(?!ABORTED)/.test(error.message) ? new PageMissing() : error;
+  });
+  if (response !== null && response.status() >= 400) throw new PageMissing();
+}
+
+function compileStep(written: WrittenStep, index: number): Step {
+  const { goto, fill, click, wait, pause } = written;
+  const step = (action: string, perform: Step['perform']): Step => ({ name: written.name ?? `${action}-${index + 1}`, perform });
+  if (pause !== undefined) return { name: null, perform: ({ page }) => page.waitForTimeout(pause) };
+  if (goto !== undefined) {
+    const url = compileTemplate(goto, urlEscape);
+    return step('goto', (stage) => open(stage.page, render(url, stage)));
+  }
+  const selector = compileTemplate(fill ?? click ?? wait ?? '');
+  const found = (stage: Stage) => stage.page.locator(render(selector, stage)).filter({ visible: true }).first();
+  if (click !== undefined) return step('click', (stage) => found(stage).click());
+  if (wait !== undefined) return step('wait', (stage) => found(stage).waitFor());
+  const text = compileTemplate(written.with ?? '');
+  return step('fill', (stage) => found(stage).fill(render(text, stage)));
+}
+
+const writtenSteps = ({ url, steps }: BrowserOptions): Step[] => [compileStep({ name: 'open', goto: url }, 0), ...steps.map(compileStep)];
+
+export function stepNames(options: BrowserOptions): string[] {
+  return [...writtenSteps(options).flatMap(({ name }) => name ?? []), ...(options.script === undefined ? [] : ['script'])];
+}
+
+export async function loadSteps(options: BrowserOptions, scenarioFolder: string): Promise<Step[]> {
+  if (options.script === undefined) return writtenSteps(options);
+  const { default: perform } = await import(pathToFileURL(resolve(scenarioFolder, options.script)).href);
+  if (typeof perform !== 'function') throw new Error(`${options.script} must have: export default async ({ page }) => { ... }`);
+  return [...writtenSteps(options), { name: 'script', perform }];
+}

@@ -1,0 +1,120 @@
+// One life: a browser context of its own behind a gate of its own, the steps, then staying on the page until it is time.
+// Nothing that Chromium does or fails to do holds up the leaving.
+
+import type { BrowserContext, Page } from 'playwright-core';
+import type { PairQuality } from '../../webrtc/types.ts';
+import type { Endpoint, EndpointContext, GroupContext } from '../endpoint.ts';
+import { type Chromium, NO_BYPASS } from './chromium.ts';
+import { type Gate, openGate } from './gate.ts';
+import { pageScript } from './in-page.ts';
+import type { BrowserOptions } from './options.ts';
+import { flushPage, type Step } from './steps.ts';
+import { firstLineOf, Witness } from './witness.ts';
+
+/** For the last figures and the page's own goodbyes; half of the grace, if that is less. */
+const GOODBYE_MS_MAX = 3_000;
+
+export interface VisitComponents {
+  readonly group: GroupContext<BrowserOptions>;
+  readonly chromium: Chromium;
+  readonly steps: readonly Step[];
+  readonly onPair: (quality: PairQuality) => void;
+}
+
+export class Visit implements Endpoint {
+  readonly #components: VisitComponents;
+  readonly #context: EndpointContext;
+  readonly #witness: Witness;
+  readonly #over = Promise.withResolvers<void>();
+  #isOver = false;
+  #page: Page | null = null;
+
+  constructor(components: VisitComponents, context: EndpointContext) {
+    this.#components = components;
+    this.#context = context;
+    this.#witness = new Witness(components.group, context, components.onPair);
+  }
+
+  leave(): void {
+    this.#isOver = true;
+    this.#over.resolve();
+  }
+
+  async run(): Promise<void> {
+    const gate = await openGate(this.#witness);
+    if (this.#context.leaving !== null) return gate.close();
+    const session = this.#openSession(gate);
+    session.then((opened) => this.#browse(opened)).catch((error) => this.#lose('browser-not-started', firstLineOf(error)));
+    await this.#over.promise;
+    if (this.#page !== null && this.#context.leaving !== 'now') await this.#sayGoodbye(this.#page);
+    this.#witness.end();
+    gate.close();
+    // Fails only where the browser is gone, and the context with it.
+    session.then((opened) => opened.close()).catch(() => {});
+  }
+
+  async #openSession(gate: Gate): Promise<BrowserContext> {
+    const { chromium, group } = this.#components;
+    const browser = await chromium.browser();
+    return browser.newContext({
+      proxy: { server: gate.url, bypass: NO_BYPASS },
+      ignoreHTTPSErrors: group.options.insecureTls,
+      acceptDownloads: false,
+      permissions: ['camera', 'microphone'],
+    });
+  }
+
+  async #browse(session: BrowserContext): Promise<void> {
+    const { options, admitTarget, recorder, clock } = this.#components.group;
+    const witness = this.#witness;
+    session.setDefaultTimeout(options.timeout);
+    session.on('response', (response) => witness.answered(response));
+    session.on('requestfailed', (request) => witness.requestFailed(request));
+    session.on('weberror', (thrown) => witness.blame('target', 'page-error', firstLineOf(thrown.error())));
+    session.on('close', () => this.#lose('browser-crashed', 'Chromium ended in the middle of a life'));
+    await session.exposeFunction('quiltTell', (told: unknown) => witness.hear(told));
+    await session.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
+    const page = await session.newPage();
+    page.on('crash', () => this.#lose('browser-crashed', 'the process of a page ended: is there enough memory?'));
+    this.#page = page;
+    recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
+    for (const step of this.#components.steps) if (!this.#isOver) await this.#perform(step, page);
+    if (!this.#isOver) this.#context.joined();
+  }
+
+  async #perform({ name, perform }: Step, page: Page): Promise<void> {
+    const { recorder, clock } = this.#components.group;
+    const { values, signal, joined } = this.#context;
+    const startMs = clock.nowMs();
+    try {
+      await perform({ page, values, signal, joined });
+      if (name === null || this.#isOver) return;
+      recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
+      recorder.rate('browser_step_failed', { name }).add(false);
+    } catch (error) {
+      if (name === null || this.#isOver) return;
+      recorder.rate('browser_step_failed', { name }).add(true);
+      this.#witness.stepFailed(name, error);
+      this.#context.thrownOut();
+      this.leave();
+    }
+  }
+
+  #lose(cause: string, example: string): void {
+    if (this.#isOver) return;
+    this.#witness.blame('generator', cause, example);
+    this.#context.thrownOut();
+    this.leave();
+  }
+
+  async #sayGoodbye(page: Page): Promise<void> {
+    const { clock } = this.#components.group;
+    const said = new AbortController();
+    const goodbyes = page
+      .context()
+      .pages()
+      .map((each) => flushPage(each).then(() => each.goto('about:blank')));
+    void Promise.allSettled(goodbyes).then(() => said.abort());
+    await clock.until(clock.nowMs() + Math.min(GOODBYE_MS_MAX, this.#context.graceMs / 2), said.signal);
+  }
+}

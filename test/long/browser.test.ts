@@ -1,0 +1,157 @@
+// The endpoint type `browser` with a real Chromium, on pages of this file: compliance, steps and scripts, what it keeps a page
+// from, and a run of the built program. Its peer connections are in webrtc-chromium.test.ts.
+
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { endpointType } from '../../node/endpoints/browser/index.ts';
+import type { EndpointType } from '../../node/endpoints/endpoint.ts';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { endpointCompliance } from '../compliance/endpoint.ts';
+import { createHarness } from '../compliance/endpoint-harness.ts';
+import { type NastyServer, startNastyServer } from '../compliance/nasty-server.ts';
+import { needs } from '../support/parts.ts';
+import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { until } from '../support/until.ts';
+
+const type = endpointType as EndpointType<unknown>;
+const need = needs('chromium');
+
+endpointCompliance(type, {
+  behavior: (port) => ({ url: `http://127.0.0.1:${port}/` }),
+  sign: 'browser_step_duration',
+  needs: ['chromium'],
+});
+
+const pagesOf = (elsewhere: string): Record<string, string> => ({
+  '/form': `<h1>Room</h1><input id="who"><button onclick="fetch('/said/' + who.value).then(() => document.body.append('Welcome'))">Join</button>
+    <script>onpagehide = () => navigator.sendBeacon('/said/bye')</script>`,
+  '/faulty': `<img src="/missing?token=secret"><script>quiltTell({ what: 'phase', name: 'other', ms: -1 }); throw new Error('out of order')</script>`,
+  '/curious': `<iframe src="http://${elsewhere}/"></iframe><script type="module">
+    const socket = new Promise((resolve) => { new WebSocket('ws://${elsewhere}/').onclose = resolve; });
+    const source = new Blob(['fetch("http://${elsewhere}/").catch(() => {}).then(() => postMessage(0))']);
+    const worker = new Promise((resolve) => { new Worker(URL.createObjectURL(source)).onmessage = resolve; });
+    await Promise.allSettled([fetch('/away'), socket, worker]);
+    document.body.append('Done');</script>`,
+});
+
+describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, () => {
+  let kit: SwarmKit;
+  let elsewhere: NastyServer;
+  let origin: string;
+  let said: string[];
+  const server = createServer(({ url = '' }, response) => {
+    const page = pagesOf(`127.0.0.1:${elsewhere.port}`)[url];
+    if (url.startsWith('/said/')) said.push(url.slice('/said/'.length));
+    if (url === '/away') response.writeHead(302, { location: `http://127.0.0.1:${elsewhere.port}/` }).end();
+    else response.writeHead(url.startsWith('/missing') ? 404 : 200, { 'content-type': 'text/html' }).end(page);
+  });
+  beforeAll(async () => {
+    [kit, elsewhere] = await Promise.all([createSwarmKit(), startNastyServer(), once(server.listen(0, '127.0.0.1'), 'listening')]);
+    origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }, PATIENCE_MS);
+  beforeEach(() => {
+    said = [];
+  });
+  afterAll(() => Promise.all([kit.close(), elsewhere.close(), server.close()]));
+
+  /** One life, until it is in or has ended by itself. */
+  async function visit(path: string, more: object = {}) {
+    const harness = await createHarness(type, type.options.parse({ url: origin + path, ...more }), [origin]);
+    onTestFinished(harness.close);
+    const running = harness.run(6_000);
+    let isEnded = false;
+    const ended = running.ended.then(() => {
+      isEnded = true;
+    });
+    await until('it is in or out', () => isEnded || harness.joined() > 0, PATIENCE_MS);
+    running.abort('leave');
+    await ended;
+    expect(harness.complaints).toEqual([]);
+    return harness;
+  }
+
+  it('is filled in and clicked, has vitals, and may say goodbye', async () => {
+    const steps = [
+      { fill: '#who', with: '${endpoint.id}' },
+      { pause: '200ms' },
+      { click: 'button' },
+      { wait: 'text=Welcome' },
+      { pause: '500ms' },
+    ];
+    const { failures, broken, recorded } = await visit('/form', { steps });
+    expect([...failures, ...broken]).toEqual([]);
+    expect(said).toEqual(['sample-0', 'bye']);
+    for (const vital of ['ttfb', 'fcp', 'lcp', 'inp', 'cls']) expect(recorded).toContain(`browser_web_vital_${vital}`);
+  });
+
+  it("has its errors counted as the target's", async () => {
+    const { failures } = await visit('/faulty');
+    expect(failures.sort()).toEqual(['page-error: out of order', `status-404: ${origin}/missing`]);
+  });
+
+  it('reaches no other host by frame, redirect, WebSocket or worker', async () => {
+    const { failures, broken, recorded } = await visit('/curious', { steps: [{ wait: 'text=Done' }] });
+    expect([...failures, ...broken]).toEqual([]);
+    expect(recorded).toContain('browser_refused');
+    expect(elsewhere.accepted()).toBe(0);
+  });
+
+  it.each([
+    ['/missing', {}, 'failures', /^status-404/],
+    ['/form', { steps: [{ wait: '#never' }], timeout: '3s' }, 'failures', /^step-failed:wait-1/],
+    ['/away', {}, 'broken', /^target-refused: 127.0.0.1:\d+ is not among/],
+    ['/form', { steps: [{ click: 'a[[' }] }, 'broken', /^invalid-selector/],
+    ['/form', { steps: [{ click: '${data.none}' }] }, 'broken', /^cannot-render/],
+    ['/form', { chromium: 'no such program' }, 'broken', /^browser-not-started: no Chromium/],
+    ['/form', { chromium: 'false' }, 'broken', /^browser-not-started: .*exit code 1/],
+  ] as const)('%s with %j ends the life with one cause', async (path, more, side, cause) => {
+    const harness = await visit(path, more);
+    expect(harness).toMatchObject({ failures: [], broken: [], [side]: [expect.stringMatching(cause)] });
+    expect(harness.joined()).toBe(0);
+  });
+
+  function startRun(behavior: object, duration: string) {
+    const group = {
+      type: 'browser',
+      load: { endpoints: 1, shape: [{ step: '100%', for: duration }] },
+      behavior: { url: `${origin}/form`, ...behavior },
+    };
+    writeFileSync(join(kit.folder, 'page.yaml'), JSON.stringify({ name: 'page', groups: { real: group } }));
+    return kit.start('run', 'page.yaml', '--nodes', '1');
+  }
+
+  it('is driven by a script and sees the camera file, in a run of the built program', async () => {
+    writeFileSync(join(kit.folder, 'camera.y4m'), `YUV4MPEG2 W64 H48 F10:1 Ip A1:1 C420jpeg\nFRAME\n${'x'.repeat(64 * 72)}`);
+    const script = `export default ({ page, values }) => page.evaluate(async (group) => {
+      const [track] = (await navigator.mediaDevices.getUserMedia({ video: true })).getTracks();
+      new RTCPeerConnection().close();
+      await fetch('/said/' + group + track.getSettings().height);
+    }, values['group.name']);`;
+    writeFileSync(join(kit.folder, 'join.mjs'), script);
+    const ran = startRun({ script: './join.mjs', camera: './camera.y4m' }, '10s');
+    expect(await ran.ended, ran.err() + ran.out()).toEqual(CARRIED_OUT);
+    const summary: Summary = JSON.parse(readFileSync(join(kit.runFolder(), 'summary.json'), 'utf8'));
+    expect(summary.errors.causes).toEqual([]);
+    expect(summary.requests?.rows.map(({ name }) => name).sort()).toEqual(['open', 'script']);
+    expect(said).toContain('real48');
+  });
+
+  it('is gone after kill -9 of its worker, even when Chromium hangs', async () => {
+    startRun({ steps: [{ click: 'button' }] }, '60s');
+    await until('the page is there', () => said.length > 0, PATIENCE_MS);
+    const idsOf = (pattern: RegExp): number[] =>
+      kit
+        .processes()
+        .filter((line) => pattern.test(line))
+        .map((line) => Number.parseInt(line, 10));
+    const chromiums = idsOf(/^\d+ \S*chrom/);
+    expect(chromiums.length).toBeGreaterThan(0);
+    for (const id of chromiums) process.kill(id, 'SIGSTOP');
+    for (const id of idsOf(/worker/)) if (!chromiums.includes(id)) process.kill(id, 'SIGKILL');
+    await expect.poll(() => idsOf(/chrom/).filter((id) => chromiums.includes(id))).toEqual([]);
+  });
+});

@@ -1,0 +1,31 @@
+// Runs a script in a network namespace that ends with it. Chromium gathers no candidate on loopback, so there is a veth pair;
+// both of its ends are inside, and nothing can leave.
+
+import { execFile, spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { type Need, needFor, needs } from './parts.ts';
+
+export const OWN_ADDRESS = '10.77.0.1';
+
+const SET_UP = [
+  'ip link set lo up',
+  'ip link add v0 type veth peer name v1',
+  `ip address add ${OWN_ADDRESS}/24 dev v0`,
+  'ip link set v0 up',
+  'ip link set v1 up',
+  'exec "$@"',
+].join(' && ');
+const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
+
+export function needsChromiumInOwnNetwork(): Need {
+  return spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? needs('chromium') : needFor('no network namespace can be made here');
+}
+
+/** What the script printed, as JSON. */
+export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): Promise<Result> {
+  const { stdout } = await promisify(execFile)('unshare', [...UNSHARE, process.execPath, fileURLToPath(script), ...args], {
+    timeout: 100_000,
+  });
+  return JSON.parse(stdout);
+}

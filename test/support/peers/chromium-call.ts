@@ -1,0 +1,173 @@
+// A script for own-network.ts: one call between our peer connection and a page of the endpoint type `browser`. It prints
+// what both have recorded, and Chromium's own last statistics. Its argument is a CallInit as JSON.
+
+import { execFileSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { createRng } from '../../../node/base/rng.ts';
+import { endpointType } from '../../../node/endpoints/browser/index.ts';
+import type { EndpointContext } from '../../../node/endpoints/endpoint.ts';
+import { seriesLabel } from '../../../node/report/series.ts';
+import { createStatistics, type Statistics } from '../../../node/report/stats.ts';
+import { openPeers } from '../../../node/webrtc/peers.ts';
+import { PROFILES } from '../../../node/webrtc/profiles.ts';
+import type { VideoCodec } from '../../../node/wire/pictures/types.ts';
+import { createAdmission } from '../../../node/worker/targets.ts';
+import { createTimers } from '../../../node/worker/timers.ts';
+import { OWN_ADDRESS } from '../own-network.ts';
+import { until } from '../until.ts';
+
+export interface CallInit {
+  readonly codec: VideoCodec;
+  readonly offerer: 'we' | 'chromium';
+  readonly isLayered: boolean;
+  /** Of the packets of video, both ways, every one in so many is dropped. */
+  readonly dropsEvery?: number;
+  /** Our address is not among the browser's targets, and we do not learn its. */
+  readonly isUnlisted?: boolean;
+}
+
+/** By series: the mean of a trend, the share of a rate, the sum of a counter. */
+type Figures = Readonly<Record<string, number>>;
+
+export interface CallResult {
+  readonly ours: Figures;
+  readonly browser: Figures;
+  /** By type and kind: `inbound-rtp video`. */
+  readonly stats: Readonly<Record<string, Figures>>;
+  readonly troubles: readonly string[];
+  readonly publishers: readonly string[];
+  /** What came to the page's STUN server, which is no target. */
+  readonly strayCount: number;
+}
+
+const CALL_MS = 7_000;
+const call: CallInit = JSON.parse(process.argv[2] ?? '');
+
+const PAGE = `<video autoplay></video><script type="module">
+  const post = async (path, body) => (await fetch(path, { method: 'POST', body })).text();
+  const pc = new RTCPeerConnection({ bundlePolicy: 'max-bundle', iceServers: [{ urls: 'stun:127.0.0.1:3478' }] });
+  pc.ontrack = ({ streams }) => { document.querySelector('video').srcObject = streams[0]; };
+  pc.onicecandidate = ({ candidate }) => candidate && post('/candidate', candidate.candidate);
+  const camera = await navigator.mediaDevices.getUserMedia({ audio: true, video: { width: 320, height: 180, frameRate: 15 } });
+  for (const track of camera.getTracks()) pc.addTrack(track, camera);
+  if (${call.offerer === 'we'}) await pc.setRemoteDescription({ type: 'offer', sdp: await post('/offer') });
+  const isWanted = ({ mimeType }) => Number(mimeType === 'video/${call.codec}');
+  pc.getTransceivers()[1].setCodecPreferences(RTCRtpReceiver.getCapabilities('video').codecs.sort((a, b) => isWanted(b) - isWanted(a)));
+  await pc.setLocalDescription();
+  const sdp = await post('/description', pc.localDescription.sdp);
+  if (sdp) await pc.setRemoteDescription({ type: 'answer', sdp });
+  await new Promise((resolve) => setTimeout(resolve, ${CALL_MS}));
+  const report = await pc.getStats();
+  const all = [...report.values()].filter((each) => each.kind || each.availableOutgoingBitrate);
+  const named = all.map((each) => [(each.type + ' ' + (each.kind ?? '')).trim(), { ...each, codec: report.get(each.codecId)?.mimeType }]);
+  await post('/stats', JSON.stringify(Object.fromEntries(named)));
+</script>`;
+
+function figuresOf(statistics: Statistics): Figures {
+  const figures: Record<string, number> = {};
+  for (const { metric, tags, data } of statistics.snapshot().series) {
+    const label = seriesLabel(metric.replace('webrtc_', ''), tags);
+    if (data.kind === 'trend') figures[label] = data.sum / data.count;
+    if (data.kind === 'rate') figures[label] = data.pass / data.total;
+    if (data.kind === 'counter') figures[label] = data.sum;
+  }
+  return figures;
+}
+
+if (call.dropsEvery !== undefined) {
+  const rule = `udp length > 300 @th,64,2 2 numgen inc mod ${call.dropsEvery} == ${call.dropsEvery - 1} drop`;
+  execFileSync('nft', [`table inet call { chain in { type filter hook input priority 0; ${rule}; }; }`]);
+}
+
+const troubles: string[] = [];
+const trouble = (cause: string, detail: string): void => void troubles.push(`${cause}: ${detail}`);
+const nothing = (): void => {};
+const clock = createTimers({ nowMs: monotonicNowMs, onFired: nothing, onFault: (error) => trouble('fault', String(error)) });
+const health = { taint: nothing, socketDrops: nothing };
+const ours = createStatistics();
+const theirs = createStatistics();
+const peers = openPeers({ clock, health, recorder: ours, admitTarget: createAdmission([`${OWN_ADDRESS}:*`]) });
+const { audio, video } = PROFILES['camera-360p'];
+const peer = peers.open({
+  name: 'light',
+  rng: createRng(1),
+  dueMs: clock.nowMs(),
+  sends: { audio, video: { ...video, codecs: [call.codec], isLayered: call.isLayered } },
+  receives: { audio: 1, video: 1 },
+  toward: OWN_ADDRESS,
+  iceServers: [],
+  isRelayOnly: false,
+  ports: 'own',
+  channels: null,
+  timeoutMs: 60_000,
+  onConnected: nothing,
+  onTrouble: trouble,
+  onFailed: ({ cause, detail }) => trouble(cause, detail),
+});
+
+let stats: CallResult['stats'] | undefined;
+const routes: Record<string, (body: string) => unknown> = {
+  '/': () => PAGE,
+  '/offer': () => peer.offer(),
+  '/description': (sdp) => (call.offerer === 'we' ? peer.takeAnswer(sdp) : peer.answer(sdp)),
+  '/candidate': (line) => (call.isUnlisted ? '' : peer.addCandidate(line)),
+  '/stats': (body) => {
+    stats = JSON.parse(body);
+  },
+};
+const server = createServer(async (request, response) => {
+  response.setHeader('content-type', 'text/html').end(await routes[request.url ?? '']?.(await text(request)));
+});
+await once(server.listen(8080, '127.0.0.1'), 'listening');
+let strayCount = 0;
+const stun = createSocket('udp4', () => strayCount++).bind(3478, '127.0.0.1');
+
+const folder = mkdtempSync(join(tmpdir(), 'quilt-call-'));
+const factory = await endpointType.prepare({
+  group: 'real',
+  options: endpointType.options.parse({ url: 'http://127.0.0.1:8080/', timeout: call.isUnlisted ? '5s' : '30s' }),
+  recorder: theirs,
+  clock,
+  health,
+  admitTarget: createAdmission(['127.0.0.1:8080', ...(call.isUnlisted ? [] : [`${OWN_ADDRESS}:*`])]),
+  workFolder: folder,
+  scenarioFolder: folder,
+});
+const context: Partial<EndpointContext> = {
+  values: {},
+  dueMs: clock.nowMs(),
+  graceMs: 6_000,
+  leaving: null,
+  fail: trouble,
+  broken: trouble,
+  joined: nothing,
+  thrownOut: nothing,
+};
+const visit = factory.create(context as EndpointContext);
+const visited = visit.run();
+await until('the call is over', () => stats !== undefined || troubles.length > 0, 80_000);
+const troublesOfCall = [...troubles];
+visit.leave?.();
+await visited;
+peers.close();
+await factory.close();
+for (const each of [server, stun, clock]) each.close();
+rmSync(folder, { recursive: true });
+
+const publishers = (factory.takeSeries?.() ?? []).map(({ tags }) => `${tags.publisher} ${tags.media}`).sort();
+const result: CallResult = {
+  ours: figuresOf(ours),
+  browser: figuresOf(theirs),
+  stats: stats ?? {},
+  troubles: troublesOfCall,
+  publishers,
+  strayCount,
+};
+process.stdout.write(JSON.stringify(result));
