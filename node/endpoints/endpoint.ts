@@ -75,6 +75,8 @@ export interface GroupContext<Options> {
   readonly options: Options;
   readonly recorder: Recorder;
   readonly clock: Clock;
+  /** Since 1970, for what a target compares with its own calendar, as a token's expiry. Never for measuring. */
+  readonly wallNowMs: () => number;
   /** Refuses (throws TargetRefused) any host that the manifest does not list. Call before connecting anywhere. */
   readonly admitTarget: Admission;
   /** What an endpoint type knows about the generator itself (P8): it marks the window of this second. */

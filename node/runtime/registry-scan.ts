@@ -8,7 +8,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-export const registryKinds = ['clouds', 'endpoints', 'faults', 'metrics'] as const;
+export const registryKinds = ['clouds', 'endpoints', 'faults', 'metrics', 'signalling'] as const;
 export type RegistryKind = (typeof registryKinds)[number];
 
 /** One registry file: its path below the registry's folder, with forward slashes, and what it exports. */
@@ -37,8 +37,13 @@ export function registryFiles(folder: string): string[] {
   return files.sort();
 }
 
+const elsewhere: Partial<Record<RegistryKind, string>> = {
+  clouds: '../../bootstrap/clouds/',
+  signalling: '../endpoints/webrtc/signalling/',
+};
+
 /** From the folder of this module. */
-export const registryFolder = (kind: RegistryKind): string => (kind === 'clouds' ? '../../bootstrap/clouds/' : `../${kind}/`);
+export const registryFolder = (kind: RegistryKind): string => elsewhere[kind] ?? `../${kind}/`;
 
 export const filesOf = (kind: RegistryKind): string[] => registryFiles(fileURLToPath(new URL(registryFolder(kind), import.meta.url)));
 

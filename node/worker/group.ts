@@ -40,6 +40,7 @@ export interface GroupInit {
   readonly type: EndpointType<unknown>;
   readonly statistics: Statistics;
   readonly clock: Clock;
+  readonly wallNowMs: () => number;
   readonly health: GeneratorNotes;
   readonly all: LevelCounts;
   readonly admitTarget: Admission;
@@ -60,6 +61,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     options: group.behavior,
     recorder,
     clock,
+    wallNowMs: init.wallNowMs,
     admitTarget,
     health,
     workFolder,

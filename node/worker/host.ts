@@ -27,6 +27,7 @@ import { createTimers } from './timers.ts';
 
 export interface WorkerHostInit {
   readonly nowMs: () => number;
+  readonly wallNowMs: () => number;
   readonly send: (message: FromWorker) => void;
   readonly loadTypes: () => Promise<EndpointRegistry>;
   /** The node asked this worker to go; everything has been closed. */
@@ -145,6 +146,7 @@ class Host implements WorkerHost {
       types: await this.#init.loadTypes(),
       statistics: this.#statistics,
       clock: this.#timers,
+      wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
       onGeneratorFault: (cause) => {
         if (cause === 'sockets-exhausted') this.#health.noteSocketDrops(1);

@@ -19,6 +19,7 @@ export interface SetUpParts {
   readonly types: EndpointRegistry;
   readonly statistics: Statistics;
   readonly clock: Clock;
+  readonly wallNowMs: () => number;
   readonly health: GeneratorNotes;
   readonly onGeneratorFault: (cause: string) => void;
 }
@@ -42,9 +43,21 @@ export async function setUp(message: Extract<ToWorker, { type: 'setup' }>, parts
     const type = parts.types.get(group.type);
     if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
     try {
-      const { statistics, clock, health, onGeneratorFault } = parts;
+      const { statistics, clock, wallNowMs, health, onGeneratorFault } = parts;
       groups.push(
-        await prepareGroup({ group, type, statistics, clock, health, all, admitTarget, workFolder, scenarioFolder, onGeneratorFault }),
+        await prepareGroup({
+          group,
+          type,
+          statistics,
+          clock,
+          wallNowMs,
+          health,
+          all,
+          admitTarget,
+          workFolder,
+          scenarioFolder,
+          onGeneratorFault,
+        }),
       );
     } catch (error) {
       await Promise.allSettled(groups.map(({ factory }) => factory.close()));

@@ -3,12 +3,13 @@
 // it exits at once and lets the kernel close its sockets; endpoints' own processes die with it by their parent-death
 // signal.
 
-import { monotonicNowMs } from '../adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { loadEndpointTypes } from '../runtime/registry.ts';
 import { createWorkerHost } from './host.ts';
 import type { FromWorker, ToWorker } from './protocol.ts';
 
 const host = createWorkerHost({
+  wallNowMs,
   nowMs: monotonicNowMs,
   send(message: FromWorker) {
     // A closed channel ends the process by 'disconnect'; until then a failed send has nobody to be told to.

@@ -3,7 +3,7 @@
 // complaints, whichever type made them.
 
 import { tmpdir } from 'node:os';
-import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../node/endpoints/endpoint.ts';
 import type { MetricKind, Recorder, Tags } from '../../node/report/stats-types.ts';
@@ -68,6 +68,7 @@ export async function createHarness(type: EndpointType<unknown>, options: unknow
     options,
     recorder: watchedRecorder(type, options, recorded, complaints),
     clock,
+    wallNowMs,
     health: { taint: () => {}, socketDrops: () => {} },
     admitTarget: createAdmission(targets),
     workFolder: tmpdir(),

@@ -77,7 +77,13 @@ export async function startFakeWorker(scenario: object, behave: Behave = leaveWh
   const text = JSON.stringify(scenario);
   const parsed = parseScenario(text, 'fake.yaml', { endpointTypes: [type] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems, null, 1));
-  const host = createWorkerHost({ nowMs, send: (message) => void sent.push(message), loadTypes: async () => registry, onExit: () => {} });
+  const host = createWorkerHost({
+    nowMs,
+    wallNowMs: nowMs,
+    send: (message) => void sent.push(message),
+    loadTypes: async () => registry,
+    onExit: () => {},
+  });
   const t0Ms = nowMs();
   host.handle({
     type: 'setup',

@@ -4,7 +4,7 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
 import { readWholeFile } from '../../node/adapters/whole-file.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import type { Shard } from '../../node/plan/plan-types.ts';
@@ -57,6 +57,7 @@ export async function startLab({ scenario, targets, scenarioFolder = tmpdir(), v
   const listeners = new Set<() => void>();
   const workFolder = mkdtempSync(join(tmpdir(), 'quilt-lab-'));
   const host = createWorkerHost({
+    wallNowMs,
     nowMs: monotonicNowMs,
     send(message) {
       sent.push(structuredClone(message));

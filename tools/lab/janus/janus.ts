@@ -1,14 +1,13 @@
 // A Janus for tests and benchmarks, in a network namespace of its own: it offers no candidate on a loopback, and must
-// reach nobody else. One virtual cable leads from the caller to it. Janus dies with the caller, and namespace and cable
-// with Janus, so nothing is ever left to remove.
+// reach nobody else. It dies with the caller at the latest.
 
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
-import { inOwnNetwork } from '../boot/own-network.ts';
+import { layCable } from './cable.ts';
 import { ADMIN_PORT, ADMIN_SECRET, configuration, SOCKET_PORT } from './configuration.ts';
 
 export interface Janus {
@@ -34,32 +33,24 @@ const POLL_MS = 25;
 
 /** Why none can be started here; empty when one can. */
 export function missingForJanus(): string {
-  const missing = ['janus', 'ip', 'setpriv', 'unshare'].filter((program) => findExecutable(program) === undefined);
+  const missing = ['janus', 'ip', 'setpriv', 'unshare', 'nsenter'].filter((program) => findExecutable(program) === undefined);
   if (missing.length > 0) return `${missing.join(' and ')} not found`;
   return spawnSync('unshare', ['--net', 'true']).status === 0 ? '' : 'only root makes network namespaces';
 }
 
-/** Four addresses for each process id, of those set aside for benchmarks (RFC 2544). */
-const addressOf = (pid: number, end: 1 | 2): string => `198.${18 + ((pid >> 14) & 1)}.${(pid >> 6) & 255}.${(pid & 63) * 4 + end}`;
-
-/** Says that the namespace is there, and hears its address when the cable is. */
-const INSIDE = 'echo && read host && ip addr add "$host/30" dev cable && ip link set cable up && exec janus -o -F "$0"';
-
 export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-janus-'));
   for (const [name, text] of Object.entries(configuration(folder, isTrickling))) writeFileSync(join(folder, name), text);
-  const [program, ...words] = inOwnNetwork(['sh', '-c', INSIDE, folder]);
+  const { host, ownHost, inside } = await layCable();
+  const [program, ...words] = inside(['janus', '-o', '-F', folder]);
   const child = spawn(program, words);
   const ended = once(child, 'exit');
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (log = `${log}${data}`.slice(-LOG_CHARACTERS)));
-  await Promise.race([once(child.stdout, 'data'), ended]);
-  const pid = child.pid as number;
-  const host = addressOf(pid, 2);
   const janus: Janus = {
-    pid,
+    pid: child.pid as number,
     host,
-    ownHost: addressOf(pid, 1),
+    ownHost,
     url: `ws://${host}:${SOCKET_PORT}`,
     adminUrl: `http://${host}:${ADMIN_PORT}/admin`,
     async admin<Answer>(request: object, path = '') {
@@ -75,14 +66,6 @@ export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
     },
   };
   try {
-    const cable = `janus${pid}`;
-    const orders = [
-      `link add ${cable} type veth peer name cable netns ${pid}`,
-      `addr add ${janus.ownHost}/30 dev ${cable}`,
-      `link set ${cable} up`,
-    ];
-    execFileSync('ip', ['-batch', '-'], { input: `${orders.join('\n')}\n` });
-    child.stdin.end(`${host}\n`);
     for (let waitedMs = 0; !(log.includes('WebSockets thread started') && log.includes('HTTP webserver started')); waitedMs += POLL_MS) {
       if (child.exitCode !== null || waitedMs > READY_MS_MAX) throw new Error(`Janus did not get ready: ${log}`);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));

@@ -1,0 +1,183 @@
+// WHIP (RFC 9725) and WHEP, which differ in the direction of media only: POST an offer, PATCH candidates and restarts to
+// the session that the answer names, DELETE it. A WHEP server may answer 406 with an offer of its own.
+
+import { z } from 'zod';
+import { quoted } from '../../http/complaint.ts';
+import type { HttpAnswer, Place } from '../../http/types.ts';
+import { resolveLocation, splitUrl, withLogin } from '../../http/url.ts';
+import { urlEscape } from '../../plan/filters.ts';
+import { headersShape } from '../../plan/option-shapes.ts';
+import { compileTemplate, type Template } from '../../plan/template.ts';
+import type { IceServer } from '../../webrtc/link/types.ts';
+import type { Peer } from '../../webrtc/types.ts';
+import { described, generatorFault, targetFault } from './fault.ts';
+import { candidateLines, fragmentOf, iceServersIn, valuesOf } from './http-fields.ts';
+import { streamsOf } from './role.ts';
+import { httpUrlShape } from './shapes.ts';
+import { type Candidate, Trickle } from './trickle.ts';
+import type { Begin, Session, SignallingGroup, Stage } from './types.ts';
+
+export const httpSessionShape = z.strictObject({
+  url: httpUrlShape,
+  token: z.string().min(1).optional().describe('Bearer token; may hold ${...}.'),
+  headers: headersShape.default({}),
+});
+export type HttpSessionOptions = z.output<typeof httpSessionShape>;
+
+interface Shared extends SignallingGroup {
+  readonly url: Template;
+  readonly headers: readonly (readonly [string, Template])[];
+  /** Those that the server named last. They come with the answer, too late for the connection that asked. */
+  iceServers: readonly IceServer[];
+}
+
+interface Request {
+  readonly method: string;
+  readonly headers?: readonly string[];
+  readonly body?: string;
+  /** Beside 2xx. */
+  readonly isExpected?: (answer: HttpAnswer) => boolean;
+}
+
+const REDIRECTS_MAX = 5;
+const SDP = ['content-type', 'application/sdp'];
+const FRAGMENT = ['content-type', 'application/trickle-ice-sdpfrag'];
+
+const isRedirect = ({ status }: HttpAnswer): boolean => status === 307 || status === 308;
+const hasDescription = (answer: HttpAnswer): boolean => answer.text().startsWith('v=0');
+const isCounterOffer = (answer: HttpAnswer): boolean => answer.status === 406 && hasDescription(answer);
+/** Neither trickle nor restarts are a server's duty. */
+const isUnsupported = ({ status }: HttpAnswer): boolean => status === 405 || status === 422 || status === 501;
+
+export function prepareHttpSessions({ url, token, headers }: HttpSessionOptions, group: SignallingGroup): Begin {
+  const fields = new Map([['user-agent', compileTemplate('quilt-swarm')]]);
+  if (token !== undefined) fields.set('authorization', compileTemplate(`Bearer ${token}`));
+  for (const [name, value] of Object.entries(headers)) fields.set(name.toLowerCase(), compileTemplate(value));
+  const shared: Shared = { ...group, url: compileTemplate(url, urlEscape), headers: [...fields], iceServers: [] };
+  return (stage) => new HttpSession(shared, stage);
+}
+
+class HttpSession implements Session {
+  readonly #shared: Shared;
+  readonly #stage: Stage;
+  #url = '';
+  #peer: Peer | null = null;
+  #trickle: Trickle | null = null;
+  /** Of our latest description. */
+  #fragment = '';
+  /** Null until it is asked for. */
+  #session: Promise<Place> | null = null;
+  /** Of the ICE session. */
+  #entityTag: string | undefined;
+
+  constructor(shared: Shared, stage: Stage) {
+    this.#shared = shared;
+    this.#stage = stage;
+  }
+
+  async join(): Promise<void> {
+    const shared = this.#shared;
+    this.#url = this.#stage.dialogue.render(shared.url);
+    const endpoint = splitUrl(this.#url);
+    if (endpoint === undefined) throw generatorFault('cannot-render', `not an http(s) URL: ${this.#url}`);
+    if (shared.lacksRelay)
+      shared.iceServers = iceServersIn((await this.#send('ICE servers', endpoint, { method: 'OPTIONS' })).headers.link);
+    const peer = this.#open();
+    const posting = this.#send('offer', endpoint, {
+      method: 'POST',
+      headers: SDP,
+      body: await this.#own(peer.offer()),
+      isExpected: isCounterOffer,
+    });
+    this.#session = posting.then(sessionOf);
+    const session = await this.#session;
+    const answer = await posting;
+    this.#entityTag = answer.headers.etag;
+    shared.iceServers = iceServersIn(answer.headers.link);
+    if (isCounterOffer(answer)) {
+      peer.close();
+      await this.#send('answer', session, { method: 'PATCH', headers: SDP, body: await this.#own(this.#open().answer(answer.text())) });
+    } else peer.takeAnswer(answer.text());
+    this.#trickle?.release();
+  }
+
+  async restartIce(): Promise<void> {
+    const peer = this.#peer;
+    if (peer === null) return;
+    this.#trickle?.hold();
+    await this.#own(peer.offer({ restartsIce: true }));
+    const answer = await this.#patch('restart ICE', '"*"', this.#fragment);
+    const text = answer.text();
+    const [ufrag] = valuesOf(text, 'ice-ufrag');
+    const [password] = valuesOf(text, 'ice-pwd');
+    if (ufrag === undefined || password === undefined)
+      throw targetFault('restart-refused', `no new credentials: restart ICE ${quoted(answer)}`);
+    this.#entityTag = answer.headers.etag;
+    peer.takeCredentials(ufrag, password);
+    for (const candidate of valuesOf(text, 'candidate')) peer.addCandidate(`candidate:${candidate}`);
+    this.#trickle?.release();
+  }
+
+  async leave(): Promise<void> {
+    // A server ends the sessions of viewers whose stream has ended.
+    const isExpected = ({ status }: HttpAnswer): boolean => status === 404 || status === 410;
+    if (this.#session !== null) await this.#send('leave', await this.#session, { method: 'DELETE', isExpected });
+  }
+
+  #open(): Peer {
+    const { subscription, iceServers, isTrickling } = this.#shared;
+    const send = (candidates: readonly Candidate[]): void =>
+      this.#stage.dialogue.queue(() => this.#patch('candidates', this.#entityTag, this.#fragment + candidateLines(candidates)));
+    this.#trickle = isTrickling ? new Trickle(send) : null;
+    this.#peer = this.#stage.openPeer({
+      isSending: true,
+      receives: streamsOf(subscription),
+      url: this.#url,
+      iceServers,
+      onCandidate: this.#trickle?.add,
+    });
+    return this.#peer;
+  }
+
+  async #own(description: Promise<string | null>): Promise<string> {
+    const sdp = await described(description);
+    this.#fragment = fragmentOf(sdp);
+    return sdp;
+  }
+
+  async #patch(name: string, entityTag: string | undefined, body: string): Promise<HttpAnswer> {
+    const headers = entityTag === undefined ? FRAGMENT : [...FRAGMENT, 'if-match', entityTag];
+    return this.#send(name, await (this.#session as Promise<Place>), { method: 'PATCH', headers, body, isExpected: isUnsupported });
+  }
+
+  /** Servers share out load by redirects, so the token follows them to other targets of the run; but never out of TLS. */
+  async #send(name: string, first: Place, { method, headers = [], body, isExpected }: Request): Promise<HttpAnswer> {
+    const { dialogue } = this.#stage;
+    const fields =
+      withLogin(
+        this.#shared.headers.flatMap(([field, value]) => [field, dialogue.render(value)]),
+        this.#url,
+      ) ?? [];
+    const isFine = (answer: HttpAnswer): boolean => answer.status < 300 || isRedirect(answer) || isExpected?.(answer) === true;
+    let place = first;
+    for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
+      if (this.#url.startsWith('https:') && !place.origin.startsWith('https:'))
+        throw targetFault('redirect-refused', `${name}: the server leads from https to ${place.origin}`);
+      const answer = await dialogue.request(name, { ...place, method, headers: [...fields, ...headers], body }, isFine);
+      if (!isRedirect(answer)) return answer;
+      place = locationOf(name, answer);
+    }
+    throw targetFault('redirect-limit', `${name}: more than ${REDIRECTS_MAX} redirects`);
+  }
+}
+
+function sessionOf(answer: HttpAnswer): Place {
+  if (!hasDescription(answer)) throw targetFault('garbage', `no SDP: offer ${quoted(answer)}`);
+  return locationOf('offer', answer);
+}
+
+function locationOf(name: string, { request, headers, status }: HttpAnswer): Place {
+  const place = headers.location === undefined ? undefined : resolveLocation(request, headers.location);
+  if (place === undefined) throw targetFault('no-location', `${name} answered ${status} without a Location that leads somewhere`);
+  return place;
+}

@@ -1,0 +1,56 @@
+// Endpoint type `webrtc`: participants of an SFU, publishers and viewers, without a browser. options.ts is what a scenario
+// may say, participant.ts a life, visit.ts one stay in a meeting, signalling/ the ways to get there. Peer connections and
+// their media are node/webrtc.
+
+import { peerMetrics } from '../../webrtc/metrics.ts';
+import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
+import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts';
+import { check } from './check.ts';
+import { prepareGroup } from './group.ts';
+import { visitMetrics } from './metrics.ts';
+import { behaviorOf, optionsShape, type WebrtcOptions } from './options.ts';
+import { Participant } from './participant.ts';
+import { packetsReceivedPerS, packetsSentPerS, sentBps } from './role.ts';
+import { targetsOf } from './targets.ts';
+
+/** Thousandths of a core: for one packet a second, sent or received, and for signalling, consent and reports. */
+const MILLICORES_PER_PACKET = 0.012;
+const MILLICORES_IDLE = 0.1;
+/** Feedback on what is received. */
+const FEEDBACK_BPS = 10_000;
+
+function costMillicores(options: WebrtcOptions): number {
+  const { sends, subscription } = behaviorOf(options);
+  const messagesPerS = (options.data?.rate ?? 0) * (1 + subscription.publishers);
+  return MILLICORES_IDLE + MILLICORES_PER_PACKET * (packetsSentPerS(sends) + packetsReceivedPerS(sends, subscription) + messagesPerS);
+}
+
+const uplinkBps = (options: WebrtcOptions): number =>
+  sentBps(behaviorOf(options).sends) + FEEDBACK_BPS + (options.data === undefined ? 0 : options.data.rate * options.data.size * 8);
+
+async function prepare(context: GroupContext<WebrtcOptions>): Promise<EndpointFactory> {
+  const pairs = createWorstPairs(context.group);
+  const group = await prepareGroup(context, pairs.add);
+  return {
+    create: (endpoint) => new Participant(group, endpoint),
+    flush: () => group.peers.flush(),
+    takeSeries: pairs.takeSeries,
+    close() {
+      group.peers.close();
+      return group.transport.close();
+    },
+  };
+}
+
+export const endpointType: EndpointType<WebrtcOptions> = {
+  type: 'webrtc',
+  summary: 'a WebRTC participant without a browser: publishes and subscribes, with measured quality',
+  options: optionsShape,
+  check,
+  targets: targetsOf,
+  metrics: [...peerMetrics, ...visitMetrics],
+  names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],
+  costMillicores,
+  uplinkBps,
+  prepare,
+};

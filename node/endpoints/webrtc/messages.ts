@@ -1,0 +1,68 @@
+// Messages on data channels, sent on schedule whatever comes back. Each says whose it is and when it was due, from the
+// start of the run: one's own that comes back is a round trip, another's a delivery. All else is only counted.
+
+import { parseJson } from '../../base/json-path.ts';
+import type { Channel } from '../../webrtc/link/types.ts';
+import type { VisitParts } from './turns.ts';
+
+/** What a protocol puts around the messages of its users. */
+export interface Envelope {
+  wrap(text: string): string | Uint8Array;
+  /** Null: it is the protocol's own. */
+  unwrap(message: string | Uint8Array): string | null;
+}
+
+interface MessagesOptions {
+  readonly rate: number;
+  readonly size: number;
+}
+
+const BARE: Envelope = {
+  wrap: (text) => text,
+  unwrap: (message) => (typeof message === 'string' ? message : Buffer.from(message).toString()),
+};
+
+export class Messages {
+  /** Whether any channel has opened. */
+  isOpen = false;
+  readonly #options: MessagesOptions;
+  readonly #parts: VisitParts;
+  #isSending = false;
+
+  constructor(options: MessagesOptions, parts: VisitParts) {
+    this.#options = options;
+    this.#parts = parts;
+  }
+
+  /** Listens to a channel that has opened; sends on the first that is our own. */
+  take(channel: Channel, isOwn: boolean, envelope = BARE): void {
+    const { clock, context } = this.#parts;
+    const { rate } = this.#options;
+    this.isOpen = true;
+    channel.onMessage = (message) => this.#receive(envelope.unwrap(message));
+    if (!isOwn || this.#isSending || rate === 0 || context.leaving !== null) return;
+    this.#isSending = true;
+    this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
+  }
+
+  #sendAt(dueMs: number, channel: Channel, envelope: Envelope): void {
+    const { dialogue, name, context, series } = this.#parts;
+    const { size, rate } = this.#options;
+    dialogue.at(dueMs, () => {
+      const head = `{"from":${JSON.stringify(name)},"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"padding":"`;
+      if (channel.send(envelope.wrap(`${head.padEnd(size - 2, 'x')}"}`))) series.dataSent.add(1);
+      else context.fail('data-blocked', `the channel ${channel.label} is closed, or takes no more`);
+      this.#sendAt(dueMs + 1000 / rate, channel, envelope);
+    });
+  }
+
+  #receive(text: string | null): void {
+    if (text === null) return;
+    const { name, context, clock, series } = this.#parts;
+    series.dataReceived.add(1);
+    // Echoes put words of their own before it.
+    const { from, sentAtMs } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as { from?: unknown; sentAtMs?: unknown };
+    if (typeof sentAtMs !== 'number' || !Number.isFinite(sentAtMs)) return;
+    (from === name ? series.dataRoundTrip : series.dataDelivery).record(Math.max(0, clock.nowMs() - context.runStartMs - sentAtMs));
+  }
+}

@@ -1,0 +1,37 @@
+// Who publishes in a room, as its server tells, and which of them one participant subscribes to: some at random, so that
+// the load spreads over all, and another for each who leaves.
+
+import type { Rng } from '../../base/rng.ts';
+
+/** Those beyond it are not seen. */
+const MEMBERS_MAX = 5_000;
+
+export class Roster<Member> {
+  readonly #members = new Map<string, Member>();
+  readonly #chosen = new Set<string>();
+
+  get members(): Member[] {
+    return [...this.#members.values()];
+  }
+
+  get(id: string): Member | undefined {
+    return this.#members.get(id);
+  }
+
+  set(id: string, member: Member): void {
+    if (this.#members.size < MEMBERS_MAX || this.#members.has(id)) this.#members.set(id, member);
+  }
+
+  delete(id: string): void {
+    this.#members.delete(id);
+    this.#chosen.delete(id);
+  }
+
+  /** So many of those that fit, or all there are; who was chosen before stays. */
+  choose(count: number, fits: (member: Member) => boolean, rng: Rng): Member[] {
+    const chosen = this.#chosen;
+    const free = chosen.size < count ? [...this.#members].filter(([id, member]) => !chosen.has(id) && fits(member)) : [];
+    while (chosen.size < count && free.length > 0) for (const [id] of free.splice(rng.below(free.length), 1)) chosen.add(id);
+    return [...chosen].map((id) => this.#members.get(id) as Member);
+  }
+}

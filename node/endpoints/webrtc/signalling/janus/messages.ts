@@ -1,0 +1,54 @@
+// What is read of the messages of Janus and its plugins; the rest of them is passed over.
+
+import { z } from 'zod';
+import { parseJson } from '../../../../base/json-path.ts';
+import { targetFault } from '../../fault.ts';
+
+const id = z.union([z.number(), z.string()]);
+const text = z.string().optional();
+const flag = z.boolean().optional();
+
+const stream = z.object({ type: text, mid: text, disabled: flag, active: flag, feed_id: id.optional(), feed_display: text });
+const member = z.object({ id, display: text, dummy: flag, streams: z.array(stream).default([]) });
+
+const pluginData = z.object({
+  videoroom: text,
+  audiobridge: text,
+  error_code: z.int().optional(),
+  error: text,
+  id: id.optional(),
+  private_id: id.optional(),
+  publishers: z.array(member).optional(),
+  participants: z.array(member).optional(),
+  streams: z.array(stream).optional(),
+  unpublished: id.optional(),
+  leaving: id.optional(),
+  kicked: id.optional(),
+});
+
+const message = z.object({
+  janus: z.string(),
+  transaction: text,
+  sender: z.number().optional(),
+  reason: text,
+  data: z.object({ id: z.number() }).optional(),
+  error: z.object({ code: z.int(), reason: text }).optional(),
+  candidate: z.object({ candidate: text }).optional(),
+  jsep: z.object({ type: z.string(), sdp: z.string() }).optional(),
+  plugindata: z.object({ data: pluginData }).optional(),
+});
+
+export type Message = z.output<typeof message>;
+export type PluginData = z.output<typeof pluginData>;
+export type Member = z.output<typeof member>;
+
+export function readMessage(data: Buffer): Message {
+  const read = message.safeParse(parseJson(data.toString()));
+  if (!read.success) throw targetFault('garbage', `no message of Janus: ${data}`);
+  return read.data;
+}
+
+export function descriptionIn({ jsep }: Message, type: 'offer' | 'answer'): string {
+  if (jsep?.type !== type) throw targetFault('garbage', `Janus agreed, and sent no ${type}`);
+  return jsep.sdp;
+}

@@ -1,0 +1,54 @@
+// The plugins of Janus that need one peer connection: EchoTest sends back what it gets, AudioBridge the mix of a room,
+// Streaming a mountpoint.
+
+import { targetFault } from '../../fault.ts';
+import { kindsOf, streamsOf } from '../../role.ts';
+import { Roster } from '../../roster.ts';
+import { Handle, type Plugin } from './handle.ts';
+
+export const echotest: Plugin = async (init) => {
+  const { sends, subscription } = init.group;
+  const receives = streamsOf({ ...subscription, kinds: kindsOf(sends).filter((kind) => subscription.kinds.includes(kind)) });
+  const handle = new Handle(init, { isSending: true, receives });
+  const body = { audio: true, video: true, videocodec: sends.video?.codecs[0]?.toLowerCase() };
+  await handle.attach();
+  await handle.offer('publish', body);
+  if (receives.audio + receives.video > 0) init.stage.expectMedia();
+  if (subscription.layer !== undefined) await handle.request('choose layer', { substream: subscription.layer });
+  return () => handle.offer('restart ICE', body, true);
+};
+
+export const audiobridge: Plugin = async (init) => {
+  const { stage, group, room, pin } = init;
+  const { audio } = streamsOf(group.subscription);
+  const handle = new Handle(init, { isSending: true, receives: { audio, video: 0 } });
+  const names = new Roster<string>();
+  if (stage.turns !== null) stage.turns.talkers = () => names.members;
+  let ownId: string | number | undefined;
+  await handle.attach(({ audiobridge: event, id, participants = [], kicked, leaving = kicked }) => {
+    if (event === 'destroyed') throw targetFault('hung-up', 'the room was destroyed');
+    if (event === 'talking' && id === ownId) stage.turns?.named();
+    for (const each of participants) names.set(String(each.id), each.display ?? '');
+    if (leaving !== undefined) names.delete(String(leaving));
+  });
+  ownId = (await handle.request('join', { request: 'join', room, pin, display: stage.name })).plugindata?.data.id;
+  await handle.offer('publish', { request: 'configure', muted: false });
+  if (audio > 0) stage.expectMedia();
+  return () => handle.offer('restart ICE', { request: 'configure' }, true);
+};
+
+export const streaming: Plugin = async (init) => {
+  const { kinds, layer } = init.group.subscription;
+  const handle = new Handle(init, { isSending: false });
+  const watch = {
+    request: 'watch',
+    id: init.room,
+    pin: init.pin,
+    offer_audio: kinds.includes('audio'),
+    offer_video: kinds.includes('video'),
+  };
+  await handle.attach();
+  await handle.answer(await handle.request('subscribe', watch));
+  if (layer !== undefined) await handle.request('choose layer', { request: 'configure', substream: layer });
+  return async () => handle.answer(await handle.request('restart ICE', { ...watch, restart: true }));
+};

@@ -1,0 +1,117 @@
+// VideoRoom, as its own client uses it since Janus 1.0: one handle is in the room, hears who publishes and publishes
+// itself; a second carries all that is subscribed to, and Janus offers anew whenever that changes.
+
+import { targetFault } from '../../fault.ts';
+import { kindsOf } from '../../role.ts';
+import { Roster } from '../../roster.ts';
+import { Handle, type Plugin, type PluginInit } from './handle.ts';
+import type { Member, Message, PluginData } from './messages.ts';
+
+/** A publisher has left between the news of it and our request. */
+const NO_SUCH_FEED = 428;
+
+interface Publisher extends Member {
+  /** Mids of the streams that we have asked for. */
+  readonly taken: Set<string | undefined>;
+}
+
+export const videoroom: Plugin = async (init) => {
+  const room = new VideoRoom(init);
+  await room.join();
+  return () => room.restartIce();
+};
+
+class VideoRoom {
+  readonly #init: PluginInit;
+  readonly #publishers = new Roster<Publisher>();
+  readonly #publishing: Handle;
+  readonly #isPublishing: boolean;
+  #subscribing: Handle | null = null;
+  #isSubscribed = false;
+  #isChoosing = false;
+  #own: Pick<PluginData, 'id' | 'private_id'> = {};
+
+  constructor(init: PluginInit) {
+    this.#init = init;
+    this.#publishing = new Handle(init, { isSending: true });
+    this.#isPublishing = kindsOf(init.group.sends).length > 0 || init.group.data === 'sends';
+  }
+
+  async join(): Promise<void> {
+    const { stage, room, pin } = this.#init;
+    const hasMicrophone = ({ streams }: Member): boolean => streams.some(({ type }) => type === 'audio');
+    if (stage.turns !== null) stage.turns.talkers = () => this.#publishers.members.filter(hasMicrophone).map(({ display = '' }) => display);
+    await this.#publishing.attach((data) => this.#hearRoom(data));
+    await this.#publishing.request('join', { request: 'join', ptype: 'publisher', room, pin, display: stage.name });
+    if (this.#isPublishing) await this.#publishing.offer('publish', { request: 'configure' });
+  }
+
+  async restartIce(): Promise<void> {
+    if (this.#isPublishing) await this.#publishing.offer('restart ICE', { request: 'configure' }, true);
+    if (this.#isSubscribed) await this.#subscribing?.request('restart ICE', { request: 'configure', restart: true }, { isAckEnough: true });
+  }
+
+  #hearRoom({ videoroom: event, id, private_id, publishers = [], unpublished, leaving, kicked }: PluginData): void {
+    const { turns } = this.#init.stage;
+    if (event === 'destroyed') throw targetFault('hung-up', 'the room was destroyed');
+    if (leaving === 'ok') throw targetFault('hung-up', 'kicked out of the room');
+    if (event === 'joined') this.#own = { id, private_id };
+    if (event === 'talking' && id === this.#own.id) turns?.named();
+    for (const member of publishers.filter(({ dummy }) => !dummy)) {
+      const key = String(member.id);
+      this.#publishers.set(key, { ...member, taken: this.#publishers.get(key)?.taken ?? new Set() });
+    }
+    const gone = unpublished ?? leaving ?? kicked;
+    if (gone !== undefined) this.#publishers.delete(String(gone));
+    if (gone !== undefined || publishers.length > 0) this.#chooseSoon();
+  }
+
+  #chooseSoon(): void {
+    if (this.#isChoosing) return;
+    this.#isChoosing = true;
+    this.#init.stage.dialogue.queue(() => {
+      this.#isChoosing = false;
+      return this.#subscribe();
+    });
+  }
+
+  async #subscribe(): Promise<void> {
+    const { stage, group, room, pin } = this.#init;
+    const { publishers, kinds, layer } = group.subscription;
+    const types: readonly unknown[] = group.data === 'none' ? kinds : [...kinds, 'data'];
+    const wanted = ({ streams, taken }: Publisher) =>
+      streams.filter(({ type, mid, disabled }) => types.includes(type) && !disabled && !taken.has(mid));
+    const chosen = this.#publishers.choose(publishers, (each) => wanted(each).length > 0, stage.rng);
+    const news = chosen.flatMap((publisher) => wanted(publisher).map(({ mid }) => ({ publisher, mid })));
+    if (news.length === 0) return;
+    const streams = news.map(({ publisher, mid }) => ({ feed: publisher.id, mid, substream: layer }));
+    const handle = this.#subscribing ?? (await this.#attach());
+    const body = this.#isSubscribed
+      ? { request: 'subscribe', streams }
+      : { request: 'join', ptype: 'subscriber', room, pin, private_id: this.#own.private_id, streams };
+    const { plugindata } = await handle.request('subscribe', body, { tolerated: NO_SUCH_FEED });
+    // The news that it has left makes us choose again.
+    if (plugindata?.data.error_code === NO_SUCH_FEED) return;
+    this.#isSubscribed = true;
+    for (const { publisher, mid } of news) publisher.taken.add(mid);
+  }
+
+  async #attach(): Promise<Handle> {
+    const handle = new Handle(this.#init, { isSending: false, isLate: true });
+    this.#subscribing = handle;
+    await handle.attach((data, message) => this.#hearSubscription(handle, data, message));
+    return handle;
+  }
+
+  /** Not queued: Janus keeps back what follows until it has the answer. */
+  #hearSubscription(handle: Handle, { streams = [] }: PluginData, message: Message): void {
+    const { stage } = this.#init;
+    if (message.jsep === undefined) return;
+    for (const { type, mid, active, feed_id: id, feed_display: name } of streams) {
+      if (mid === undefined || type === 'data') continue;
+      handle.peer.namePublisher(mid, active === false || id === undefined ? null : (name ?? String(id)));
+      stage.expectMedia();
+    }
+    void stage.dialogue.attempt(() => handle.answer(message));
+  }
+}

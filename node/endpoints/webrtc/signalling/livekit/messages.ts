@@ -1,0 +1,77 @@
+// Between our words and LiveKit's messages: tracks as they are announced, users' data in its packets, and whose track an
+// m-line carries. Pure.
+
+import type { SignalRequest, SignalResponse } from '@livekit/protocol';
+import type { Profile } from '../../../../webrtc/types.ts';
+import { targetFault } from '../../fault.ts';
+import { valuesOf } from '../../http-fields.ts';
+import type { Envelope } from '../../messages.ts';
+import type * as definitions from './protocol.ts';
+
+export type Protocol = typeof definitions;
+export type Request = NonNullable<NonNullable<ConstructorParameters<typeof SignalRequest>[0]>['message']>;
+export type Response = SignalResponse['message'];
+
+export function readResponse({ SignalResponse }: Protocol, data: Buffer): Response {
+  try {
+    return SignalResponse.fromBinary(data).message;
+  } catch (error) {
+    throw targetFault('garbage', `no message of LiveKit: ${(error as Error).message}`);
+  }
+}
+
+/** The server finds them again in `offer` by their ids. Its qualities count from the smallest layer, as we do. */
+export function announcementsOf({ TrackType, TrackSource }: Protocol, { audio, video }: Profile, offer: string): Request[] {
+  const idOf = (kind: string): string =>
+    valuesOf(offer, 'msid')
+      .find((ids) => ids.endsWith(`-${kind}`))
+      ?.split(' ')[1] ?? kind;
+  const requests: Request[] = [];
+  if (audio !== null) {
+    const value = {
+      cid: idOf('audio'),
+      name: 'microphone',
+      type: TrackType.AUDIO,
+      source: TrackSource.MICROPHONE,
+      disableDtx: !audio.hasDtx,
+      disableRed: true,
+    };
+    requests.push({ case: 'addTrack', value });
+  }
+  if (video !== null) {
+    const cid = idOf('video');
+    const layers = video.layers.map(({ height, rateBps }, quality) => ({
+      quality,
+      height,
+      width: (height * 16) / 9,
+      bitrate: Math.round(rateBps),
+    }));
+    const { width, height } = layers.reduce((_, layer) => layer);
+    const simulcastCodecs = video.codecs.slice(0, 1).map((codec) => ({ cid, codec: codec.toLowerCase() }));
+    requests.push({
+      case: 'addTrack',
+      value: { cid, name: 'camera', type: TrackType.VIDEO, source: TrackSource.CAMERA, width, height, layers, simulcastCodecs },
+    });
+  }
+  return requests;
+}
+
+/** The ids of streams are PARTICIPANT|TRACK. */
+export const participantsIn = (offer: string): { mid: string; sid: string }[] =>
+  offer.split(/^m=/m).flatMap((section) => {
+    const [mid] = valuesOf(section, 'mid');
+    const sid = /msid:(\w+)/.exec(section)?.[1];
+    return mid === undefined || sid === undefined ? [] : [{ mid, sid }];
+  });
+
+export const envelopeOf = ({ DataPacket }: Protocol): Envelope => ({
+  wrap: (text) => new DataPacket({ value: { case: 'user', value: { payload: Buffer.from(text) } } }).toBinary(),
+  unwrap(message) {
+    try {
+      const { value } = DataPacket.fromBinary(Buffer.from(message));
+      return value.case === 'user' ? Buffer.from(value.value.payload).toString() : null;
+    } catch {
+      return null;
+    }
+  },
+});

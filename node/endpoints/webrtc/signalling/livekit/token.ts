@@ -1,0 +1,22 @@
+// LiveKit's access token: a JSON Web Token (RFC 7519) that lets one identity into one room, signed with the API's secret.
+
+import { createHmac } from 'node:crypto';
+
+interface Grant {
+  readonly apiKey: string;
+  readonly apiSecret: string;
+  readonly identity: string;
+  readonly room: string;
+  readonly canSubscribe: boolean;
+}
+
+/** It is shown once, at once; the rest is for clocks that differ. */
+const VALID_S = 3_600;
+
+const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+
+export function accessToken({ apiKey, apiSecret, identity, room, canSubscribe }: Grant, wallMs: number): string {
+  const claims = { iss: apiKey, sub: identity, exp: Math.floor(wallMs / 1000) + VALID_S, video: { roomJoin: true, room, canSubscribe } };
+  const signed = `${part({ alg: 'HS256', typ: 'JWT' })}.${part(claims)}`;
+  return `${signed}.${createHmac('sha256', apiSecret).update(signed).digest('base64url')}`;
+}

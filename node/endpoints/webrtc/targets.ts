@@ -1,0 +1,20 @@
+// Where a group may send to (P7): what its options name, and any port of the signalling's hosts, since media usually
+// comes from there.
+
+import { hostPortOf } from '../../base/host-port.ts';
+import { parseServerUrl, placeText } from '../../webrtc/link/candidate.ts';
+import { behaviorOf, type WebrtcOptions } from './options.ts';
+
+export function iceTargetOf(url: string): string {
+  const server = parseServerUrl(url);
+  return server === null ? url : placeText(server);
+}
+
+export function targetsOf(options: WebrtcOptions): string[] {
+  const { signalling, own } = behaviorOf(options);
+  const { before, after, ice, proxy } = options;
+  const urls = signalling.urls(own);
+  const media = urls.map((url) => hostPortOf(url)?.replace(/\d+$/, '*'));
+  const all = [...urls, ...media, ...ice.servers.map(({ url }) => iceTargetOf(url)), ...[...before, ...after].map(({ url }) => url), proxy];
+  return [...new Set(all.filter((target) => target !== undefined))];
+}

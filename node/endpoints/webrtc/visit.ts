@@ -1,0 +1,219 @@
+// One attempt to be in a meeting, from the first request to the goodbye: it holds the peer connections that its
+// signalling opens, decides when the participant is in and whether it was to the end, and closes everything. The first
+// fault of any of its parts ends it. Whether to come back is the participant's decision.
+
+import { hostOf, hostPortOf } from '../../base/host-port.ts';
+import type { Rng } from '../../base/rng.ts';
+import type { CookieJar } from '../../http/cookies.ts';
+import type { Values } from '../../plan/template.ts';
+import { UNANSWERED } from '../../report/builtin-metrics.ts';
+import type { IceServer } from '../../webrtc/link/types.ts';
+import { PROFILES } from '../../webrtc/profiles.ts';
+import type { Peer } from '../../webrtc/types.ts';
+import type { EndpointContext } from '../endpoint.ts';
+import { Dialogue } from './dialogue.ts';
+import { type Failure, Fault, targetFault } from './fault.ts';
+import type { Group } from './group.ts';
+import { Messages } from './messages.ts';
+import { iceTargetOf } from './targets.ts';
+import { Turns } from './turns.ts';
+import type { PeerWish, Session, Stage } from './types.ts';
+
+export interface VisitInit {
+  readonly context: EndpointContext;
+  readonly captured: Values;
+  readonly cookies: CookieJar;
+  readonly dueMs: number;
+}
+
+export interface VisitEnd {
+  readonly wasIn: boolean;
+  /** Null: the participant left. */
+  readonly failure: Failure | null;
+}
+
+/** Of the grace, what saying goodbye may take. */
+export const GOODBYE_SHARE = 0.5;
+/** What has not come for so long when the participant leaves, the server owed it. */
+const OWED_MS = 2_000;
+const ICE_SERVERS_MAX = 4;
+
+export class Visit implements Stage {
+  readonly name: string;
+  readonly rng: Rng;
+  readonly dialogue: Dialogue;
+  readonly turns: Turns | null;
+  readonly #group: Group;
+  readonly #init: VisitInit;
+  readonly #messages: Messages | null;
+  readonly #session: Session;
+  readonly #peers: Peer[] = [];
+  readonly #ended = Promise.withResolvers<VisitEnd>();
+  #state: 'staying' | 'leaving' | 'over' = 'staying';
+  #isIn = false;
+  #hasMedia = false;
+  /** When media was first promised. */
+  #promisedMs = Number.POSITIVE_INFINITY;
+  /** What was wrong already when the participant began to leave. */
+  #owed: Failure | null = null;
+
+  constructor(group: Group, init: VisitInit) {
+    const { context, captured, cookies } = init;
+    const { options, clock, series } = group;
+    this.#group = group;
+    this.#init = init;
+    this.name = context.values['endpoint.id'] ?? String(context.endpointIndex);
+    this.rng = context.rng;
+    this.dialogue = new Dialogue(group, { context, captured, cookies, onError: (error) => this.#caught(error) });
+    const parts = { name: this.name, dialogue: this.dialogue, context, clock, series };
+    this.turns = options.turns === undefined ? null : new Turns(options.turns, parts);
+    this.#messages = options.data === undefined ? null : new Messages(options.data, parts);
+    this.#session = group.begin(this);
+  }
+
+  run(): Promise<VisitEnd> {
+    const { joinTimeout } = this.#group.options;
+    this.dialogue.at(this.#init.dueMs + joinTimeout, () => {
+      if (!this.#isIn) throw targetFault('join-timeout', `${this.#missing()} within ${joinTimeout} ms`);
+    });
+    void this.dialogue.attempt(() => this.#session.join());
+    return this.#ended.promise;
+  }
+
+  leave(): void {
+    if (this.#state !== 'staying') return;
+    const { leaving, graceMs } = this.#init.context;
+    if (leaving === 'now') return this.#end(null);
+    const { dialogue } = this;
+    const nowMs = this.#group.clock.nowMs();
+    this.#state = 'leaving';
+    this.#owed = this.#owedAt(nowMs);
+    dialogue.stopTimers();
+    const limitMs = graceMs * GOODBYE_SHARE;
+    dialogue.at(nowMs + limitMs, () => {
+      const { unanswered } = dialogue;
+      const isOwed = limitMs >= OWED_MS && unanswered !== undefined;
+      this.#end(isOwed ? { side: 'target', cause: UNANSWERED, example: `${unanswered}: no answer for ${limitMs} ms` } : null);
+    });
+    void dialogue.attempt(async () => {
+      await this.#session.leave();
+      if (dialogue.isConnected) dialogue.disconnect();
+      else this.#end(null);
+    });
+  }
+
+  expectMedia(): void {
+    this.#promisedMs = Math.min(this.#promisedMs, this.#group.clock.nowMs());
+  }
+
+  openPeer(wish: PeerWish): Peer {
+    if (this.#state !== 'staying') throw new Fault(null);
+    const { peers, options, sends, series, clock, timeoutMs } = this.#group;
+    const { isSending, onCandidate } = wish;
+    const usual = options.data === undefined ? null : isSending ? [options.data.label] : [];
+    const { channels = usual } = wish;
+    const peer = peers.open({
+      name: this.name,
+      rng: this.rng,
+      dueMs: wish.isLate ? clock.nowMs() : this.#init.dueMs,
+      sends: isSending ? sends : PROFILES.viewer,
+      receives: wish.receives ?? { audio: 0, video: 0 },
+      toward: hostOf(hostPortOf(wish.url) ?? ''),
+      iceServers: this.#iceServers(wish.iceServers ?? []),
+      isRelayOnly: options.ice.relayOnly,
+      ports: options.ice.ports,
+      channels,
+      timeoutMs,
+      ...(onCandidate && { onCandidate }),
+      onConnected: () => {
+        if (!isSending) return;
+        this.turns?.begin(peer);
+        this.#reached('connection');
+      },
+      onMedia: () => {
+        this.#hasMedia = true;
+        this.#reached('media');
+      },
+      onChannel: (channel) => {
+        this.#messages?.take(channel, channel.label === channels?.[0], wish.envelope);
+        this.#reached('data channel');
+      },
+      onTrouble: (cause, detail) => {
+        if (this.#state !== 'staying') return;
+        if (cause === 'no-media') this.#promisedMs = this.#init.dueMs;
+        this.#init.context.fail(cause, detail);
+      },
+      onFailed: ({ side, cause, detail }) => {
+        // Servers hang up on who says goodbye.
+        if (this.#state === 'staying') this.#end({ side, cause, example: detail });
+      },
+    });
+    this.#peers.push(peer);
+    series.connections.add(1);
+    series.fallback?.add(1);
+    return peer;
+  }
+
+  /** The behaviour's; else those of the server's that are targets of the run, as many name public ones. */
+  #iceServers(named: readonly IceServer[]): IceServer[] {
+    const { iceServers, transport } = this.#group;
+    const { dialogue } = this;
+    if (iceServers.length === 0) return named.filter(({ url }) => transport.isAdmitted(iceTargetOf(url))).slice(0, ICE_SERVERS_MAX);
+    return iceServers.map(({ url, username, credential }) => ({
+      url: dialogue.render(url),
+      username: dialogue.render(username),
+      credential: dialogue.render(credential),
+    }));
+  }
+
+  #reached(what: Group['joinedWhen']): void {
+    const { joinedWhen, series, options } = this.#group;
+    if (what !== joinedWhen || this.#isIn || this.#state !== 'staying') return;
+    this.#isIn = true;
+    this.#group.hasAnybodyJoined = true;
+    series.joinFailed.add(false);
+    this.#init.context.joined();
+    if (options.ice.restartEvery !== undefined) this.dialogue.every(options.ice.restartEvery, () => this.#session.restartIce?.());
+  }
+
+  #missing(): string {
+    const { unanswered } = this.dialogue;
+    return unanswered === undefined ? `no ${this.#group.joinedWhen}` : `no answer to ${unanswered}`;
+  }
+
+  /** Who leaves may have come only just now; but that excuses no server which has let nobody in. */
+  #owedAt(nowMs: number): Failure | null {
+    const owed = (cause: string, missing: string, sinceMs: number): Failure => ({
+      side: 'target',
+      cause,
+      example: `${missing} for ${Math.round(nowMs - sinceMs)} ms, then the participant left`,
+    });
+    const { dueMs } = this.#init;
+    if (!this.#isIn) return nowMs - dueMs >= OWED_MS || !this.#group.hasAnybodyJoined ? owed(UNANSWERED, this.#missing(), dueMs) : null;
+    if (!this.#hasMedia && nowMs - this.#promisedMs >= OWED_MS) return owed('no-media', 'no media at all', this.#promisedMs);
+    return this.#messages?.isOpen === false && nowMs - dueMs >= 2 * OWED_MS ? owed('data-refused', 'no data channel', dueMs) : null;
+  }
+
+  #caught(error: unknown): void {
+    if (!(error instanceof Fault)) {
+      this.#ended.reject(error);
+      return this.#end(null);
+    }
+    const { failure } = error;
+    if (failure !== null) this.#end(this.#state === 'leaving' && failure.cause.startsWith('closed-') ? null : failure);
+  }
+
+  #end(latest: Failure | null): void {
+    if (this.#state === 'over') return;
+    this.#state = 'over';
+    const { series } = this.#group;
+    const { context } = this.#init;
+    const failure = this.#owed ?? latest;
+    this.dialogue.close();
+    for (const peer of this.#peers) peer.close();
+    if (failure !== null) (failure.side === 'target' ? context.fail : context.broken)(failure.cause, failure.example);
+    if (this.#isIn) series.dropped.add(failure !== null);
+    else if (failure !== null) series.joinFailed.add(true);
+    this.#ended.resolve({ wasIn: this.#isIn, failure });
+  }
+}

@@ -1,0 +1,35 @@
+// A network namespace with one virtual cable to the caller's, and no other way out. Both last as long as the calling
+// process, whatever becomes of the programs inside: without the cable, what is still sent to its far end would leave by
+// the machine's default route.
+
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { inOwnNetwork } from '../boot/own-network.ts';
+
+export interface Cable {
+  /** The end in the namespace, whose device is called `cable`. */
+  readonly host: string;
+  readonly ownHost: string;
+  /** The words that run a command there; it dies with the caller. */
+  readonly inside: (command: readonly string[]) => [string, ...string[]];
+}
+
+/** Four addresses for each process id, of those set aside for benchmarks (RFC 2544). */
+const addressOf = (pid: number, end: 1 | 2): string => `198.${18 + ((pid >> 14) & 1)}.${(pid >> 6) & 255}.${(pid & 63) * 4 + end}`;
+
+export async function layCable(): Promise<Cable> {
+  const [program, ...words] = inOwnNetwork(['sh', '-c', 'exec sleep infinity >&-']);
+  const holder = spawn(program, words, { stdio: ['ignore', 'pipe', 'ignore'] });
+  // It closes its output when it is inside.
+  await once(holder.stdout.resume(), 'end');
+  holder.unref();
+  const pid = holder.pid as number;
+  const enter = `--net=/proc/${pid}/ns/net`;
+  const [ownHost, host] = [addressOf(pid, 1), addressOf(pid, 2)];
+  const up = (device: string, address: string): string => `addr add ${address}/30 dev ${device}\nlink set ${device} up\n`;
+  execFileSync('ip', ['-batch', '-'], {
+    input: `link add cable${pid} type veth peer name cable netns ${pid}\n${up(`cable${pid}`, ownHost)}`,
+  });
+  execFileSync('nsenter', [enter, 'ip', '-batch', '-'], { input: up('cable', host) });
+  return { host, ownHost, inside: (command) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', enter, ...command] };
+}
