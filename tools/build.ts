@@ -5,7 +5,7 @@
 // `--out` names another folder than dist/; whatever is in it is replaced. `--no-page` leaves the console's page out, for
 // tests that show none; no node needs it to run.
 
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -30,6 +30,7 @@ const cloudBundle = (file: string): string => `clouds/${file.replace(/(\/index)?
 const late: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
   ['tools/target/target.ts', 'target.mjs'],
+  ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
 ];
 const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/main.ts', 'quilt-swarm.mjs'],
@@ -84,7 +85,7 @@ const generatedRegistry: Plugin = {
   },
 };
 
-/** They stay outside of whoever imports them late. All of those are in the main bundle, beside which these lie. */
+/** They stay outside of whoever imports them late. All of those are in the node's or the worker's bundle, beside which these lie. */
 const lateBundles: Plugin = {
   name: 'late-bundles',
   setup({ onResolve }) {
@@ -120,12 +121,37 @@ function copyAddons(): void {
     cpSync(join(packages, path), join(distPath, 'node_modules', path), { recursive: true });
 }
 
+/**
+ * Packages that a worker asks for when a run needs them, with what they load of themselves. The addon of
+ * node-datachannel travels as koffi's does; without it, data channels are refused.
+ */
+const askedFor: Readonly<Record<string, readonly string[]>> = {
+  'node-datachannel': ['package.json', 'LICENSE', 'dist/cjs/lib/*.cjs'],
+  'detect-libc': ['package.json', 'LICENSE', 'lib/*.js'],
+  '@node-datachannel': [`${process.platform}-${process.arch}*/*`],
+  'playwright-core': [
+    '{package,browsers}.json',
+    'index.js',
+    'LICENSE',
+    'NOTICE',
+    'ThirdPartyNotices.txt',
+    'lib/{bootstrap,coreBundle,utilsBundle}.js*',
+  ],
+};
+
+function copyAskedFor(): void {
+  const patterns = Object.entries(askedFor).flatMap(([name, files]) => files.map((file) => `${name}/${file}`));
+  const packages = join(rootPath, 'node_modules');
+  for (const path of globSync(patterns, { cwd: packages })) cpSync(join(packages, path), join(distPath, 'node_modules', path));
+}
+
 /** The solver's WebAssembly, which its loader looks for beside itself. */
 const copySolver = (): void => cpSync(join(rootPath, 'node_modules/highs/build/highs.wasm'), join(distPath, 'highs.wasm'));
 
 rmSync(distPath, { recursive: true, force: true });
 mkdirSync(distPath, { recursive: true });
 copyAddons();
+copyAskedFor();
 copySolver();
 // Machines that boot run it before they have a Node; the seed looks for it beside its program
 // (bootstrap/bundle-server.ts).

@@ -35,6 +35,11 @@ export interface PacketSocketInit {
   readonly port: number;
   /** Comes back with each packet. */
   readonly tag: number;
+  /**
+   * What `send` gets in a row, of one size and for one address, goes through the kernel as one piece where it can (UDP
+   * GSO). The wire sees no difference; captures and packet filters on this machine see the piece.
+   */
+  readonly sendsTrains?: boolean;
 }
 
 export interface PacketSocket {

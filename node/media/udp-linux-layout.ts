@@ -46,6 +46,11 @@ export const IPPROTO_IP = 0;
 export const IP_BIND_ADDRESS_NO_PORT = 24;
 export const IPPROTO_TCP = 6;
 export const TCP_NODELAY = 1;
+export const IPPROTO_UDP = 17;
+export const UDP_SEGMENT = 103;
+/** cmsghdr (16) + the size of a segment (2), and that with its padding. */
+export const SEGMENT_CMSG_LENGTH = 18;
+export const SEGMENT_CMSG_BYTES = 24;
 export const IPPROTO_IPV6 = 41;
 export const IPV6_V6ONLY = 26;
 

@@ -6,7 +6,24 @@
 import { type Arena, createArena, highWord, lowWord, writePointer } from './arena.ts';
 import type { PayloadStore } from './packet-batch.ts';
 import type { LinuxCalls } from './udp-linux-calls.ts';
-import { IOV_LEN, IOVEC_BYTES, MMSGHDR_BYTES, MMSGHDR_WORDS, MSG_DONTWAIT, MSG_IOV, MSG_IOVLEN } from './udp-linux-layout.ts';
+import {
+  CMSG_DATA,
+  CMSG_LEVEL,
+  CMSG_TYPE,
+  IOV_LEN,
+  IOVEC_BYTES,
+  IPPROTO_UDP,
+  MMSGHDR_BYTES,
+  MMSGHDR_WORDS,
+  MSG_CONTROL,
+  MSG_CONTROLLEN,
+  MSG_DONTWAIT,
+  MSG_IOV,
+  MSG_IOVLEN,
+  SEGMENT_CMSG_BYTES,
+  SEGMENT_CMSG_LENGTH,
+  UDP_SEGMENT,
+} from './udp-linux-layout.ts';
 import type { SockaddrTable } from './udp-linux-sockaddr.ts';
 
 /** A longer batch saves less than 1 % of the call and delays the first packet by the time of making the last. */
@@ -16,6 +33,13 @@ export const DATAGRAM_BYTES_MAX = 65_507;
 const RTP_HEADER_BYTES = 12;
 /** Room for the copies of one batch: 128 ordinary packets, or one of the largest. */
 const COPY_BYTES = 128 * 1_500;
+/** Packets that begin a train: smaller ones seldom come in rows, larger ones may need fragments, which a train cannot have. */
+const TRAIN_PACKET_BYTES_MIN = 256;
+const TRAIN_PACKET_BYTES_MAX = 1_452;
+/** So many of the largest fit a datagram. */
+const TRAIN_PACKETS_MAX = 44;
+/** What a route says that takes no trains: it has no checksum offload, or a small MTU. */
+const NO_TRAINS = new Set(['EIO', 'EINVAL', 'EMSGSIZE']);
 
 export interface SendReport {
   /** The kernel took so many. */
@@ -38,28 +62,29 @@ export interface RtpBatch {
   flush(): void;
 }
 
-export interface CopyBatch {
-  push(fd: number, bytes: Uint8Array, to: number): void;
-  flush(): void;
+/** What became of messages, by their places in the batch. */
+interface Fates {
+  readonly taken: (first: number, end: number) => void;
+  readonly refused: (index: number, code: string) => void;
 }
 
 /**
- * Offers messages [0, count) of an array to the kernel. ENOBUFS and EAGAIN fail the whole rest: a buffer that is full
+ * Offers messages [first, count) of an array to the kernel. ENOBUFS and EAGAIN fail the whole rest: a buffer that is full
  * stays full for this turn.
  */
-function sendAll(calls: LinuxCalls, fd: number, base: number, count: number, tags: Int32Array, report: SendReport): void {
-  let at = 0;
+function sendAll(calls: LinuxCalls, fd: number, base: number, first: number, count: number, fates: Fates): void {
+  let at = first;
   while (at < count) {
     const taken = calls.sendmmsg(fd, base + at * MMSGHDR_BYTES, count - at, MSG_DONTWAIT);
     if (taken > 0) {
+      fates.taken(at, at + taken);
       at += taken;
-      report.sent(taken);
       continue;
     }
     const code = calls.errnoName();
     if (code === 'EINTR') continue;
     const end = code === 'EAGAIN' || code === 'ENOBUFS' ? count : at + 1;
-    for (; at < end; at++) report.failed(tags[at] as number, code);
+    for (; at < end; at++) fates.refused(at, code);
   }
 }
 
@@ -72,6 +97,10 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
   const tags = new Int32Array(BATCH_PACKETS);
   /** Holds the payloads' memory until the kernel has read it, and a little longer. */
   const stores = new Array<PayloadStore | null>(BATCH_PACKETS).fill(null);
+  const fates: Fates = {
+    taken: (first, end) => report.sent(end - first),
+    refused: (index, code) => report.failed(tags[index] as number, code),
+  };
   let fd = -1;
   let count = 0;
   for (let index = 0; index < BATCH_PACKETS; index++) {
@@ -86,7 +115,7 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
     const filled = count;
     // Before the call: what is told of failures may close sockets, and that flushes again.
     count = 0;
-    if (filled > 0) sendAll(calls, fd, base, filled, tags, report);
+    if (filled > 0) sendAll(calls, fd, base, 0, filled, fates);
   }
 
   return {
@@ -112,44 +141,113 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
   };
 }
 
-export function createCopyBatch(calls: LinuxCalls, names: SockaddrTable, report: SendReport): CopyBatch {
-  const iovsAt = BATCH_PACKETS * MMSGHDR_BYTES;
-  const bytesAt = iovsAt + BATCH_PACKETS * IOVEC_BYTES;
-  const arena: Arena = createArena(calls, bytesAt + COPY_BYTES);
-  const { words, bytes: memory } = arena;
-  const tags = new Int32Array(BATCH_PACKETS).fill(-1);
-  let fd = -1;
-  let count = 0;
-  let used = 0;
-  for (let index = 0; index < BATCH_PACKETS; index++) {
-    writePointer(words, index * MMSGHDR_WORDS + MSG_IOV, arena.addressOf(iovsAt + index * IOVEC_BYTES));
-    words[index * MMSGHDR_WORDS + MSG_IOVLEN] = 1;
+// The arena of copies: message headers, their pieces, their control data, the bytes.
+const iovWord = (index: number): number => (BATCH_PACKETS * MMSGHDR_BYTES + index * IOVEC_BYTES) / 4;
+const controlWord = (index: number): number => iovWord(BATCH_PACKETS) + (index * SEGMENT_CMSG_BYTES) / 4;
+const COPIES_AT = 4 * controlWord(BATCH_PACKETS);
+
+/** A message is a packet, or a train: packets of one size to one address, of which the last may be shorter. */
+export class CopyBatch {
+  readonly #calls: LinuxCalls;
+  readonly #names: SockaddrTable;
+  readonly #report: SendReport;
+  readonly #arena: Arena;
+  /** Of each message: where it begins in the arena, and its packets. */
+  readonly #starts = new Int32Array(BATCH_PACKETS);
+  readonly #packets = new Int32Array(BATCH_PACKETS);
+  #fd = -1;
+  #count = 0;
+  #end = COPIES_AT;
+  /** Of the last message; `trainTo` is -1 when nothing can join it. */
+  #trainTo = -1;
+  #trainPacketBytes = 0;
+  #areTrainsRefused = false;
+
+  constructor(calls: LinuxCalls, names: SockaddrTable, report: SendReport) {
+    this.#calls = calls;
+    this.#names = names;
+    this.#report = report;
+    this.#arena = createArena(calls, COPIES_AT + COPY_BYTES);
+    const { words, addressOf } = this.#arena;
+    for (let index = 0; index < BATCH_PACKETS; index++) {
+      const control = controlWord(index);
+      writePointer(words, index * MMSGHDR_WORDS + MSG_IOV, addressOf(4 * iovWord(index)));
+      words[index * MMSGHDR_WORDS + MSG_IOVLEN] = 1;
+      writePointer(words, index * MMSGHDR_WORDS + MSG_CONTROL, addressOf(4 * control));
+      words[control] = SEGMENT_CMSG_LENGTH;
+      words[control + CMSG_LEVEL] = IPPROTO_UDP;
+      words[control + CMSG_TYPE] = UDP_SEGMENT;
+    }
   }
 
-  function flush(): void {
-    const filled = count;
-    count = 0;
-    used = 0;
-    if (filled > 0) sendAll(calls, fd, arena.addressOf(0), filled, tags, report);
+  push(fd: number, bytes: Uint8Array, to: number, sendsTrains: boolean): void {
+    const { length } = bytes;
+    if (length > DATAGRAM_BYTES_MAX) throw new RangeError(`${length} bytes are more than a datagram holds`);
+    if (this.#count === BATCH_PACKETS || fd !== this.#fd || this.#end + length > COPIES_AT + COPY_BYTES) {
+      this.flush();
+      this.#fd = fd;
+    }
+    const start = this.#end;
+    this.#arena.bytes.set(bytes, start);
+    this.#end += length;
+    if (to === this.#trainTo && length > 0 && length <= this.#trainPacketBytes) return this.#couple(this.#count - 1, length);
+    const index = this.#count++;
+    this.#names.writeName(this.#arena.words, index * MMSGHDR_WORDS, to);
+    this.#setPacket(index, start, length);
+    const beginsTrain = sendsTrains && !this.#areTrainsRefused && length >= TRAIN_PACKET_BYTES_MIN && length <= TRAIN_PACKET_BYTES_MAX;
+    this.#trainTo = beginsTrain ? to : -1;
+    this.#trainPacketBytes = length;
   }
 
-  return {
-    flush,
-    push(onFd, bytes, to) {
-      if (bytes.length > DATAGRAM_BYTES_MAX) throw new RangeError(`${bytes.length} bytes are more than a datagram holds`);
-      if (count === BATCH_PACKETS || onFd !== fd || used + bytes.length > COPY_BYTES) {
-        flush();
-        fd = onFd;
-      }
-      const index = count++;
-      memory.set(bytes, bytesAt + used);
-      names.writeName(words, index * MMSGHDR_WORDS, to);
-      const iov = iovsAt / 4 + index * 4;
-      writePointer(words, iov, arena.addressOf(bytesAt + used));
-      words[iov + IOV_LEN] = bytes.length;
-      used += bytes.length;
+  flush(): void {
+    const count = this.#count;
+    this.#count = 0;
+    this.#end = COPIES_AT;
+    this.#trainTo = -1;
+    if (count > 0) sendAll(this.#calls, this.#fd, this.#arena.addressOf(0), 0, count, this.#fates);
+  }
+
+  readonly #fates: Fates = {
+    taken: (first, end) => {
+      for (let index = first; index < end; index++) this.#report.sent(this.#packets[index] as number);
+    },
+    refused: (index, code) => {
+      const packets = this.#packets[index] as number;
+      if (packets > 1 && NO_TRAINS.has(code)) return this.#sendApart(index);
+      for (let packet = 0; packet < packets; packet++) this.#report.failed(-1, code);
     },
   };
+
+  #setPacket(index: number, start: number, length: number): void {
+    const { words, addressOf } = this.#arena;
+    this.#starts[index] = start;
+    this.#packets[index] = 1;
+    writePointer(words, iovWord(index), addressOf(start));
+    words[iovWord(index) + IOV_LEN] = length;
+    words[index * MMSGHDR_WORDS + MSG_CONTROLLEN] = 0;
+  }
+
+  #couple(index: number, length: number): void {
+    const { words } = this.#arena;
+    const packets = (this.#packets[index] as number) + 1;
+    this.#packets[index] = packets;
+    words[iovWord(index) + IOV_LEN] = this.#end - (this.#starts[index] as number);
+    words[index * MMSGHDR_WORDS + MSG_CONTROLLEN] = SEGMENT_CMSG_BYTES;
+    words[controlWord(index) + CMSG_DATA] = this.#trainPacketBytes;
+    if (length < this.#trainPacketBytes || packets === TRAIN_PACKETS_MAX) this.#trainTo = -1;
+  }
+
+  #sendApart(index: number): void {
+    const { words, addressOf } = this.#arena;
+    const packetBytes = words[controlWord(index) + CMSG_DATA] as number;
+    const start = this.#starts[index] as number;
+    const end = start + (words[iovWord(index) + IOV_LEN] as number);
+    this.#areTrainsRefused = true;
+    for (let at = start; at < end; at += packetBytes) {
+      this.#setPacket(index, at, Math.min(packetBytes, end - at));
+      sendAll(this.#calls, this.#fd, addressOf(0), index, index + 1, this.#fates);
+    }
+  }
 }
 
 /** Payloads in one piece of memory, with the addresses of each. */

@@ -9,6 +9,7 @@ import {
   AF_INET,
   AF_INET6,
   IPPROTO_IPV6,
+  IPPROTO_UDP,
   IPV6_V6ONLY,
   SO_RCVBUF,
   SO_RCVBUFFORCE,
@@ -21,6 +22,7 @@ import {
   SOCK_NONBLOCK,
   SOCKADDR_BYTES,
   SOL_SOCKET,
+  UDP_SEGMENT,
 } from './udp-linux-layout.ts';
 import { readSockaddr, writeSockaddr } from './udp-linux-sockaddr.ts';
 
@@ -35,10 +37,18 @@ export interface DescriptorInit {
   readonly port: number;
   readonly receiveBufferBytes?: number;
   readonly sendBufferBytes?: number;
+  readonly sendsTrains?: boolean;
+}
+
+export interface Descriptor {
+  readonly fd: number;
+  readonly local: NetAddress;
+  /** Wanted, and known to the kernel: one before 4.18 would send a train as one datagram. */
+  readonly sendsTrains: boolean;
 }
 
 /** Throws with `code` EADDRINUSE, EADDRNOTAVAIL, EACCES, EMFILE ... */
-export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init: DescriptorInit): { fd: number; local: NetAddress } {
+export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init: DescriptorInit): Descriptor {
   const { host, port } = init;
   const wanted = addresses.intern(host, port);
   const fd = calls.socket(wanted.family === 4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -64,7 +74,7 @@ export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init:
     if (calls.getsockname(fd, arena.addressOf(0), arena.addressOf(valueAt)) < 0) throw socketError(calls, 'getsockname', host, port);
     const local = readSockaddr(arena, 0, addresses.add);
     if (local < 0) throw new RangeError('the address table is full');
-    return { fd, local: addresses.at(local) };
+    return { fd, local: addresses.at(local), sendsTrains: init.sendsTrains === true && setOption(IPPROTO_UDP, UDP_SEGMENT, 0) };
   } catch (error) {
     calls.close(fd);
     throw error;

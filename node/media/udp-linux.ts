@@ -12,9 +12,9 @@ import type { LinuxCalls, PollHandle } from './udp-linux-calls.ts';
 import { socketError } from './udp-linux-calls.ts';
 import { EPOLL_CLOEXEC, EPOLL_CTL_ADD, EPOLL_DATA_BYTE, EPOLL_EVENT_BYTES, EPOLLIN } from './udp-linux-layout.ts';
 import { createReceiver, type Receiver } from './udp-linux-receive.ts';
-import { type CopyBatch, createCopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './udp-linux-send.ts';
+import { CopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './udp-linux-send.ts';
 import { createSockaddrTable } from './udp-linux-sockaddr.ts';
-import { openDescriptor } from './udp-linux-socket.ts';
+import { type Descriptor, type DescriptorInit, openDescriptor } from './udp-linux-socket.ts';
 
 /** Sockets looked at in one turn. */
 const EVENTS = 256;
@@ -25,10 +25,8 @@ const MEDIA_SLOT_BYTES = 2_048;
 const PLAIN_SLOTS = 16;
 const PLAIN_SLOT_BYTES = 65_536;
 
-interface OpenSocket {
-  readonly fd: number;
+interface OpenSocket extends Descriptor {
   readonly id: number;
-  readonly local: NetAddress;
   /** Of an engine's socket. */
   readonly tag: number;
   /** Null for an engine's socket. */
@@ -76,7 +74,7 @@ export class LinuxNetwork implements PacketNetwork {
       },
     };
     this.#rtp = createRtpBatch(calls, names, report);
-    this.#copies = createCopyBatch(calls, names, report);
+    this.#copies = new CopyBatch(calls, names, report);
     this.#media = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
     this.received = this.#media.bytes;
     this.#events = createArena(calls, EVENTS * EPOLL_EVENT_BYTES);
@@ -152,11 +150,11 @@ export class LinuxNetwork implements PacketNetwork {
     return createReceiver({ calls: this.#calls, addresses: this.#addresses, nowMs: this.#nowMs, slots, slotBytes, unknownSenders });
   }
 
-  #open(init: { host: string; port: number }, tag: number, onPacket: UdpSocketInit['onPacket'] | null): OpenSocket {
+  #open(init: DescriptorInit, tag: number, onPacket: UdpSocketInit['onPacket'] | null): OpenSocket {
     const calls = this.#calls;
     if (this.#epollFd < 0) this.#epollFd = calls.epollCreate(EPOLL_CLOEXEC);
     if (this.#epollFd < 0) throw socketError(calls, 'epoll_create1', init.host, init.port);
-    const { fd, local } = openDescriptor(calls, this.#addresses, init);
+    const { fd, local, sendsTrains } = openDescriptor(calls, this.#addresses, init);
     const id = this.#freeIds.pop() ?? this.#sockets.length;
     this.#events.view.setUint32(0, EPOLLIN, true);
     this.#events.view.setInt32(EPOLL_DATA_BYTE, id, true);
@@ -166,7 +164,7 @@ export class LinuxNetwork implements PacketNetwork {
       this.#freeIds.push(id);
       throw error;
     }
-    const socket: OpenSocket = { fd, id, local, tag, onPacket, isOpen: true, drops: 0 };
+    const socket: OpenSocket = { fd, id, local, sendsTrains, tag, onPacket, isOpen: true, drops: 0 };
     this.#sockets[id] = socket;
     this.#turns.setOpen(++this.#openCount);
     return socket;
@@ -189,7 +187,7 @@ export class LinuxNetwork implements PacketNetwork {
 
   #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
-    this.#copies.push(socket.fd, bytes, to.index);
+    this.#copies.push(socket.fd, bytes, to.index, socket.sendsTrains);
     if (this.#isFlushComing) return;
     this.#isFlushComing = true;
     setImmediate(() => this.#flush());

@@ -3,6 +3,7 @@
 // SSRC; the cipher is handed in. No key identifiers and no rekeying: SDP (sdp-negotiate.ts) accepts no line that needs them.
 
 import { assert } from '../base/assert.ts';
+import { read16, read32, write32 } from './big-endian.ts';
 import { type CipherMaker, deriveKeys, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from './srtp-cipher.ts';
 
 /** Of one direction: 16 bytes, and the salt of the suite. */
@@ -32,9 +33,6 @@ export const SSRC_COUNT_MAX = 1_024;
 /** Packets behind the newest that can still be told from replays. As in browsers: a retransmission of video must fit. */
 export const REPLAY_WINDOW = 1_024;
 
-const uint16 = (bytes: Uint8Array, at: number): number => ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
-/** Signed, because those are no objects of the heap. */
-const int32 = (bytes: Uint8Array, at: number): number => (uint16(bytes, at) << 16) | uint16(bytes, at + 2);
 const rolloversOf = (index: number): number => Math.floor(index / 0x1_0000);
 
 /**
@@ -47,7 +45,7 @@ function payloadStart(bytes: Uint8Array, start: number, end: number): number {
   if (end - start < RTP_HEADER_BYTES || first >> 6 !== 2 || at > end) return -1;
   if ((first & 0x10) !== 0) {
     if (at + 4 > end) return -1;
-    at += 4 + 4 * uint16(bytes, at + 2);
+    at += 4 + 4 * read16(bytes, at + 2);
   }
   return at > end ? -1 : at;
 }
@@ -151,8 +149,8 @@ export class SrtpSender {
     const end = start + length;
     const payload = payloadStart(bytes, start, end);
     assert(payload >= 0 && end + tagBytes <= bytes.length, 'an RTP packet with room for its tag');
-    const ssrc = int32(bytes, start + 8);
-    const sequence = uint16(bytes, start + 2);
+    const ssrc = read32(bytes, start + 8);
+    const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sources.get(ssrc);
     const index = indexOf(source?.highest ?? sequence, sequence);
     this.#rtp.advance(ssrc, source, index);
@@ -167,8 +165,8 @@ export class SrtpSender {
     const index = this.#rtcpIndex;
     const word = ENCRYPTED | index;
     this.#rtcpIndex = (index + 1) & ~ENCRYPTED;
-    for (let byte = 0; byte < RTCP_INDEX_BYTES; byte++) bytes[end + rtcpIndexAt + byte] = word >> (24 - 8 * byte);
-    this.#rtcp.cipher.seal(bytes, start, start + RTCP_CLEAR_BYTES, end, int32(bytes, start + 4), index, word, end + rtcpTagAt);
+    write32(bytes, end + rtcpIndexAt, word);
+    this.#rtcp.cipher.seal(bytes, start, start + RTCP_CLEAR_BYTES, end, read32(bytes, start + 4), index, word, end + rtcpTagAt);
     return length + RTCP_INDEX_BYTES + tagBytes;
   }
 }
@@ -190,8 +188,8 @@ export class SrtpReceiver {
     const end = start + length - this.#layout.tagBytes;
     const payload = payloadStart(bytes, start, end);
     if (payload < 0) return SRTP_MALFORMED;
-    const ssrc = int32(bytes, start + 8);
-    const sequence = uint16(bytes, start + 2);
+    const ssrc = read32(bytes, start + 8);
+    const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sources.get(ssrc);
     const index = indexOf(source?.highest ?? sequence, sequence);
     if (isReplay(source, index)) return SRTP_REPLAYED;
@@ -205,8 +203,8 @@ export class SrtpReceiver {
     const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.#layout;
     const end = start + length - RTCP_INDEX_BYTES - tagBytes;
     if (end - start < RTCP_CLEAR_BYTES || (bytes[start] as number) >> 6 !== 2) return SRTP_MALFORMED;
-    const ssrc = int32(bytes, start + 4);
-    const word = int32(bytes, end + rtcpIndexAt);
+    const ssrc = read32(bytes, start + 4);
+    const word = read32(bytes, end + rtcpIndexAt);
     const index = word & ~ENCRYPTED;
     const source = this.#rtcp.sources.get(ssrc);
     if (isReplay(source, index)) return SRTP_REPLAYED;

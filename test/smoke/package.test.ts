@@ -120,7 +120,7 @@ describe("installed into an empty folder, on the machine's own Node", { timeout:
     const flags = node === older ? [] : ['--omit=optional'];
     const { stderr } = await run(node, folder, 'npm', 'install', '--prefer-offline', ...flags, archive);
     expect(stderr).toBe('');
-    expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(4);
+    expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(7);
   }, MS_MAX);
 
   it('makes, checks and runs a scenario', async () => {

@@ -33,6 +33,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^bootstrap\/clouds\//, level: 2, name: 'cloud' },
   // The process entries put parts together, as main does for the node process.
   { pattern: /^node\/worker\/worker\.ts$/, level: 4, name: 'worker entry' },
+  { pattern: /^node\/runtime\/registry-scan\.ts$/, level: 1, name: 'registry scan' },
   { pattern: /^node\/(runtime|worker)\//, level: 3, name: 'runtime' },
   { pattern: /^bootstrap\//, level: 4, name: 'bootstrap' },
   { pattern: /^node\/(main\.ts|commands\/)/, level: 4, name: 'commands' },
@@ -102,6 +103,16 @@ export const packageHomes: readonly PackageHome[] = [
     reason: 'level lives in node/adapters/store.ts',
   },
   { pattern: /^koffi$/, homes: /^node\/media\//, reason: 'koffi (system calls) lives in node/media/' },
+  {
+    pattern: /^node-datachannel$/,
+    homes: /^(node\/webrtc\/link\/library-security\.ts$|tools\/bench\/)/,
+    reason: 'node-datachannel lives in node/webrtc/link/library-security.ts',
+  },
+  {
+    pattern: /^@livekit\//,
+    homes: /^node\/endpoints\/webrtc\/signalling\/livekit\//,
+    reason: "LiveKit's messages live with its signalling",
+  },
   { pattern: /^pino$/, homes: /^node\/adapters\/logger\.ts$/, reason: 'pino lives in node/adapters/logger.ts' },
   {
     pattern: /^highs$/,

@@ -5,8 +5,10 @@
 import { createDecipheriv, createHmac, hash } from 'node:crypto';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
+import { read16 } from '../../wire/big-endian.ts';
 import type { MasterKey } from '../../wire/srtp.ts';
 import { MASTER_KEY_BYTES, SUITES, type Suite } from '../../wire/srtp-cipher.ts';
+import { type Carrier, timeIsUp, wrongCertificate } from './security.ts';
 import type { LinkParameters } from './types.ts';
 
 type Fingerprints = LinkParameters['fingerprints'];
@@ -17,10 +19,8 @@ export interface DtlsInit {
   readonly isClient: boolean;
   readonly fingerprints: Fingerprints;
   readonly timeoutMs: number;
-  readonly send: (datagram: Uint8Array) => void;
+  readonly carrier: Carrier;
   readonly onKeys: (ours: MasterKey, theirs: MasterKey) => void;
-  /** Once; it has closed itself. `what` goes on a sentence that begins with the peer. */
-  readonly onEnded: (cause: string, what: string) => void;
 }
 
 const OFFERED: readonly Suite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
@@ -54,7 +54,7 @@ export function usableFingerprints(fingerprints: Fingerprints): Fingerprints {
 /** The whole ones. */
 function* recordsOf(bytes: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at + RECORD_HEADER_BYTES <= bytes.length; ) {
-    const end = at + RECORD_HEADER_BYTES + (((bytes[at + 11] as number) << 8) | (bytes[at + 12] as number));
+    const end = at + RECORD_HEADER_BYTES + read16(bytes, at + 11);
     if (end > bytes.length) return;
     yield bytes.subarray(at, end);
     at = end;
@@ -123,15 +123,9 @@ export class Dtls {
   #poll(untilMs: number): void {
     const { clock, isClient, timeoutMs } = this.#init;
     const nowMs = clock.nowMs();
-    if (nowMs < untilMs) {
-      this.#timer = clock.at(Math.min(untilMs, nowMs + POLL_MS), () => this.#poll(untilMs));
-      this.#step(null);
-    } else if (this.#hasHeard) {
-      this.#end('dtls-timeout', `began DTLS and did not finish in ${timeoutMs} ms: it is overloaded, or large packets are lost (MTU)`);
-    } else {
-      const missed = isClient ? 'did not answer our ClientHello' : 'sent no ClientHello, although its a=setup says that it would';
-      this.#end('dtls-no-answer', `answered ICE, but in ${timeoutMs} ms ${missed}`);
-    }
+    if (nowMs >= untilMs) return this.#end(...timeIsUp(timeoutMs, this.#hasHeard, isClient));
+    this.#timer = clock.at(Math.min(untilMs, nowMs + POLL_MS), () => this.#poll(untilMs));
+    this.#step(null);
   }
 
   #step(datagram: Uint8Array | null): void {
@@ -148,8 +142,7 @@ export class Dtls {
     this.#send(lastFlight);
     const promised = usableFingerprints(this.#init.fingerprints);
     const shown = fingerprintOf(peerCertificate, promised[0]?.algorithm ?? 'sha-256');
-    if (!promised.some(({ value }) => value === shown))
-      return this.#end('dtls-fingerprint', `showed a certificate that is not the one of its a=fingerprint, but ${shown}`);
+    if (!promised.some(({ value }) => value === shown)) return this.#end(...wrongCertificate(shown));
     if (suite === null) return this.#end('dtls-no-srtp', `takes none of the SRTP profiles ${OFFERED.join(' and ')}`);
     const { saltBytes } = SUITES[suite];
     const part = (at: number, bytes: number): Uint8Array => keyingMaterial.subarray(at, at + bytes);
@@ -169,12 +162,12 @@ export class Dtls {
     let end = 0;
     for (const { length } of recordsOf(records)) {
       if (end > start && end + length - start > DTLS_MTU_BYTES) {
-        this.#init.send(records.subarray(start, end));
+        this.#init.carrier.send(records.subarray(start, end));
         start = end;
       }
       end += length;
     }
-    if (end > start) this.#init.send(records.subarray(start, end));
+    if (end > start) this.#init.carrier.send(records.subarray(start, end));
   }
 
   #endHandshake(): void {
@@ -186,6 +179,6 @@ export class Dtls {
 
   #end(cause: string, what: string): void {
     this.close();
-    this.#init.onEnded(cause, what);
+    this.#init.carrier.ended(cause, what);
   }
 }

@@ -15,6 +15,8 @@ import type { IceServer, LinkFailure, LinkInit } from './types.ts';
 const CANDIDATES_MAX = 100;
 const NAMES_MAX = 4;
 const SERVERS_MAX = 8;
+/** RFC 8489, 14.3. */
+const USERNAME_LENGTH_MAX = 512;
 /** Of each kind, in a failure. */
 const NOTES_MAX = 4;
 
@@ -31,6 +33,17 @@ export interface AdmittedServer extends IceServer, ServerPlace {
 }
 
 export const targetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
+
+/** Of what the system threw on the way to `where`. */
+export function failureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
+  const error = thrown as NodeJS.ErrnoException;
+  const { side, cause } = networkCause(error);
+  const detail = `${where}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (NODE_EXTRA_CA_CERTS names authorities of your own)' : ''}`;
+  // So a machine without IPv6 answers, which is not exhausted.
+  if (error.code === 'EADDRNOTAVAIL' && where.includes('[')) return targetFailure(`${phase}-unreachable`, detail);
+  if (error instanceof RangeError) return { side: 'generator', cause: 'sockets-exhausted', detail };
+  return { side, cause: side === 'generator' ? cause : `${phase}-${cause}`, detail };
+}
 
 const notAdmitted = (cause: string, who: string, patterns: readonly string[]): LinkFailure => ({
   side: 'generator',
@@ -97,16 +110,6 @@ export class Gate {
     if (this.#notes.length < NOTES_MAX && !this.#notes.some(({ detail }) => detail === failure.detail)) this.#notes.push(failure);
   }
 
-  /** For what the system threw on the way to `where`. */
-  noteError(phase: 'ice' | 'turn', where: string, thrown: unknown): undefined {
-    const error = thrown as NodeJS.ErrnoException;
-    const { side, cause } = networkCause(error);
-    const detail = `${where}: ${error.code ?? error.message}`;
-    // So a machine without IPv6 answers, which is not exhausted.
-    if (error.code === 'EADDRNOTAVAIL') this.note(targetFailure(`${phase}-unreachable`, detail));
-    else this.note({ side, cause: side === 'generator' ? cause : `${phase}-${cause}`, detail });
-  }
-
   /** Why a link that must be relayed has no relay. */
   whyNoRelay(): LinkFailure {
     const first = this.#notes.find(({ cause }) => !cause.startsWith('ice-'));
@@ -168,13 +171,13 @@ export class Gate {
       const address = isMulticast ? await askMdns(name, source, clock, this.signal) : (await routes.addressesOf(name))[0];
       return usableHost(address ?? '') ?? this.#noteUnusable(`no address was found for ${name}`);
     } catch (error) {
-      this.noteError('ice', name, error);
+      this.note(failureOfError('ice', name, error));
       return null;
     }
   }
 
   async #server(server: IceServer): Promise<AdmittedServer | undefined> {
-    const place = parseServerUrl(server.url);
+    const place = (server.username ?? '').length <= USERNAME_LENGTH_MAX ? parseServerUrl(server.url) : null;
     if (place === null)
       return this.note(targetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is no ICE server that we can use`));
     const phase = place.isRelay ? 'turn' : 'ice';
@@ -184,7 +187,7 @@ export class Gate {
       const [address] = await this.#init.routes.addressesOf(place.host);
       return { ...server, ...place, address: address as string };
     } catch (error) {
-      return this.noteError(phase, server.url, error);
+      return this.note(failureOfError(phase, server.url, error));
     }
   }
 }

@@ -1,37 +1,45 @@
-// All links of a process, and what they have in common: sockets, routes, the certificate. It decides who carries a link:
+// All links of a process, and what they have in common: sockets, routes, the certificate. It decides who secures a link:
 // our own engine, or the library where there are data channels or OpenSSL cannot be called.
 
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import { fingerprintOf } from './dtls.ts';
 import { Gate } from './gate.ts';
-import { OwnLink } from './own-link.ts';
+import { openLibrarySecurity } from './library-security.ts';
+import { IceLink } from './link.ts';
+import { OwnSecurity } from './own-security.ts';
 import { Ports, Sharing } from './ports.ts';
 import { createRoutes } from './routes.ts';
-import type { Link, LinkInit, Links, LinksInit } from './types.ts';
+import type { Security } from './security.ts';
+import type { LinkInit, Links, LinksInit } from './types.ts';
 
 /** The largest packet that is received, which a server passes on, and its protection. */
 const OUT_BYTES = 2_100;
 /** Links toward more hosts than this have sockets of their own. */
 const SHARINGS_MAX = 1_024;
 
-/** `library`: or why there is none. */
+/** `library`: OpenSSL, or why there is none. */
 export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): Links {
   const out = new PacketScratch(OUT_BYTES);
   const ports = new Ports(network);
   const routes = createRoutes(clock);
   const sharings = new Map<string, Sharing>();
-  const links = new Set<Link>();
-  const onClosed = (link: Link): void => void links.delete(link);
+  const links = new Set<IceLink>();
+  const onFreed = (link: IceLink): void => void links.delete(link);
   const algorithm = 'sha-256';
   const fingerprints = typeof library === 'string' ? [] : [{ algorithm, value: fingerprintOf(library.certificate(), algorithm) }];
   let isClosed = false;
 
-  function create(init: LinkInit, gate: Gate): OwnLink {
-    if (typeof library === 'string') throw new Error(library);
-    if (!sharings.has(init.toward) && sharings.size < SHARINGS_MAX) sharings.set(init.toward, new Sharing());
-    const sharing = init.ports === 'shared' ? (sharings.get(init.toward) ?? null) : null;
-    return new OwnLink(init, { clock, network, library, fingerprints, out, ports, routes, gate, sharing, onClosed });
+  function securityOf({ listener, timeoutMs, channels }: LinkInit): Security | Promise<Security> {
+    const init = { clock, out, listener, timeoutMs };
+    return typeof library === 'string' || channels !== null
+      ? openLibrarySecurity(init, ports, channels)
+      : new OwnSecurity(init, library, fingerprints);
+  }
+
+  function sharingOf(toward: string): Sharing | null {
+    if (!sharings.has(toward) && sharings.size < SHARINGS_MAX) sharings.set(toward, new Sharing());
+    return sharings.get(toward) ?? null;
   }
 
   return {
@@ -42,10 +50,12 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
       const toward = init.toward.replace(/^\[|\]$/g, '');
       const towardAddresses = await routes.addressesOf(toward);
       const source = await routes.sourceToward(towardAddresses[0] as string);
-      if (isClosed) throw Object.assign(new Error('the links are closed'), { code: 'ECANCELED' });
-      const link = create(init, new Gate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget }));
+      const gate = new Gate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget });
+      const sharing = init.ports === 'shared' ? sharingOf(toward) : null;
+      const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, onFreed, security: await securityOf(init) });
       links.add(link);
       try {
+        if (isClosed) throw Object.assign(new Error('the links are closed'), { code: 'ECANCELED' });
         await link.open();
         return link;
       } catch (error) {
@@ -56,6 +66,7 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
     close() {
       isClosed = true;
       for (const link of links) link.close();
+      for (const lingering of links) lingering.free();
     },
   };
 }

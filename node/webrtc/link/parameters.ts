@@ -1,4 +1,4 @@
-// What both kinds of link make of the peer's description before anything is sent: whether it can be used at all, and
+// What a link makes of the peer's description before anything is sent: whether it can be used at all, and
 // who begins DTLS (RFC 8842, 5).
 
 import { usableFingerprints } from './dtls.ts';
@@ -23,6 +23,3 @@ export function setupAgainst(remote: LinkParameters | null): LinkParameters['set
 }
 
 export const areSame = (one: Credentials, other: Credentials): boolean => one.ufrag === other.ufrag && one.password === other.password;
-
-/** RFC 5761, 4. */
-export const isRtcp = (bytes: Uint8Array, start: number): boolean => (bytes[start + 1] as number) >> 5 === 6;

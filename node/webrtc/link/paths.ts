@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
 import { type Candidate, placeText } from './candidate.ts';
-import type { Gate } from './gate.ts';
+import { failureOfError, type Gate } from './gate.ts';
 import type { IcePath } from './ice.ts';
 import type { Base, Ports, Receiver, Sharing } from './ports.ts';
 import type { Routes } from './routes.ts';
@@ -86,8 +86,12 @@ export class Paths {
   adopt(base: Base): Base {
     if (this.#isClosed) base.leave();
     else this.#bases.push(base);
-    if (base.isRelay) for (const [remote, priority] of this.#candidates) this.#pair(base, remote, priority);
     return base;
+  }
+
+  /** One that was adopted has got its address. */
+  pairRelay(relay: Base): void {
+    for (const [remote, priority] of this.#candidates) this.#pair(relay, remote, priority);
   }
 
   /** One that has passed the gate. Never rejects. */
@@ -105,7 +109,7 @@ export class Paths {
           this.#pair(await this.socketAt(source, false), remote, priority);
       }
     } catch (error) {
-      gate.noteError('ice', placeText(candidate), error);
+      gate.note(failureOfError('ice', placeText(candidate), error));
     }
     for (const base of this.#bases) if (base.isRelay && remote !== null) this.#pair(base, remote, priority);
   }

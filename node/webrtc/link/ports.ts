@@ -2,6 +2,7 @@
 // else to whoever has claimed the sender's address at that socket. So links can share a socket, and its batches, as long
 // as their peers' addresses differ. Whether they do is learnt from the first ones (`Sharing`).
 
+import { randomBytes } from 'node:crypto';
 import type { PacketNetwork, PacketSink, PacketSocket } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
 import type { Place } from './candidate.ts';
@@ -29,11 +30,13 @@ export interface Base {
 export type CheckTaker = (request: StunMessage, base: Base, sender: () => NetAddress | null, atMs: number) => void;
 
 /** The ufrags of one link begin alike. */
-export const LINK_NAME_LENGTH = 8;
+const LINK_NAME_LENGTH = 8;
 /** More of them make longer batches, and fill the socket's buffer sooner. */
 const LINKS_A_SOCKET = 512;
 /** Links at the same time whose peers' addresses all differ, before that is believed of the next ones. */
 export const LINKS_TO_PROVE = 8;
+
+export const randomText = (length: number): string => randomBytes(length / 2).toString('hex');
 
 export const isCheck = (bytes: Uint8Array, start: number): boolean => bytes[start] === 0 && bytes[start + 1] === METHOD.binding;
 
@@ -93,11 +96,10 @@ interface Tenancy {
 }
 
 export class Ports implements PacketSink {
-  /** By the name of the link. */
-  readonly checkTakers = new Map<string, CheckTaker>();
   /** Who waits for a server's response, by transaction: many links of one socket may ask the same server. */
   readonly askers = new Map<string, (response: StunMessage) => void>();
   readonly #network: PacketNetwork;
+  readonly #checkTakers = new Map<string, CheckTaker>();
   readonly #byTag = new Map<number, Port>();
   readonly #shared = new Set<Tenancy>();
   #tags = 0;
@@ -105,6 +107,18 @@ export class Ports implements PacketSink {
   constructor(network: PacketNetwork) {
     this.#network = network;
     network.setSink(this);
+  }
+
+  /** Returns a name: checks for ufrags that begin with it go to the taker. */
+  enrol(taker: CheckTaker): string {
+    const name = randomText(LINK_NAME_LENGTH);
+    if (this.#checkTakers.has(name)) return this.enrol(taker);
+    this.#checkTakers.set(name, taker);
+    return name;
+  }
+
+  dismiss(name: string): void {
+    this.#checkTakers.delete(name);
   }
 
   /** A socket at this address of ours. Rejects as Node's sockets do. */
@@ -134,7 +148,7 @@ export class Ports implements PacketSink {
     const message = isRequest || this.askers.size > 0 ? decodeStun(bytes.subarray(start, end)) : null;
     if (message === null) return false;
     if (isRequest) {
-      this.checkTakers.get(usernameOf(message).slice(0, LINK_NAME_LENGTH))?.(message, port, () => this.#network.senderAt(start), atMs);
+      this.#checkTakers.get(usernameOf(message).slice(0, LINK_NAME_LENGTH))?.(message, port, () => this.#network.senderAt(start), atMs);
       return true;
     }
     const asker = this.askers.get(message.id);
@@ -154,7 +168,7 @@ export class Ports implements PacketSink {
       this.#byTag.set(tag, port);
       return port;
     };
-    const tenancy: Tenancy = { host, users: 0, port: this.#network.openPackets({ host, port: 0, tag }).then(opened) };
+    const tenancy: Tenancy = { host, users: 0, port: this.#network.openPackets({ host, port: 0, tag, sendsTrains: true }).then(opened) };
     tenancy.port.catch(() => this.#shared.delete(tenancy));
     return tenancy;
   }

@@ -12,6 +12,8 @@ export interface LinkParameters {
   readonly fingerprints: readonly { readonly algorithm: string; readonly value: string }[];
   readonly setup: 'actpass' | 'active' | 'passive';
   readonly isLite: boolean;
+  /** Of the peer's first description. False: it has no application line, or has rejected ours; SCTP is not tried then. */
+  readonly hasChannels?: boolean;
 }
 
 export interface IceServer {
@@ -104,7 +106,7 @@ export interface Links {
   readonly out: Uint8Array;
   /** Why a library carries all links here, and what that costs; null where none has to. */
   readonly fallback: string | null;
-  /** Rejects, with a `code` as Node's sockets have it, where there is no socket or route. */
+  /** Rejects, with a `code` as Node's sockets have it, where there is no socket or route; QUILT_NO_LIBRARY where one is needed. */
   open(init: LinkInit): Promise<Link>;
   close(): void;
 }

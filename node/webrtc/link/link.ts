@@ -1,42 +1,36 @@
-// A link on the packet engine's sockets: puts paths, ICE, DTLS and SRTP together, and sorts what comes by its first byte
-// (RFC 7983). Packets are taken from every path and sent on the selected one. During a restart there are two agents: the
-// old one keeps its path alive until the new one has found another.
+// One link: puts paths and ICE together, and carries the datagrams of its security. Packets are taken from every path and
+// sent on the selected one. During a restart there are two agents: the old one keeps its path alive until the new one
+// has found another.
 
 import { randomBytes } from 'node:crypto';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
-import type { OpenSsl } from '../../media/openssl.ts';
-import type { PacketScratch } from '../../media/packet-scratch.ts';
-import { SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SrtpReceiver, SrtpSender } from '../../wire/srtp.ts';
 import { formatCandidate, type Place, placeText, priorityOf } from './candidate.ts';
-import { Dtls } from './dtls.ts';
 import { targetFailure } from './gate.ts';
+import { gather } from './gather.ts';
 import { CONSENT_MS, IceAgent } from './ice.ts';
-import { areSame, flawOf, isRtcp, setupAgainst } from './parameters.ts';
+import { areSame, flawOf, setupAgainst } from './parameters.ts';
 import { type Path, type PathOwner, Paths, type PathsInit } from './paths.ts';
-import { type CheckTaker, LINK_NAME_LENGTH } from './ports.ts';
+import { type CheckTaker, randomText } from './ports.ts';
+import { type Carrier, isDtls, isMedia, type Security } from './security.ts';
 import { ATTRIBUTE, decodeStun, isResponse, numberOf } from './stun.ts';
 import type { Link, LinkFailure, LinkInit, LinkListener, LinkParameters } from './types.ts';
 
-export interface OwnLinkComponents extends Omit<PathsInit, 'isRelayOnly' | 'owner'> {
+export interface IceLinkComponents extends Omit<PathsInit, 'isRelayOnly' | 'owner'> {
   readonly clock: Clock;
-  readonly library: OpenSsl;
-  readonly fingerprints: LinkParameters['fingerprints'];
-  readonly out: PacketScratch;
-  readonly onClosed: (link: Link) => void;
+  readonly security: Security;
+  readonly onFreed: (link: IceLink) => void;
 }
 
-/** Datagrams of a peer that begins DTLS before we have its answer or a path. */
-const EARLY_MAX = 4;
+/** How long the path is kept for a security that cannot take its leave at once. */
+const LINGER_MS = 2_000;
 /** When all its candidates were refused, so long a peer that has ours may still show up from an address that is not. */
 const REFUSED_WAIT_MS = 2_000;
 
-const randomText = (length: number): string => randomBytes(length / 2).toString('hex');
-
-export class OwnLink implements Link, PathOwner {
+export class IceLink implements Link, PathOwner, Carrier {
   readonly #init: LinkInit;
-  readonly #components: OwnLinkComponents;
+  readonly #components: IceLinkComponents;
   readonly #listener: LinkListener;
-  readonly #out: PacketScratch;
+  readonly #security: Security;
   readonly #name: string;
   readonly #paths: Paths;
   /** Ours so far, and how many of them the listener has heard since ICE last began. */
@@ -49,22 +43,16 @@ export class OwnLink implements Link, PathOwner {
   #deadline: TimerEntry | null = null;
   /** The first description: DTLS is not negotiated again. */
   #remote: LinkParameters | null;
-  #dtls: Dtls | null = null;
-  readonly #early: Uint8Array[] = [];
-  #sender: SrtpSender | null = null;
-  #receiver: SrtpReceiver | null = null;
   #isClosed = false;
 
-  constructor(init: LinkInit, components: OwnLinkComponents) {
+  constructor(init: LinkInit, components: IceLinkComponents) {
     const { network, ports, routes, gate, sharing } = components;
     this.#init = init;
     this.#components = components;
     this.#listener = init.listener;
-    this.#out = components.out;
+    this.#security = components.security;
     this.#remote = init.offered;
-    do this.#name = randomText(LINK_NAME_LENGTH);
-    while (ports.checkTakers.has(this.#name));
-    ports.checkTakers.set(this.#name, this.#takeCheck);
+    this.#name = ports.enrol(this.#takeCheck);
     this.#paths = new Paths({ network, ports, routes, gate, sharing, isRelayOnly: init.isRelayOnly, owner: this });
     this.#ice = this.#createAgent(init.offered === null);
   }
@@ -77,11 +65,11 @@ export class OwnLink implements Link, PathOwner {
       this.#candidates.push(formatCandidate('host', { host, port, priority: priorityOf('host') }));
     }
     if (offered !== null) this.setRemote(offered);
-    this.#after(0, () => this.#gather());
+    this.#after(0, () => void this.#gather());
   }
 
   get local(): LinkParameters {
-    return { ...this.#ice.local, fingerprints: this.#components.fingerprints, setup: setupAgainst(this.#remote), isLite: false };
+    return { ...this.#ice.local, fingerprints: this.#security.fingerprints, setup: setupAgainst(this.#remote), isLite: false };
   }
 
   get roundTripMs(): number | null {
@@ -121,11 +109,11 @@ export class OwnLink implements Link, PathOwner {
   }
 
   sendRtp(length: number): void {
-    if (this.#sender !== null) this.#path?.send(this.#out.head(this.#sender.protect(this.#out.bytes, 0, length)));
+    this.#security.sendRtp(length);
   }
 
   sendRtcp(length: number): void {
-    if (this.#sender !== null) this.#path?.send(this.#out.head(this.#sender.protectRtcp(this.#out.bytes, 0, length)));
+    this.#security.sendRtcp(length);
   }
 
   drops(): number {
@@ -134,18 +122,32 @@ export class OwnLink implements Link, PathOwner {
 
   close(): void {
     if (this.#isClosed) return;
-    const { ports, gate, onClosed } = this.#components;
+    const { clock, ports, gate } = this.#components;
     this.#isClosed = true;
-    this.#sender = null;
-    this.#receiver = null;
     this.#clearDeadline();
     this.#ice.close();
     this.#reached?.close();
-    this.#dtls?.close();
-    this.#paths.close();
     gate.close();
-    ports.checkTakers.delete(this.#name);
-    onClosed(this);
+    ports.dismiss(this.#name);
+    if (this.#security.close()) this.free();
+    else this.#deadline = clock.at(clock.nowMs() + LINGER_MS, () => this.free());
+  }
+
+  /** Once, after `close`: gives the sockets back. */
+  free(): void {
+    this.#clearDeadline();
+    this.#path = null;
+    this.#security.free();
+    this.#paths.close();
+    this.#components.onFreed(this);
+  }
+
+  send(datagram: Uint8Array): void {
+    this.#path?.send(datagram);
+  }
+
+  ended(cause: string, what: string): void {
+    if (this.#path !== null) this.#fail(targetFailure(cause, `${placeText(this.#path.remote)} ${what}`));
   }
 
   found(path: Path): void {
@@ -153,30 +155,16 @@ export class OwnLink implements Link, PathOwner {
   }
 
   receive(path: Path, bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    if (end === start || (bytes[start] as number) >> 6 !== 2) return this.#takeControl(path, bytes.subarray(start, end), atMs);
-    // Media may overtake the last flight of DTLS.
-    if (this.#receiver === null) return;
-    const isReport = isRtcp(bytes, start);
-    const length = isReport ? this.#receiver.unprotectRtcp(bytes, start, end - start) : this.#receiver.unprotect(bytes, start, end - start);
-    if (length === SRTP_NOT_AUTHENTIC) this.#listener.rejected('auth');
-    else if (length < 0) this.#listener.rejected(length === SRTP_REPLAYED ? 'replayed' : 'malformed');
-    else if (isReport) this.#listener.rtcp(bytes, start, start + length, atMs);
-    else this.#listener.rtp(bytes, start, start + length, atMs);
-  }
-
-  #takeControl(path: Path, datagram: Uint8Array, atMs: number): void {
-    const first = datagram[0] ?? 0;
-    if (first >= 20 && first < 64) {
-      if (this.#dtls !== null) this.#dtls.take(datagram);
-      else if (this.#early.length < EARLY_MAX) this.#early.push(new Uint8Array(datagram));
-      return;
-    }
-    const message = decodeStun(datagram);
+    const first = end > start ? (bytes[start] as number) : 0;
+    if (isMedia(first) || isDtls(first)) return this.#security.receive(bytes, start, end, atMs);
+    if (this.#isClosed) return;
+    const message = decodeStun(bytes.subarray(start, end));
     if (message === null) this.#listener.rejected('malformed');
     else if (isResponse(message)) for (const agent of this.#agents()) agent.takeResponse(message, path, atMs);
   }
 
   readonly #takeCheck: CheckTaker = (request, base, sender, atMs) => {
+    if (this.#isClosed) return;
     const agent = this.#agents().find((each) => each.isMeant(request));
     const remote = agent === undefined ? null : sender();
     const path = remote === null ? null : this.#paths.ofCheck(base, remote, numberOf(request, ATTRIBUTE.priority) ?? 0);
@@ -187,8 +175,22 @@ export class OwnLink implements Link, PathOwner {
     return this.#reached === null || this.#reached === this.#ice ? [this.#ice] : [this.#ice, this.#reached];
   }
 
-  #gather(): void {
-    this.#tell(null);
+  async #gather(): Promise<void> {
+    const { gate } = this.#components;
+    this.#tell();
+    await gather(this.#init, {
+      ...this.#components,
+      paths: this.#paths,
+      takeCheck: this.#takeCheck,
+      onCandidate: (line) => this.#tell(line),
+      onTrouble: (failure, relay, remote) => {
+        const isInUse = this.#path?.base === relay && (remote === null || remote === this.#path.remote);
+        if (isInUse) this.#fail(failure);
+        else gate.note(failure);
+      },
+    });
+    if (this.#candidates.length === 0) this.#fail(gate.whyNoRelay());
+    else this.#tell(null);
   }
 
   #tell(...more: (string | null)[]): void {
@@ -219,32 +221,13 @@ export class OwnLink implements Link, PathOwner {
   #select(agent: IceAgent<Path>, path: Path, mapped: Place | null, atMs: number): void {
     this.#path = path;
     if (agent === this.#reached) return;
+    const isFirst = this.#reached === null;
     this.#reached?.close();
     this.#reached = agent;
     this.#clearDeadline();
     const direct = mapped === null || placeText(mapped) === placeText(path.base.local) ? 'host' : 'srflx';
     this.#listener.reached(atMs, path.isRelayed ? 'relay' : direct);
-    if (this.#dtls === null && !this.#isClosed) this.#secure(this.#remote as LinkParameters, path);
-  }
-
-  #secure(remote: LinkParameters, firstPath: Path): void {
-    const { clock, library } = this.#components;
-    this.#dtls = new Dtls({
-      clock,
-      library,
-      isClient: setupAgainst(remote) === 'active',
-      fingerprints: remote.fingerprints,
-      timeoutMs: this.#init.timeoutMs,
-      send: (datagram) => this.#path?.send(datagram),
-      onKeys: (ours, theirs) => {
-        this.#sender = new SrtpSender(ours, library.cipher);
-        this.#receiver = new SrtpReceiver(theirs, library.cipher);
-        this.#listener.secured(clock.nowMs());
-      },
-      onEnded: (cause, what) => this.#fail(targetFailure(cause, `${placeText((this.#path ?? firstPath).remote)} ${what}`)),
-    });
-    this.#dtls.start();
-    for (const datagram of this.#early.splice(0)) this.#dtls.take(datagram);
+    if (isFirst && !this.#isClosed) this.#security.start(this.#remote as LinkParameters, this);
   }
 
   #after(waitMs: number, callback: () => void): TimerEntry {

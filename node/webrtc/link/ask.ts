@@ -1,0 +1,52 @@
+// One transaction with a STUN or TURN server (RFC 8489, 6.2): the request is repeated over UDP until there is a response,
+// the time is up, or the link closes. A success is believed only if it is signed as the request was.
+
+import { randomBytes } from 'node:crypto';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Ports } from './ports.ts';
+import { type Attribute, CLASS, encodeStun, isAuthentic, STUN_ID_BYTES, type StunKey, type StunMessage } from './stun.ts';
+
+export interface Asking {
+  readonly clock: Clock;
+  readonly askers: Ports['askers'];
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+  readonly isReliable: boolean;
+  readonly send: (request: Uint8Array) => void;
+}
+
+const REPEAT_MS_FIRST = 250;
+const REPEAT_MS_MAX = 4_000;
+
+export const transactionId = (): string => randomBytes(STUN_ID_BYTES).toString('hex');
+
+/** Sends at once. Null: no response. */
+export function ask(asking: Asking, method: number, attributes: readonly Attribute[], key: StunKey | null): Promise<StunMessage | null> {
+  const { clock, askers, signal, timeoutMs, isReliable, send } = asking;
+  if (signal.aborted) return Promise.resolve(null);
+  const id = transactionId();
+  const request = encodeStun(method | CLASS.request, id, attributes, key);
+  const untilMs = clock.nowMs() + timeoutMs;
+  return new Promise((resolve) => {
+    let timer: TimerEntry;
+    const giveUp = (): void => finish(null);
+    function finish(response: StunMessage | null): void {
+      clock.cancel(timer);
+      askers.delete(id);
+      signal.removeEventListener('abort', giveUp);
+      resolve(response);
+    }
+    function attempt(waitMs: number): void {
+      const nextMs = clock.nowMs() + waitMs;
+      timer =
+        isReliable || nextMs >= untilMs ? clock.at(untilMs, giveUp) : clock.at(nextMs, () => attempt(Math.min(REPEAT_MS_MAX, 2 * waitMs)));
+      send(request);
+    }
+    askers.set(id, (response) => {
+      if (response.class === CLASS.error || (response.class === CLASS.success && (key === null || isAuthentic(response, key))))
+        finish(response);
+    });
+    signal.addEventListener('abort', giveUp);
+    attempt(REPEAT_MS_FIRST);
+  });
+}

@@ -1,0 +1,260 @@
+// DTLS, SRTP and data channels by node-datachannel. The library never sees the network: it talks over loopback to what it
+// takes for an ice-lite peer, and the link carries its datagrams. So targets, relays, restarts and the causes of ICE are
+// those of every link. Its descriptions are made up, with one track that gets all RTP and RTCP. It does not tell of
+// packets that it refuses, its times of arrival are those of its callbacks, and it does not always send close_notify.
+
+import { createRequire } from 'node:module';
+import type * as NodeDataChannel from 'node-datachannel';
+import type { TimerEntry } from '../../base/clock.ts';
+import type { NetAddress } from '../../media/udp.ts';
+import { formatCandidate, priorityOf } from './candidate.ts';
+import { usableFingerprints } from './dtls.ts';
+import { setupAgainst } from './parameters.ts';
+import { type Base, type CheckTaker, type Ports, randomText } from './ports.ts';
+import {
+  type Carrier,
+  EARLY_MAX,
+  isDtls,
+  isMedia,
+  isRtcp,
+  type Security,
+  type SecurityInit,
+  timeIsUp,
+  wrongCertificate,
+} from './security.ts';
+import { ATTRIBUTE, CLASS, encodeStun, isAuthentic, METHOD } from './stun.ts';
+import type { Channel, LinkInit, LinkParameters } from './types.ts';
+
+type Library = typeof NodeDataChannel;
+
+const LOOPBACK = '127.0.0.1';
+const MEDIA_MID = 'media';
+const PAYLOAD_TYPE = 96;
+/** The last stream of the library's SCTP. */
+const UNUSED_STREAM = 1_023;
+const CHANNELS_MAX = 256;
+/** Of a message, and of all that wait in a channel. */
+const MESSAGE_BYTES_MAX = 256 * 1024;
+
+let known: Library | string | undefined;
+
+/** Loads it; else a sentence on why there is none. */
+export function dataChannelLibrary(): Library | string {
+  try {
+    // Not an import, so that a bundle finds the package beside itself.
+    known ??= createRequire(import.meta.url)('node-datachannel') as Library;
+  } catch {
+    known = `node-datachannel cannot be loaded on ${process.platform}-${process.arch}: install quilt-swarm with its optional dependencies`;
+  }
+  return known;
+}
+
+/** Rejects where there is no socket, or with the code QUILT_NO_LIBRARY. */
+export async function openLibrarySecurity(init: SecurityInit, ports: Ports, labels: LinkInit['channels']): Promise<Security> {
+  const library = dataChannelLibrary();
+  if (typeof library === 'string') throw Object.assign(new Error(library), { code: 'QUILT_NO_LIBRARY' });
+  const bridge = await ports.take(LOOPBACK, true);
+  let connection: NodeDataChannel.PeerConnection | undefined;
+  try {
+    connection = new library.PeerConnection('link', { iceServers: [], bindAddress: LOOPBACK, disableAutoNegotiation: true });
+    const media = new library.Video(MEDIA_MID, 'SendRecv');
+    media.addVP8Codec(PAYLOAD_TYPE);
+    return new LibrarySecurity(init, { ports, bridge, connection, track: connection.addTrack(media) }, labels);
+  } catch (error) {
+    connection?.close();
+    bridge.leave();
+    // The library names no code, and a socket is all that it needs so far.
+    throw Object.assign(error as Error, { code: 'EMFILE' });
+  }
+}
+
+/** The library throws at what its own threads have closed a moment ago. */
+function succeeds(call: () => void): boolean {
+  try {
+    call();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+interface Components {
+  readonly ports: Ports;
+  /** Our socket on loopback. */
+  readonly bridge: Base;
+  readonly connection: NodeDataChannel.PeerConnection;
+  readonly track: NodeDataChannel.Track;
+}
+
+class LibrarySecurity implements Security {
+  readonly fingerprints: Security['fingerprints'];
+  readonly #init: SecurityInit;
+  readonly #components: Components;
+  readonly #channels = new Set<NodeDataChannel.DataChannel>();
+  /** Of the application line; the library chooses it. */
+  readonly #dataMid: string | undefined;
+  readonly #ufrag: string;
+  readonly #password = randomText(32);
+  readonly #early: Uint8Array[] = [];
+  /** The library's socket, once its check has come. */
+  #inner: NetAddress | null = null;
+  #carrier: Carrier | null = null;
+  #deadline: TimerEntry | null = null;
+  #promised: string | undefined;
+  #hasHeard = false;
+  #state: 'securing' | 'secured' | 'closed' = 'securing';
+
+  constructor(init: SecurityInit, components: Components, labels: LinkInit['channels']) {
+    const { ports, connection, track } = components;
+    this.#init = init;
+    this.#components = components;
+    // Of this channel the peer never hears; without any the library would offer no SCTP.
+    if (labels?.length === 0) this.#hold(connection.createDataChannel('', { negotiated: true, id: UNUSED_STREAM }));
+    const channels = (labels ?? []).map((label) => connection.createDataChannel(label));
+    // It always offers: so either role of DTLS stays open.
+    connection.setLocalDescription('offer');
+    const sdp = connection.localDescription()?.sdp ?? '';
+    const [, algorithm = '', value = ''] = /a=fingerprint:(\S+) (\S+)/.exec(sdp) ?? [];
+    this.fingerprints = [{ algorithm, value }];
+    this.#dataMid = /m=application.*?a=mid:(\S+)/s.exec(sdp)?.[1];
+    this.#ufrag = ports.enrol(this.#takeCheck);
+    for (const channel of channels) this.#adopt(channel);
+    connection.onDataChannel((channel) => this.#adopt(channel));
+    // Each object of the library needs a listener for its end that holds it. Without one it keeps the process alive; and
+    // were it collected before, the library would write into freed memory.
+    connection.onStateChange((state) => this.#takeState(state));
+    track.onClosed(() => track.close());
+    track.onOpen(() => this.#maybeSecure());
+    track.onMessage((packet) => {
+      if (this.#maybeSecure()) init.listener[isRtcp(packet, 0) ? 'rtcp' : 'rtp'](packet, 0, packet.length, init.clock.nowMs());
+    });
+  }
+
+  start(remote: LinkParameters, carrier: Carrier): void {
+    const { clock, timeoutMs } = this.#init;
+    const { connection } = this.#components;
+    const isClient = setupAgainst(remote) === 'active';
+    const [promised] = usableFingerprints(remote.fingerprints);
+    this.#carrier = carrier;
+    this.#deadline = clock.at(clock.nowMs() + timeoutMs, () => carrier.ended(...timeIsUp(timeoutMs, this.#hasHeard, isClient)));
+    this.#promised = promised?.value;
+    const answer = this.#answerOf(isClient, `${promised?.algorithm} ${promised?.value}`, remote.hasChannels ?? true);
+    if (!succeeds(() => connection.setRemoteDescription(answer, 'answer')))
+      carrier.ended('dtls-no-fingerprint', 'has an a=fingerprint of the wrong length');
+  }
+
+  sendRtp(length: number): void {
+    // Any view of bytes is a Buffer to an addon.
+    if (this.#state === 'secured') succeeds(() => this.#components.track.sendMessageBinary(this.#init.out.head(length) as Buffer));
+  }
+
+  sendRtcp(length: number): void {
+    this.sendRtp(length);
+  }
+
+  receive(bytes: Uint8Array, start: number, end: number): void {
+    this.#hasHeard = true;
+    if (this.#inner !== null) this.#components.bridge.send(bytes.subarray(start, end), this.#inner);
+    else if (this.#early.length < EARLY_MAX) this.#early.push(new Uint8Array(bytes.subarray(start, end)));
+  }
+
+  close(): boolean {
+    const wasSecured = this.#state === 'secured';
+    this.#state = 'closed';
+    if (this.#deadline !== null) this.#init.clock.cancel(this.#deadline);
+    for (const channel of this.#channels) channel.close();
+    this.#components.track.close();
+    this.#components.connection.close();
+    return !wasSecured;
+  }
+
+  free(): void {
+    const { ports, bridge } = this.#components;
+    ports.dismiss(this.#ufrag);
+    if (this.#inner !== null) bridge.release(this.#inner);
+    bridge.leave();
+  }
+
+  #takeState(state: string): void {
+    const carrier = this.#carrier;
+    if (carrier === null || this.#state === 'closed' || state === 'connecting' || state === 'connected') return;
+    const shown = this.#components.connection.remoteFingerprint().value;
+    if (shown !== '' && shown !== this.#promised) carrier.ended(...wrongCertificate(shown));
+    else if (state !== 'failed') carrier.ended('dtls-closed', 'closed the connection (DTLS or SCTP)');
+    else if (this.#state === 'secured') carrier.ended('sctp-failed', 'did not take up SCTP: does it have data channels?');
+    else carrier.ended('dtls-handshake', 'failed the DTLS handshake');
+  }
+
+  #answerOf(isClient: boolean, fingerprint: string, hasChannels: boolean): string {
+    const { host, port } = this.#components.bridge.local;
+    const lines = [
+      'v=0',
+      `o=- 0 0 IN IP4 ${host}`,
+      's=-',
+      't=0 0',
+      `a=ice-ufrag:${this.#ufrag}`,
+      `a=ice-pwd:${this.#password}`,
+      `a=fingerprint:${fingerprint}`,
+      `a=setup:${isClient ? 'passive' : 'active'}`,
+      `m=video 9 UDP/TLS/RTP/SAVPF ${PAYLOAD_TYPE}`,
+      `a=mid:${MEDIA_MID}`,
+      'a=sendrecv',
+      `a=rtpmap:${PAYLOAD_TYPE} VP8/90000`,
+      `a=${formatCandidate('host', { host, port, priority: priorityOf('host') })}`,
+    ];
+    if (hasChannels && this.#dataMid !== undefined)
+      lines.push('m=application 9 UDP/DTLS/SCTP webrtc-datachannel', `a=mid:${this.#dataMid}`, `a=max-message-size:${MESSAGE_BYTES_MAX}`);
+    return `${lines.join('\r\n')}\r\n`;
+  }
+
+  readonly #takeCheck: CheckTaker = (request, base, sender) => {
+    const inner = base === this.#components.bridge && isAuthentic(request, this.#password) ? sender() : null;
+    if (inner === null || (this.#inner === null && !base.claim(inner, { receive: this.#carry }))) return;
+    this.#inner ??= inner;
+    base.send(encodeStun(METHOD.binding | CLASS.success, request.id, [[ATTRIBUTE.mappedAddress, inner]], this.#password), inner);
+    for (const datagram of this.#early.splice(0)) base.send(datagram, inner);
+  };
+
+  readonly #carry = (bytes: Uint8Array, start: number, end: number): void => {
+    const first = bytes[start] as number;
+    if (isMedia(first) || isDtls(first)) this.#carrier?.send(bytes.subarray(start, end));
+  };
+
+  /** Whether the listener may be called. Callbacks of the library come in no order, so the first of any kind secures. */
+  #maybeSecure(): boolean {
+    const { clock, listener } = this.#init;
+    if (this.#state === 'securing') {
+      this.#state = 'secured';
+      if (this.#deadline !== null) clock.cancel(this.#deadline);
+      listener.secured(clock.nowMs());
+    }
+    return this.#state === 'secured';
+  }
+
+  #hold(inner: NodeDataChannel.DataChannel): void {
+    this.#channels.add(inner);
+    inner.onClosed(() => this.#channels.delete(inner));
+  }
+
+  #adopt(inner: NodeDataChannel.DataChannel): void {
+    this.#hold(inner);
+    if (this.#state === 'closed' || this.#channels.size > CHANNELS_MAX) return inner.close();
+    const channel: Channel = {
+      label: inner.getLabel(),
+      onMessage: null,
+      send: (message) =>
+        inner.isOpen() &&
+        inner.bufferedAmount() < MESSAGE_BYTES_MAX &&
+        succeeds(() => (typeof message === 'string' ? inner.sendMessage(message) : inner.sendMessageBinary(message))),
+    };
+    let isTold = false;
+    const maybeTell = (): boolean => {
+      if (!isTold && this.#maybeSecure()) this.#init.listener.channel(channel);
+      isTold = true;
+      return this.#state === 'secured';
+    };
+    inner.onOpen(maybeTell);
+    inner.onMessage((message) => maybeTell() && channel.onMessage?.(message instanceof ArrayBuffer ? new Uint8Array(message) : message));
+    if (inner.isOpen()) maybeTell();
+  }
+}

@@ -1,0 +1,72 @@
+// The way to a TURN server, over UDP, TCP or TLS: whole messages in and out (RFC 8656, 12.5). Each allocation has a line
+// of its own, because the server knows it by that. Certificates are checked as Node does it.
+
+import { connect, isIP } from 'node:net';
+import { connect as connectSecurely, createSecureContext, type SecureContext } from 'node:tls';
+import type { Clock } from '../../base/clock.ts';
+import type { NetAddress } from '../../media/udp.ts';
+import { read16 } from '../../wire/big-endian.ts';
+import type { AdmittedServer } from './gate.ts';
+import type { Base, Receiver } from './ports.ts';
+import { padded, STUN_HEADER_BYTES } from './stun.ts';
+
+export interface Line {
+  /** Copies. The length is a multiple of four. */
+  send(message: Uint8Array): void;
+  drops(): number;
+  close(): void;
+}
+
+export interface LineUser extends Receiver {
+  broken(error: Error): void;
+}
+
+export const CHANNEL_HEADER_BYTES = 4;
+/** Beyond this, packets are lost as on any path that is too narrow: a second of video. */
+const WAITING_BYTES_MAX = 256 * 1024;
+/** As over UDP. */
+const MESSAGE_BYTES_MAX = 2_048;
+
+/** One for all: making it costs more than a handshake. */
+let secureContext: SecureContext | undefined;
+
+export const isChannelData = (bytes: Uint8Array, start: number): boolean => (bytes[start] as number) >> 6 === 1;
+
+export function datagramLine(socket: Base, server: NetAddress, user: LineUser): Line {
+  socket.claim(server, user);
+  return { send: (message) => socket.send(message, server), drops: () => socket.drops(), close: () => socket.leave() };
+}
+
+export function streamLine({ host, address, port, transport }: AdmittedServer, clock: Clock, user: LineUser): Line {
+  if (transport === 'tls') secureContext ??= createSecureContext();
+  const servername = isIP(host) === 0 ? host : undefined;
+  const socket =
+    transport === 'tls' ? connectSecurely({ host: address, port, servername, secureContext }) : connect({ host: address, port });
+  let rest: Buffer | null = null;
+  socket.setNoDelay(true);
+  socket.on('error', (error) => user.broken(error));
+  socket.on('end', () => user.broken(Object.assign(new Error('closed by the server'), { code: 'ECONNRESET' })));
+  socket.on('data', (chunk: Buffer) => {
+    const bytes = rest === null ? chunk : Buffer.concat([rest, chunk]);
+    const atMs = clock.nowMs();
+    let at = 0;
+    while (at + CHANNEL_HEADER_BYTES <= bytes.length) {
+      const length = (isChannelData(bytes, at) ? CHANNEL_HEADER_BYTES : STUN_HEADER_BYTES) + padded(read16(bytes, at + 2));
+      if (at + length > bytes.length) break;
+      if (length <= MESSAGE_BYTES_MAX) user.receive(bytes, at, at + length, atMs);
+      at += length;
+    }
+    rest = at === bytes.length ? null : bytes.subarray(at);
+  });
+  return {
+    send(message) {
+      if (socket.writable && socket.writableLength < WAITING_BYTES_MAX) socket.write(Buffer.from(message));
+    },
+    drops: () => 0,
+    close() {
+      // The farewells leave first, unless the server has stopped reading.
+      socket.destroySoon();
+      socket.setTimeout(1_000, () => socket.destroy()).unref();
+    },
+  };
+}
