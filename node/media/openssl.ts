@@ -132,9 +132,11 @@ const MBSTRING_ASC = 0x1001;
 const SSL_CTRL_SET_MTU = 17;
 const SSL_CTRL_MODE = 33;
 const SSL_CTRL_SET_SESS_CACHE_MODE = 44;
+const SSL_CTRL_SET_GROUPS_LIST = 92;
 const SSL_CTRL_SET_MAX_PROTO_VERSION = 124;
 const SSL_ERROR_WANT_READ = 2;
 const SSL_MODE_NO_AUTO_CHAIN = 8;
+const SSL_OP_CIPHER_SERVER_PREFERENCE = 0x40_0000;
 const SSL_OP_NO_QUERY_MTU = 0x1000;
 const SSL_OP_NO_TICKET = 0x4000;
 const SSL_VERIFY_PEER = 1;
@@ -145,6 +147,8 @@ const PROFILES: Readonly<Record<Suite, string>> = {
   AEAD_AES_128_GCM: 'SRTP_AEAD_AES_128_GCM',
   AES_CM_128_HMAC_SHA1_80: 'SRTP_AES128_CM_SHA1_80',
 };
+/** In the order of browsers. Left alone, OpenSSL may put P-384 first, which costs us and the server several times as much. */
+const GROUPS = Buffer.from('X25519:P-256:P-384\0');
 const EXPORTER_LABEL = 'EXTRACTOR-dtls_srtp';
 const DAY_S = 86_400;
 /** OpenSSL waits a second before it repeats a flight, which would be most of a join; browsers wait less, too. */
@@ -399,9 +403,10 @@ function createIdentity(): Identity {
   // Level 1, as browsers: some servers still show RSA keys of 1,024 bits.
   must(c.SSL_CTX_set_cipher_list(context, 'ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:@SECLEVEL=1'));
   must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, DTLS1_2_VERSION, 0));
+  must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, addressOf(GROUPS)));
   c.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, 0, 0);
   c.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, 0);
-  c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET);
+  c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
   // Any certificate passes here: the caller holds it against the fingerprint.
   const passes = callbackOf(['int64', 'int64'], () => 1);
   c.SSL_CTX_set_cert_verify_callback(context, passes, 0);

@@ -50,6 +50,18 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(network.counters()).toMatchObject({ packetsSent: 2, packetsReceived: 2, receiveDrops: 0 });
   });
 
+  it('sends trains that arrive as the packets they were', async () => {
+    make().setSink({ packet() {}, unsent() {} });
+    const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, sendsTrains: true });
+    const [one, other] = [await hear('127.0.0.1'), await hear('127.0.0.1')];
+    const sizes = [300, 300, 299, 299, 300, 0, 300, 20, 20, ...new Array<number>(50).fill(1_452), 1_453, 1_453, 300];
+    const texts = sizes.map((size, index) => String.fromCharCode(index).repeat(size));
+    for (const { socket } of [one, other]) for (const text of texts) sender.send(Buffer.from(text), socket.local);
+    await until('all have come', () => one.heard.length + other.heard.length === 2 * texts.length);
+    for (const { heard } of [one, other]) expect(heard.map(({ text }) => text)).toEqual(texts);
+    expect(network.counters().packetsSent).toBe(2 * texts.length);
+  });
+
   it('copies what is sent and keeps its order, through more than one batch', async () => {
     make();
     const a = await hear('127.0.0.1');

@@ -1,13 +1,17 @@
 // Links on loopback with a listener that writes everything down, and signalling between two of them by function call.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
-import type { OpenSsl } from '../../node/media/openssl.ts';
+import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
 import { createLinks } from '../../node/webrtc/link/links.ts';
 import type { Channel, Link, LinkFailure, LinkInit, LinkParameters, Links } from '../../node/webrtc/link/types.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
 import { createTimers } from '../../node/worker/timers.ts';
+import { needFor } from './parts.ts';
 import { until } from './until.ts';
+
+const found = openSsl();
+export const openSslNeed = needFor(typeof found === 'string' ? found : '');
 
 export class End {
   link!: Link;

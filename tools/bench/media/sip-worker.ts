@@ -14,14 +14,15 @@ export interface SipWorkerInit {
   readonly rampS: number;
   readonly audio: Extract<Profile, 'audio-80k'> | false;
   readonly localPorts: 'shared' | 'own';
+  readonly srtp?: 'off' | 'sdes';
   readonly nodeFlags?: readonly string[];
 }
 
-function scenarioOf({ calls, uasPort, rampS, audio, localPorts }: SipWorkerInit): string {
+function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorkerInit): string {
   const behavior = {
     server: `sip:${HOST}:${uasPort}`,
     call: `sip:service@${HOST}:${uasPort}`,
-    media: { audio, ports: localPorts },
+    media: { audio, ports: localPorts, srtp },
     do: [{ talk: '1h' }],
   };
   const load = { endpoints: calls, shape: [{ ramp: '100%', over: `${rampS}s` }, { hold: '1h' }] };

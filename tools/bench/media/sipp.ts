@@ -34,12 +34,20 @@ function write(lab: Lab, name: string, content: string | Uint8Array): string {
   return path;
 }
 
+/** Answers with the caller's own key, so that what an echo sends back is authentic. */
+function withSdes(uas: string): string {
+  const invite = '<recv request="INVITE" crlf="true">';
+  const keeping = `${invite}<action><ereg regexp="a=crypto:[ -~]*" search_in="msg" check_it="true" assign_to="key"/></action>`;
+  return replaced(replaced(uas, invite, keeping), 'RTP/AVP 0', 'RTP/SAVP 0\n[$key]');
+}
+
 /** SIPp's uas; with `mediaPort` its answer sends the media there instead of to SIPp. Ready when this resolves. */
-export async function startUas(lab: Lab, port: number, mediaPort?: number): Promise<Program> {
+export async function startUas(lab: Lab, port: number, mediaPort?: number, srtp: 'off' | 'sdes' = 'off'): Promise<Program> {
+  const text = srtp === 'sdes' ? withSdes(embedded('uas')) : embedded('uas');
   const scenario =
     mediaPort === undefined
       ? ['-sn', 'uas']
-      : ['-sf', write(lab, 'uas.xml', replaced(embedded('uas'), 'm=audio [media_port]', `m=audio ${mediaPort}`)), '-mi', HOST];
+      : ['-sf', write(lab, 'uas.xml', replaced(text, 'm=audio [media_port]', `m=audio ${mediaPort}`)), '-mi', HOST];
   const uas = lab.start('peer', sippPath, [...scenario, ...COMMON, '-p', port]);
   await sleep(START_MS);
   if (!uas.isRunning()) await uas.line();

@@ -1,0 +1,176 @@
+// What strangers send to a link: STUN, candidates, mDNS, DTLS and SRTP, well-formed and gone wrong. Nothing throws, nothing
+// is written beside a packet, and nothing forged is believed. `npm run fuzz` has many more turns, and others each time.
+
+import { createPublicKey, generateKeyPairSync, randomInt } from 'node:crypto';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { createRng, type Rng } from '../../node/base/rng.ts';
+import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
+import { formatCandidate, parseCandidate, parseServerUrl, usableHost } from '../../node/webrtc/link/candidate.ts';
+import { Dtls, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
+import { addressIn } from '../../node/webrtc/link/mdns.ts';
+import { ATTRIBUTE, decodeStun, encodeStun, errorOf, isAuthentic, numberOf, placeOf, usernameOf } from '../../node/webrtc/link/stun.ts';
+import { type MasterKey, SrtpReceiver } from '../../node/wire/srtp.ts';
+import { openSslNeed, rtpOf } from '../support/link-lab.ts';
+import { ciphers, createSrtpSender } from '../support/srtp-copies.ts';
+import { TurnedClock } from '../support/turned-clock.ts';
+
+const { QUILT_FUZZ: fuzzTurns } = process.env;
+const turns = Number(fuzzTurns ?? 2_000);
+const seed = fuzzTurns === undefined ? 1 : randomInt(2 ** 31);
+const runs = { seed, numRuns: Math.ceil(turns / 40) };
+
+/** A few bytes are others, often those that lengths break at; sometimes it is cut or longer. */
+function spoiled(bytes: Uint8Array, rng: Rng): Buffer {
+  const copy = Buffer.concat([bytes], rng.below(4) === 0 ? rng.below(bytes.length + 30) : bytes.length);
+  for (let count = 1 + rng.below(3); count > 0 && copy.length > 0; count--)
+    copy[rng.below(copy.length)] = [0, 255][rng.below(6)] ?? rng.below(256);
+  return copy;
+}
+
+const hosts = fc
+  .oneof(fc.ipV4(), fc.ipV6())
+  .map(usableHost)
+  .filter((host) => host !== null);
+const places = fc.record({ host: hosts, port: fc.integer({ min: 1, max: 65_535 }) });
+
+/** RFC 5769, 2.2. */
+const RESPONSE = Buffer.from(
+  '0101003c2112a442b7e7a701bc34d686fa87dfae8022000b7465737420766563746f7220002000080001a147e112a643' +
+    '000800142b91f599fd9e90c38c7489f92af9ba53f06be7d780280004c07d4c96',
+  'hex',
+);
+const PASSWORD = 'VOkJxbRl1RmTxUk/WvJxBt';
+
+describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
+  it('STUN is read as it was written', () => {
+    const check = fc.property(places, fc.string({ unit: 'grapheme' }), fc.nat(), (place, text, number) => {
+      const attributes = [
+        [ATTRIBUTE.username, text],
+        [ATTRIBUTE.peerAddress, place],
+        [ATTRIBUTE.priority, number],
+      ] as const;
+      const message = decodeStun(encodeStun(1, 'f1'.repeat(12), attributes, text))!;
+      expect([usernameOf(message), placeOf(message, ATTRIBUTE.peerAddress), numberOf(message, ATTRIBUTE.priority)]).toEqual([
+        text,
+        place,
+        number,
+      ]);
+      expect([isAuthentic(message, text), isAuthentic(message, `${text}x`)]).toEqual([true, false]);
+    });
+    fc.assert(check, runs);
+  });
+
+  it('the response of RFC 5769 is authentic, and nothing that is made of it', () => {
+    const known = decodeStun(RESPONSE)!;
+    expect([isAuthentic(known, PASSWORD), placeOf(known, ATTRIBUTE.mappedAddress)]).toEqual([true, { host: '192.0.2.1', port: 32853 }]);
+    const rng = createRng(seed);
+    // Without its fingerprint, which would stop nearly all.
+    const bare = Buffer.from(RESPONSE.subarray(0, -8)).fill(0x34, 3, 4);
+    for (let turn = 0; turn < turns; turn++) {
+      const message = decodeStun(spoiled(bare, rng));
+      if (message === null) continue;
+      for (const name of message.attributes.keys()) for (const read of [placeOf, numberOf, errorOf]) read(message, name);
+      if (isAuthentic(message, PASSWORD)) expect(message.attributes).toEqual(known.attributes);
+    }
+  });
+
+  it('a candidate is read as it was written, and one gone wrong is none or has a place', () => {
+    const rng = createRng(seed);
+    const check = fc.property(places, fc.nat(), fc.constantFrom('host', 'srflx', 'relay'), (place, priority, type) => {
+      const line = formatCandidate(type, { ...place, priority });
+      expect(parseCandidate(line)).toEqual({ ...place, priority });
+      for (let turn = 0; turn < 10; turn++) {
+        const read = parseCandidate(spoiled(Buffer.from(line), rng).toString());
+        if (read !== null) expect([usableHost(read.host), read.port & 0xffff]).toEqual([read.host, read.port]);
+      }
+    });
+    fc.assert(check, runs);
+    const nobodys = [
+      '0.0.0.0',
+      '::',
+      '224.0.0.1',
+      '255.255.255.255',
+      'ff02::1',
+      'fe80::1',
+      'fd00::1%lo',
+      '::ffff:127.0.0.1',
+      '127.1',
+      'a@b',
+    ];
+    expect(nobodys.filter(usableHost)).toEqual([]);
+  });
+
+  it.each([
+    ['stun:a.test', { host: 'a.test', port: 3478, isRelay: false, transport: 'udp' }],
+    ['TURN:[::1]:80?transport=tcp', { host: '::1', port: 80, isRelay: true, transport: 'tcp' }],
+    ['turns:a.test', { host: 'a.test', port: 5349, isRelay: true, transport: 'tls' }],
+    ['turns:a.test?transport=udp', null],
+    ['turn:a.test:70000', null],
+    ['turn://a.test', null],
+  ])('%s is read', (url, place) => expect(parseServerUrl(url)).toEqual(place));
+
+  it('an mDNS response gone wrong has an address or none', () => {
+    const rng = createRng(seed);
+    const response = Buffer.from(`0000840000010001000000000161056c6f63616c00001c0001c00c001c00010000000a0010fd${'00'.repeat(14)}01`, 'hex');
+    expect(addressIn(response)).toBe('fd00::1');
+    for (let turn = 0; turn < turns / 4; turn++) expect(addressIn(spoiled(response, rng)) ?? '::').toMatch(/^[\da-f:.]+$/);
+  });
+
+  it.each(ciphers)('$name opens no forgery, and stays within the packet', ({ key, maker }) => {
+    const rng = createRng(seed);
+    const [sender, receiver] = [createSrtpSender(key, maker), new SrtpReceiver(key, maker)];
+    const arena = Buffer.alloc(200);
+    for (const [open, sealed] of [
+      ['unprotect', sender.protect(rtpOf(1, 1, 40))],
+      ['unprotectRtcp', sender.protectRtcp(rtpOf(1, 1, 40))],
+    ] as const) {
+      for (let turn = 0; turn < turns / 2; turn++) {
+        const forged = spoiled(sealed, rng);
+        if (forged.equals(sealed)) continue;
+        arena.fill(0xee).set(forged, 50);
+        const isRefused = receiver[open](arena, 50, forged.length) < 0;
+        if (!isRefused || arena.fill(0xee, 50, 50 + forged.length).some((byte) => byte !== 0xee)) expect.fail(forged.toString('hex'));
+      }
+      expect(receiver[open](sealed, 0, sealed.length)).toBe(40);
+    }
+  });
+
+  it.skipIf(openSslNeed.isMissing)(
+    openSslNeed.title('DTLS among garbage ends with equal keys or a cause, and leaves node:crypto alone'),
+    async () => {
+      const library = openSsl() as OpenSsl;
+      const rng = createRng(seed);
+      const fingerprints = [{ algorithm: 'sha-512', value: fingerprintOf(library.certificate(), 'sha-512') }];
+      const innocent = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
+      for (let turn = 0; turn < runs.numRuns; turn++) {
+        const clock = new TurnedClock(0);
+        const outcomes: (string | MasterKey[] | null)[] = [null, null];
+        const sides: Dtls[] = [0, 1].map((side) => {
+          const send = (datagram: Uint8Array): void => {
+            const all = rng.below(3) === 0 ? [spoiled(datagram, rng), datagram] : [datagram, spoiled(datagram, rng)];
+            for (const each of all) clock.at(clock.nowMs() + 1, () => sides[1 - side]?.take(each));
+          };
+          const carrier = { send, ended: (cause: string) => outcomes.splice(side, 1, cause) };
+          return new Dtls({
+            clock,
+            library,
+            fingerprints,
+            carrier,
+            isClient: side === 0,
+            timeoutMs: 10,
+            onKeys: (...keys) => outcomes.splice(side, 1, keys),
+          });
+        });
+        for (const side of sides) side.start();
+        await clock.turn(10);
+        const [client, server] = outcomes;
+        expect(outcomes).not.toContain(null);
+        if (Array.isArray(client) && Array.isArray(server)) expect(client).toEqual(server.toReversed());
+        sides[turn % 2]?.close();
+        await clock.turn(10);
+        expect(createPublicKey(innocent).type).toBe('public');
+      }
+    },
+  );
+});

@@ -1,0 +1,42 @@
+// coturn on loopback, over UDP, TCP and TLS, with one user. It relays to 127.0.0.1 and refuses 127.0.0.9.
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { startDaemon, whenReady } from './daemon.ts';
+import { freePort, isUdpPortTaken } from './ports.ts';
+
+export const TURN_USER = { username: 'ann', credential: 'secret' };
+
+export interface Coturn {
+  /** Of all three: it tells TLS by the first bytes. */
+  readonly port: number;
+  /** PEM, self-signed, for `localhost`. */
+  readonly certificate: string;
+  readonly output: () => string;
+  readonly stop: () => Promise<void>;
+}
+
+const accepts = (port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1', () => socket.destroy());
+    socket.on('error', () => {}).on('close', (hadError) => resolve(!hadError));
+  });
+
+export async function startCoturn(...flags: string[]): Promise<Coturn> {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-coturn-'));
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout key.pem -out cert.pem';
+  execFileSync('openssl', request.split(' '), { cwd: folder, stdio: 'ignore' });
+  const port = await freePort();
+  const settings = [
+    `-n -v --listening-ip=127.0.0.1 --relay-ip=127.0.0.1 --listening-port=${port} --tls-listening-port=${port} --no-dtls --no-cli`,
+    `--lt-cred-mech --user=${TURN_USER.username}:${TURN_USER.credential} --realm=turn.test --cert=./cert.pem --pkey=./key.pem`,
+    '--allow-loopback-peers --denied-peer-ip=127.0.0.9 --relay-threads=0 --db=./turn.db --pidfile=./pid --log-file=stdout',
+  ];
+  const daemon = startDaemon('turnserver', [...settings.join(' ').split(' '), ...flags], folder);
+  const stop = (): Promise<void> => daemon.stop().then(() => rmSync(folder, { recursive: true, force: true }));
+  await whenReady(daemon, () => isUdpPortTaken(port) && accepts(port), 30_000).catch((error) => stop().then(() => Promise.reject(error)));
+  return { port, certificate: readFileSync(join(folder, 'cert.pem'), 'utf8'), output: daemon.output, stop };
+}
