@@ -1,6 +1,6 @@
 // `quilt-swarm target`: a small conference service (HTTP, rooms over WebSocket, SIP with media) to try scenarios on and
 // to break. Its flags are the table in tools/target/options.ts. One line of JSON says where it answers. The service is
-// loaded only here, from a file of its own in a build, so that no node carries it; it shares no code with the generator.
+// loaded only here, from a file of its own in a build, so that no node carries it.
 
 import { Command, Option } from 'commander';
 import { checkOptions, FIELDS } from '../../tools/target/options.ts';

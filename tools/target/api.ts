@@ -17,6 +17,7 @@ import {
 import { dismissParticipant, endMeeting, type Service } from './service.ts';
 import { gateHook } from './traffic.ts';
 import { viewerToken } from './webcast/tokens.ts';
+import { webrtcRoutes } from './webrtc/routes.ts';
 
 const REFUSALS: Record<Refusal, { status: number; message: string }> = {
   unknown_meeting: { status: 404, message: 'there is no such meeting' },
@@ -171,4 +172,5 @@ export async function loadRoutes(scope: FastifyInstance, { service }: { service:
   addParticipantRoutes(scope, service);
   addLoginRoutes(scope, service);
   addWebcastRoutes(scope, service);
+  scope.register(webrtcRoutes, { service });
 }

@@ -1,7 +1,6 @@
 // Randomness of the embedded target as arithmetic: the n-th draw of a stream is a pure function of (seed, stream, n).
 // So the fate of the n-th request is known before the run, whatever arrives in between, and a test can count injected
-// errors exactly. The target shares no code with the generator on purpose: one bug must not be able to cancel out in
-// both.
+// errors exactly. It is not the generator's randomness on purpose: one bug must not be able to cancel out in both.
 
 /** Each purpose has its own stream, so that one more draw for one purpose does not shift the others. */
 export const STREAMS = {
@@ -17,6 +16,7 @@ export const STREAMS = {
   viewer: 10,
   streamKey: 11,
   segmentFate: 12,
+  webrtcLoss: 13,
 } as const;
 export type Stream = (typeof STREAMS)[keyof typeof STREAMS];
 

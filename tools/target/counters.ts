@@ -61,6 +61,18 @@ export interface WebcastStats {
   out: number;
 }
 
+export interface WebrtcStats {
+  /** Peer connections. `ended`: why: `left`, `stopped`, `refused`, `no-answer`, `no-socket`, or the cause of a link's failure. */
+  connections: Tally & { secured: number; ended: Table };
+  /** Found by ICE: one for each connection, and one for each restart. */
+  paths: number;
+  rtp: { in: number; out: number; rejected: Table };
+  /** Packets and key frames that were asked for: `in` by clients, `out` by the target. */
+  nacks: { in: number; out: number };
+  keyRequests: { in: number; out: number };
+  injected: { rtpLoss: number };
+}
+
 export interface TargetStats {
   uptimeMs: number;
   meetings: Tally;
@@ -88,6 +100,7 @@ export interface TargetStats {
   sip: SipStats;
   hls: HlsStats;
   webcasts: WebcastStats;
+  webrtc: WebrtcStats;
   /** Turned away by a limit that is not a setting. */
   refused: { connections: number; requests: number };
 }
@@ -141,6 +154,14 @@ export function createCounters(): Counters {
       in: { chat: 0, answers: 0, pings: 0, refused: 0 },
       broadcasts: 0,
       out: 0,
+    },
+    webrtc: {
+      connections: { ...createTally(), secured: 0, ended: {} },
+      paths: 0,
+      rtp: { in: 0, out: 0, rejected: {} },
+      nacks: { in: 0, out: 0 },
+      keyRequests: { in: 0, out: 0 },
+      injected: { rtpLoss: 0 },
     },
     refused: { connections: 0, requests: 0 },
     second: { index: 0, requests: 0 },

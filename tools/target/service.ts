@@ -8,6 +8,7 @@ import { createMeetings, deleteMeeting, type Meetings, type Result, removePartic
 import { type Settings, settingsOf, type TargetOptions } from './options.ts';
 import { createRooms, endRoom, leaveRoom, type Rooms } from './rooms.ts';
 import type { Webcasts } from './webcast/webcasts.ts';
+import type { Webrtc } from './webrtc/server.ts';
 
 /** The SIP side, as the rest of the target knows it. */
 export interface Calls {
@@ -30,6 +31,8 @@ export interface Service {
   calls: Calls | null;
   /** Null while nobody listens. */
   webcasts: Webcasts | null;
+  /** Null until a request needs it: see `webrtcOf`. */
+  webrtc: Promise<Webrtc | null> | null;
   /** A number for one more viewer of webcasts and streams. */
   nextViewer(): number;
 }
@@ -47,6 +50,7 @@ export function createService(options: TargetOptions, clock: Clock): Service {
     settings: settingsOf(options),
     calls: null,
     webcasts: null,
+    webrtc: null,
     nextViewer: () => {
       viewerCount += 1;
       return viewerCount;

@@ -1,5 +1,5 @@
 // The embedded system under test: a small conference service (HTTP API and signalling rooms on fastify and ws, a SIP
-// server with media, webcasts with live streams) for the demo and the tests. This file puts the parts together and takes them down: on stop,
+// server with media, webcasts with live streams, WebRTC) for the demo and the tests. This file puts the parts together and takes them down: on stop,
 // requests in flight finish, room sockets are told to go away, callers get their BYE, and what is left after drainMsMax
 // is cut and counted.
 
@@ -17,6 +17,7 @@ import { createService, type Service } from './service.ts';
 import { type SipServer, startSip } from './sip/server.ts';
 import { type Door, openDoor } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
+import { stopWebrtc } from './webrtc/routes.ts';
 
 export interface StopReport {
   /** What had to be cut because it was not done within drainMsMax. */
@@ -63,7 +64,7 @@ interface Parts {
 }
 
 async function stopAll({ service, http, server, door, streams, sip }: Parts): Promise<StopReport> {
-  const silenced = sip?.stop();
+  const silenced = Promise.all([sip?.stop(), stopWebrtc(service)]);
   streams.stop();
   service.webcasts?.stop();
   door.goAway(CLOSE_CODES.goingAway, 'server is stopping');

@@ -1,7 +1,7 @@
 // The door of the rooms: an HTTP upgrade of ws://HOST/rooms/MEETING?token=TOKEN becomes a room socket, or is refused
 // with an HTTP status (404 unknown meeting, 401 missing or wrong token, 400 no proper handshake). At ws://HOST/ anybody is
-// let in, and gets back what they send; ws://HOST/webcasts/ID is for viewers (webcast/). An upgrade is load like any request: it passes the same gate and meets the same
-// injected faults. RFC 6455 section 4.2.
+// let in, and gets back what they send; ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM for WebRTC
+// (webrtc/). An upgrade is load like any request: it passes the same gate and meets the same injected faults. RFC 6455 section 4.2.
 
 import { type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -12,10 +12,13 @@ import { findMeeting, participantOfToken } from './meetings.ts';
 import { joinRoom } from './rooms.ts';
 import type { Service } from './service.ts';
 import { decide, GARBAGE, refusalOf } from './traffic.ts';
+import { webrtcOf } from './webrtc/routes.ts';
 
 const ROOMS = 'GET /rooms/:meetingId';
 const WEBCASTS = 'GET /webcasts/:webcastId';
-const routeOf = ({ url = '' }: IncomingMessage): string => (url.startsWith('/webcasts/') ? WEBCASTS : ROOMS);
+const SFU = 'GET /sfu/:room';
+const routeOf = ({ url = '' }: IncomingMessage): string =>
+  url.startsWith('/webcasts/') ? WEBCASTS : url.startsWith('/sfu/') ? SFU : ROOMS;
 
 /**
  * A longer frame ends the connection at once (close code 1009); up to here a message over the limit gets a polite
@@ -92,6 +95,21 @@ function watch(attempt: Attempt): void {
   else answer(attempt, 400, JSON.stringify({ error: 'bad_request', message: 'not a proper WebSocket handshake' }));
 }
 
+async function confer(sockets: WebSocketServer, attempt: Attempt): Promise<void> {
+  const { service, request, socket, head } = attempt;
+  const webrtc = await webrtcOf(service);
+  const address = request.socket.remoteAddress;
+  if (webrtc === null || address === undefined || !socket.readable || !socket.writable) {
+    socket.destroy();
+    return endRequest(service.counters, SFU, 'aborted');
+  }
+  sockets.handleUpgrade(request, socket, head, (webSocket) => {
+    endRequest(service.counters, SFU, '101');
+    webSocket.on('error', ignored);
+    webrtc.join(webSocket, address, new URL(request.url ?? '/', 'http://target'));
+  });
+}
+
 function enter(sockets: WebSocketServer, attempt: Attempt): void {
   const { service, request, socket, head } = attempt;
   if (!socket.destroyed && /^\/(\?|$)/.test(request.url ?? '')) {
@@ -102,6 +120,7 @@ function enter(sockets: WebSocketServer, attempt: Attempt): void {
     return;
   }
   if (!socket.destroyed && routeOf(request) === WEBCASTS) return watch(attempt);
+  if (routeOf(request) === SFU) return void confer(sockets, attempt);
   const admission = admissionOf(service, request.url ?? '/');
   if (socket.destroyed) {
     endRequest(service.counters, routeOf(request), 'aborted');

@@ -3,6 +3,8 @@
 // frame brings the colour as it is, all others are predicted from their neighbours; the frames between skip everything.
 // ITU-T H.264, sections 7.3 and 9.1.
 
+import { BitWriter } from '../../../node/wire/pictures/bits.ts';
+
 /** Luma and the two chroma parts, 8 bits each. */
 export type Colour = readonly [luma: number, blue: number, red: number];
 
@@ -20,49 +22,6 @@ export const LEVEL = 31;
 export const PROFILE = 66;
 /** constraint_set0 and 1: constrained baseline, which every decoder has. */
 export const CONSTRAINTS = 0xc0;
-
-class BitWriter {
-  readonly #bytes: number[] = [];
-  #bitCount = 0;
-
-  bits(value: number, count: number): this {
-    for (let bit = count - 1; bit >= 0; bit -= 1) {
-      if (this.#bitCount % 8 === 0) this.#bytes.push(0);
-      if (((value >>> bit) & 1) === 1) this.#bytes[this.#bytes.length - 1]! |= 0x80 >> (this.#bitCount % 8);
-      this.#bitCount += 1;
-    }
-    return this;
-  }
-
-  /** ue(v), exponential Golomb: section 9.1. */
-  golomb(...values: readonly number[]): this {
-    for (const value of values) {
-      const length = 32 - Math.clz32(value + 1);
-      this.bits(0, length - 1).bits(value + 1, length);
-    }
-    return this;
-  }
-
-  align(): this {
-    return this.bits(0, (8 - (this.#bitCount % 8)) % 8);
-  }
-
-  /** Closes the unit and puts in the bytes that keep its content from looking like a start code: section 7.4.1. */
-  unit(header: number): Buffer {
-    this.bits(1, 1).align();
-    const bytes = [header];
-    let zeros = 0;
-    for (const byte of this.#bytes) {
-      if (zeros >= 2 && byte <= 3) {
-        bytes.push(3);
-        zeros = 0;
-      }
-      bytes.push(byte);
-      zeros = byte === 0 ? zeros + 1 : 0;
-    }
-    return Buffer.from(bytes);
-  }
-}
 
 const columnsOf = ({ width }: Picture): number => Math.ceil(width / MACROBLOCK);
 const rowsOf = ({ height }: Picture): number => Math.ceil(height / MACROBLOCK);

@@ -1,0 +1,82 @@
+// The type `webrtc` against the embedded target, in one process: what the target counted against what was measured.
+
+import { readFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { parse } from 'yaml';
+import type { TargetOptions } from '../../tools/target/options.ts';
+import { startTarget } from '../../tools/target/target.ts';
+import { until } from '../support/until.ts';
+import { startCrowd } from '../support/webrtc-crowd.ts';
+
+async function start(options: Partial<TargetOptions> = {}) {
+  const target = await startTarget({ sip: 'off', ...options });
+  onTestFinished(async () => void (await target.stop()));
+  const change = (settings: object) =>
+    fetch(`${target.url}/api/settings`, {
+      method: 'PATCH',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(settings),
+    });
+  return { ...target, change, seen: () => target.stats().webrtc };
+}
+
+it('viewers get its own stream, then a publisher; loss is repaired, and both sides count the same', async () => {
+  const { url, seen, change } = await start();
+  const viewers = await startCrowd({ whep: { url: `${url}/whep/stage` }, ice: { trickle: true, restartEvery: '1s' } }, 2, 'viewers');
+  const flows = (packets: number) => {
+    const goal = viewers.sum('packets_received:audio') + packets;
+    return viewers.reaches('more has come', () => viewers.sum('packets_received:audio') >= goal);
+  };
+  await viewers.records('first_key_frame', 2);
+  const presenter = await startCrowd({ whip: { url: `${url}/whip/stage` }, publish: 'camera-720p-simulcast' }, 1, 'presenter');
+  await presenter.getsIn();
+  await flows(50);
+  await change({ rtpLossRate: 0.1 });
+  await viewers.reaches('packets were asked for again', () => seen().nacks.in >= 3);
+  await change({ rtpLossRate: 0 });
+  await flows(60);
+  await viewers.reaches('ICE was restarted', () => seen().paths >= 5);
+  await viewers.reaches('all that was sent has come', () => viewers.sum('packets_received') === seen().rtp.out);
+  await presenter.reaches('all that was published has come', () => presenter.sum('packets_sent') === seen().rtp.in);
+  await viewers.leavesWell();
+  await presenter.leavesWell();
+  expect(viewers.values('frame_height').at(-1)).toBe(180);
+  expect([viewers.sum('lost:video') > 0, viewers.sum('unrepaired:video'), viewers.sum('rejected')]).toEqual([true, 0, 0]);
+  expect(seen()).toMatchObject({ connections: { active: 0, secured: 3, ended: { left: 3 } }, nacks: { in: viewers.sum('nacks:us') } });
+});
+
+it('in the room of sfu.yaml everybody gets so many others, a seat that was left is filled, and the speaker is named', async () => {
+  const { wsUrl, seen } = await start();
+  const { custom } = parse(readFileSync(new URL('../../scenarios/sfu.yaml', import.meta.url), 'utf8')).groups.people.behavior;
+  const behavior = { custom: { ...custom, socket: { url: `${wsUrl}/sfu/a?name=\${endpoint.id}&others=1` } }, turns: { every: '1s' } };
+  const host = await startCrowd(behavior, 1, 'host');
+  await host.getsIn();
+  const people = await startCrowd(behavior, 2);
+  await people.records('first_key_frame', 2);
+  await host.records('first_key_frame');
+  await host.leavesWell();
+  await people.records('first_key_frame', 4);
+  await people.records('speaker_switch');
+  await people.leavesWell();
+  await until('all have left', () => seen().connections.active === 0);
+  expect([host, people].map((crowd) => crowd.values('first_packet:video').length)).toEqual([1, 4]);
+  expect(seen().connections.ended).toEqual({ left: 3 });
+});
+
+it('refuses what it cannot serve, and meets the gate, in ways that a page can read', async () => {
+  const { url, change } = await start({ webrtcConnectionsMax: 1 });
+  const post = async (type: string) => {
+    const { status, headers } = await fetch(`${url}/whip/a`, { method: 'POST', headers: { 'content-type': type }, body: 'hello' });
+    return `${status} ${headers.get('access-control-allow-origin')}`;
+  };
+  const causesOf = async (publish: unknown) => {
+    const crowd = await startCrowd({ whip: { url: `${url}/whip/a` }, publish });
+    await until('it is in or has failed', () => crowd.joined() + crowd.failures.length > 0);
+    return crowd.causes();
+  };
+  expect([await post('application/sdp'), await post('text/plain')]).toEqual(['400 *', '415 *']);
+  expect(await causesOf({ audio: false, video: { codec: 'AV1' } })).toEqual(['status-422']);
+  expect([await causesOf('audio'), await causesOf('audio')]).toEqual([[], ['status-503']]);
+  await change({ errorRate: 1 });
+  expect(await post('application/sdp')).toBe('503 *');
+});

@@ -1,0 +1,96 @@
+// The sound or the video that a client publishes, from its packets to a feed. Of simulcast it takes the layer that is named
+// first. It asks for what is missing and for key frames, keeps what receiver reports say, and adds up how loud it was.
+
+import { RtcpSession } from '../../../node/media/rtcp-session.ts';
+import { Gaps, NOT_NEW } from '../../../node/webrtc/gaps.ts';
+import type { RtcpOut } from '../../../node/webrtc/rtcp-out.ts';
+import { read16, read32 } from '../../../node/wire/big-endian.ts';
+import type { ReportBlock, SenderReport } from '../../../node/wire/rtcp.ts';
+import { writeNacks, writePli } from '../../../node/wire/rtcp-feedback.ts';
+import { extensionAt, extensionText } from '../../../node/wire/rtp-extensions.ts';
+import type { Service } from '../service.ts';
+import { createReception, recordPacket } from '../sip/reception.ts';
+import { Feed, PAYLOAD_BYTES_MAX, TICKS_PER_MS } from './feed.ts';
+import type { Line } from './lines.ts';
+
+const ASK_AGAIN_MS = 80;
+const REPAIR_MS = 1_000;
+/** In dB below the loudest (RFC 6464); what is fainter is no speech. */
+const SPEECH_LEVEL = 60;
+
+export class Inbound {
+  readonly feed: Feed;
+  readonly line: Line;
+  readonly #service: Service;
+  readonly #gaps = new Gaps();
+  readonly #reception = createReception();
+  readonly #reports = new RtcpSession();
+  /** Learnt from the first packets. */
+  readonly #ssrcs: Record<'rid' | 'repairedRid', number | null> = { rid: null, repairedRid: null };
+  #loudness = 0;
+
+  constructor(line: Line, service: Service) {
+    this.feed = new Feed(line.kind, service.options);
+    this.line = line;
+    this.#service = service;
+  }
+
+  /** Any packet of the connection: it begins at `start`, and its payload is bytes[from, to). */
+  take(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
+    const { codecs, extensions, kind } = this.line;
+    const markerAndType = bytes[start + 1] as number;
+    const isRepair = (markerAndType & 0x7f) === codecs[0].repairType;
+    if (!isRepair && (markerAndType & 0x7f) !== codecs[0].payloadType) return;
+    const payloadAt = isRepair ? from + 2 : from;
+    if (!this.#follows(bytes, start, from, isRepair ? 'repairedRid' : 'rid') || payloadAt > to || to - payloadAt > PAYLOAD_BYTES_MAX)
+      return;
+    const sequence = this.#gaps.take(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
+    if (sequence === NOT_NEW) return;
+    const timestamp = read32(bytes, start + 4);
+    if (!isRepair) recordPacket(this.#reception, read32(bytes, start + 8), sequence, timestamp, atMs * TICKS_PER_MS[kind]);
+    const levelAt = extensionAt(bytes, start, from, extensions.level, 1);
+    if (levelAt >= 0) this.#loudness += Math.max(0, SPEECH_LEVEL - ((bytes[levelAt] as number) & 0x7f));
+    const packet = this.feed.claim(sequence, timestamp, markerAndType >= 0x80);
+    this.feed.publish(packet, Buffer.prototype.copy.call(bytes, packet.bytes, 0, payloadAt, to), atMs);
+  }
+
+  #follows(bytes: Uint8Array, start: number, payloadAt: number, name: 'rid' | 'repairedRid'): boolean {
+    const ssrc = read32(bytes, start + 8);
+    if (this.#ssrcs[name] === null) {
+      const { extensions, simulcast } = this.line;
+      const rid = extensionText(bytes, start, payloadAt, extensions[name]);
+      if (rid === null || simulcast === null || rid === simulcast.rids[0]) this.#ssrcs[name] = ssrc;
+    }
+    return ssrc === this.#ssrcs[name];
+  }
+
+  /** Since the last time. */
+  takeLoudness(): number {
+    const loudness = this.#loudness;
+    this.#loudness = 0;
+    return loudness;
+  }
+
+  ask(rtcp: RtcpOut, nowMs: number): void {
+    if (this.#ssrcs.rid === null) return;
+    const { nacks, keyRequests } = this.#service.counters.webrtc;
+    const between = { from: rtcp.ssrc, about: this.#ssrcs.rid };
+    this.#gaps.giveUp(nowMs - REPAIR_MS);
+    const missing = this.line.codecs[0].feedback.includes('nack') ? this.#gaps.ask(nowMs, ASK_AGAIN_MS) : [];
+    nacks.out += missing.length;
+    if (missing.length > 0) rtcp.send(writeNacks(rtcp.out, rtcp.begin(), between, missing));
+    if (!this.feed.takeKeyWish(nowMs)) return;
+    keyRequests.out += 1;
+    rtcp.send(writePli(rtcp.out, rtcp.begin(), between));
+  }
+
+  takeSenderReport(report: SenderReport, atMs: number): void {
+    if ((report.ssrc | 0) === this.#ssrcs.rid) this.#reports.takeSenderReport(report, atMs);
+  }
+
+  report(nowMs: number): ReportBlock | null {
+    const { expected, received, highest: highestSequence } = this.#gaps;
+    const { ssrc, jitter: jitterTicks } = this.#reception;
+    return received === 0 ? null : this.#reports.block({ ssrc, expected, received, highestSequence, jitterTicks }, nowMs);
+  }
+}

@@ -1,0 +1,102 @@
+// One sound or video that a client gets: a feed's payloads under an SSRC of the server's. Sequence numbers and timestamps
+// run on when it goes over to another feed, which it enters at a key frame. Gaps of the feed stay gaps.
+
+import { senderReport } from '../../../node/media/rtcp-session.ts';
+import { unwrap16, write16, write32 } from '../../../node/wire/big-endian.ts';
+import type { SenderReport } from '../../../node/wire/rtcp.ts';
+import { type Feed, type Follower, PACKETS_KEPT, type Packet, TICKS_PER_MS } from './feed.ts';
+import type { Line } from './lines.ts';
+
+export interface WayOut {
+  readonly out: Uint8Array;
+  sendRtp(length: number): void;
+}
+
+export class Outbound implements Follower {
+  /** Retransmissions have the next. */
+  readonly ssrc: number;
+  readonly line: Line;
+  readonly #way: WayOut;
+  #feed: Feed | undefined;
+  /** The feed's number of the packet at which it was entered; null before. */
+  #entry: number | null = null;
+  #sequenceOffset = 0;
+  #timestampOffset = 0;
+  /** Of the newest packet, as it was sent. */
+  #sequence = 0;
+  #timestamp = 0;
+  #sentMs = 0;
+  #repairSequence = 0;
+  /** No more is sent again than was sent, whatever the client asks. */
+  #repairsLeft = 0;
+  #packets = 0;
+  #octets = 0;
+
+  constructor(line: Line, ssrc: number, way: WayOut) {
+    this.ssrc = ssrc;
+    this.line = { ...line, source: { ssrc, repairSsrc: line.codecs[0].repairType === null ? null : ssrc + 1 } };
+    this.#way = way;
+  }
+
+  follow(feed: Feed | undefined): void {
+    if (feed === this.#feed) return;
+    this.#feed?.followers.delete(this);
+    this.#feed = feed;
+    this.#entry = null;
+    feed?.followers.add(this);
+    feed?.wantKeyFrame();
+  }
+
+  wantKeyFrame(): void {
+    this.#feed?.wantKeyFrame();
+  }
+
+  pass(packet: Packet, isEntry: boolean, atMs: number): void {
+    if (this.#entry === null || packet.sequence + this.#sequenceOffset > this.#sequence + PACKETS_KEPT) {
+      if (!isEntry) return this.wantKeyFrame();
+      this.#entry = packet.sequence;
+      this.#sequenceOffset = this.#sequence + 1 - packet.sequence;
+      this.#timestampOffset = this.#timestampAt(Math.max(atMs, this.#sentMs + 1)) - packet.timestamp;
+    }
+    if (packet.sequence < this.#entry) return;
+    if (packet.sequence + this.#sequenceOffset > this.#sequence) {
+      this.#sequence = packet.sequence + this.#sequenceOffset;
+      this.#timestamp = packet.timestamp + this.#timestampOffset;
+      this.#sentMs = atMs;
+    }
+    this.#packets += 1;
+    this.#octets += packet.end - packet.start;
+    this.#repairsLeft = Math.min(PACKETS_KEPT, this.#repairsLeft + 1);
+    this.#send(packet, null);
+  }
+
+  resend(low16: number): void {
+    const packet = this.#feed?.find(unwrap16(low16, this.#sequence) - this.#sequenceOffset);
+    if (packet === undefined || this.#entry === null || packet.sequence < this.#entry || this.#repairsLeft === 0) return;
+    this.#repairsLeft -= 1;
+    this.#send(packet, this.line.codecs[0].repairType);
+  }
+
+  report(nowMs: number): SenderReport | null {
+    const facts = { ssrc: this.ssrc, nowMs, rtpTimestamp: this.#timestampAt(nowMs), packetsSent: this.#packets, octetsSent: this.#octets };
+    return this.#packets === 0 ? null : senderReport(facts, []);
+  }
+
+  #timestampAt(ms: number): number {
+    return (this.#timestamp + (ms - this.#sentMs) * TICKS_PER_MS[this.line.kind]) | 0;
+  }
+
+  /** With a `repairType` as RFC 4588 has it. */
+  #send(packet: Packet, repairType: number | null): void {
+    const { out } = this.#way;
+    const isRepair = repairType !== null;
+    const sequence = packet.sequence + this.#sequenceOffset;
+    out[0] = 0x80;
+    out[1] = (packet.hasMarker ? 0x80 : 0) | (repairType ?? this.line.codecs[0].payloadType);
+    let at = write16(out, 2, isRepair ? ++this.#repairSequence : sequence);
+    at = write32(out, at, packet.timestamp + this.#timestampOffset);
+    at = write32(out, at, isRepair ? this.ssrc + 1 : this.ssrc);
+    if (isRepair) at = write16(out, at, sequence);
+    this.#way.sendRtp(at + packet.bytes.copy(out, at, packet.start, packet.end));
+  }
+}

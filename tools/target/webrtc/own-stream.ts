@@ -1,0 +1,64 @@
+// What viewers get where nobody publishes: a tone, and a grey picture of 360 lines at 25 frames a second and 400 kbit/s.
+// There is one for all rooms, and it rests while nobody watches.
+
+import type { Clock } from '../../../node/base/clock.ts';
+import { OPUS_TONE, writeOpus } from '../../../node/wire/opus.ts';
+import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
+import type { PictureFormat } from '../../../node/wire/pictures/types.ts';
+import type { TargetOptions } from '../options.ts';
+import { Feed, type Feeds, TICKS_PER_MS } from './feed.ts';
+
+/** A packet of sound in each, a picture in every other. */
+const STEP_MS = 20;
+const SOUND_BYTES = 80;
+const PICTURE_BYTES = 2_000;
+/** After a longer stall the stream goes on from now, instead of catching up in a burst. */
+const LATE_MS_MAX = 200;
+
+export class OwnStream {
+  readonly #clock: Clock;
+  readonly #feeds: Required<Feeds>;
+  readonly #format: PictureFormat;
+  readonly #picture = { height: 360 as const, bytes: PICTURE_BYTES, number: 0, sinceKey: 0, isLayered: false, baseNumber: 0 };
+  #steps = 0;
+  #videoSequence = 0;
+  #isPlaying = false;
+
+  constructor(clock: Clock, options: TargetOptions) {
+    this.#clock = clock;
+    this.#feeds = { audio: new Feed('audio', options), video: new Feed('video', options) };
+    this.#format = PICTURE_FORMATS[options.webrtcCodec];
+  }
+
+  /** For somebody who follows them at once. */
+  wake(): Feeds {
+    if (!this.#isPlaying) this.#stepAt(this.#clock.nowMs());
+    this.#isPlaying = true;
+    return this.#feeds;
+  }
+
+  #stepAt(dueMs: number): void {
+    this.#clock.at(dueMs, () => {
+      const { audio, video } = this.#feeds;
+      this.#isPlaying = audio.followers.size + video.followers.size > 0;
+      if (!this.#isPlaying) return;
+      const packet = audio.claim(this.#steps, Math.round(dueMs) * TICKS_PER_MS.audio, false);
+      audio.publish(packet, writeOpus(OPUS_TONE, SOUND_BYTES, packet.bytes, 0), dueMs);
+      if (this.#steps++ % 2 === 0) this.#show(dueMs);
+      const nowMs = this.#clock.nowMs();
+      this.#stepAt(nowMs - dueMs > LATE_MS_MAX ? nowMs : dueMs + STEP_MS);
+    });
+  }
+
+  #show(dueMs: number): void {
+    const { video } = this.#feeds;
+    const picture = this.#picture;
+    picture.baseNumber = ++picture.number;
+    picture.sinceKey = video.takeKeyWish(dueMs) ? 0 : picture.sinceKey + 1;
+    const count = this.#format.packetCount(picture);
+    for (let index = 0; index < count; index++) {
+      const packet = video.claim(this.#videoSequence++, Math.round(dueMs) * TICKS_PER_MS.video, index === count - 1);
+      video.publish(packet, this.#format.write(picture, index, packet.bytes, 0), dueMs);
+    }
+  }
+}

@@ -1,0 +1,93 @@
+// WHIP and WHEP as HTTP has them, for pages of any origin, and a page that watches. Nothing else of this folder is loaded
+// before a request needs it, so a target that gets none starts no slower and opens no UDP socket for it.
+
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { Service } from '../service.ts';
+import type { Webrtc } from './server.ts';
+import type { Outcome, Stages } from './stages.ts';
+
+const SDP = 'application/sdp';
+const FRAGMENT = 'application/trickle-ice-sdpfrag';
+const DIRECTIONS = { whip: 'in', whep: 'out' } as const;
+const CORS = {
+  'access-control-allow-origin': '*',
+  'access-control-allow-methods': 'POST, PATCH, DELETE',
+  'access-control-allow-headers': 'authorization, content-type, if-match',
+  'access-control-expose-headers': 'etag, location',
+};
+
+const PAGE = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<title>quilt-swarm target</title>
+<link rel="icon" href="data:,">
+<video autoplay muted playsinline controls width="640" height="360"></video>
+<p role="status">connecting</p>
+<script type="module">
+  const video = document.querySelector('video');
+  const say = (text) => (document.querySelector('p').textContent = text);
+  const peer = new RTCPeerConnection({ bundlePolicy: 'max-bundle' });
+  for (const kind of ['audio', 'video']) peer.addTransceiver(kind, { direction: 'recvonly' });
+  peer.ontrack = ({ streams }) => (video.srcObject = streams[0]);
+  peer.onconnectionstatechange = () => say(peer.connectionState);
+  video.onplaying = () => say('playing');
+  await peer.setLocalDescription();
+  const offer = { method: 'POST', headers: { 'content-type': '${SDP}' }, body: peer.localDescription.sdp };
+  const answer = await fetch(location.pathname.replace('/watch/', '/whep/'), offer);
+  if (answer.status === 201) {
+    onpagehide = () => fetch(answer.headers.get('location'), { method: 'DELETE', keepalive: true });
+    await peer.setRemoteDescription({ type: 'answer', sdp: await answer.text() });
+  } else say(answer.status + ' ' + (await answer.text()));
+</script>
+`;
+
+const STOPPING = { status: 503, error: 'stopping', message: 'the server is stopping' } as const;
+
+/** Null when the target stops. */
+export function webrtcOf(service: Service): Promise<Webrtc | null> {
+  service.webrtc ??= import('./server.ts').then(({ startWebrtc }) => startWebrtc(service));
+  return service.webrtc;
+}
+
+export async function stopWebrtc(service: Service): Promise<void> {
+  const started = service.webrtc;
+  service.webrtc = Promise.resolve(null);
+  (await started)?.stop();
+}
+
+interface Route {
+  Params: { room: string; id: string };
+  Body: string | undefined;
+}
+
+export async function webrtcRoutes(scope: FastifyInstance, { service }: { service: Service }): Promise<void> {
+  async function answer(reply: FastifyReply, act: (stages: Stages) => Outcome | Promise<Outcome>): Promise<FastifyReply> {
+    const webrtc = await webrtcOf(service);
+    const outcome = webrtc === null ? STOPPING : await act(webrtc.stages);
+    reply.code(outcome.status);
+    if ('error' in outcome) return reply.send({ error: outcome.error, message: outcome.message });
+    if (outcome.status === 204) return reply.send();
+    if (outcome.status === 201) reply.header('location', `/webrtc/${outcome.id}`);
+    return reply.headers({ etag: outcome.entityTag, 'content-type': outcome.status === 201 ? SDP : FRAGMENT }).send(outcome.sdp);
+  }
+
+  scope.removeAllContentTypeParsers();
+  scope.addContentTypeParser([SDP, FRAGMENT], { parseAs: 'string' }, (_request, text, done) => done(null, text));
+  // On the way out, so that a page can read the gate's refusals too.
+  scope.addHook('onSend', (_request, reply, payload, done) => {
+    reply.headers(CORS);
+    done(null, payload);
+  });
+  for (const [protocol, direction] of Object.entries(DIRECTIONS)) {
+    scope.options(`/${protocol}/:room`, (_request, reply) => reply.header('accept-post', SDP).send());
+    scope.post<Route>(`/${protocol}/:room`, ({ params, ip, body = '' }, reply) =>
+      answer(reply, (stages) => stages.begin(params.room, direction, ip, body)),
+    );
+  }
+  scope.options('/webrtc/:id', (_request, reply) => reply.header('accept-patch', FRAGMENT).send());
+  scope.patch<Route>('/webrtc/:id', ({ params, headers, body = '' }, reply) =>
+    answer(reply, (stages) => stages.patch(params.id, body, headers['if-match'])),
+  );
+  scope.delete<Route>('/webrtc/:id', ({ params }, reply) => answer(reply, (stages) => stages.end(params.id)));
+  scope.get('/watch/:room', (_request, reply) => reply.type('text/html').send(PAGE));
+}

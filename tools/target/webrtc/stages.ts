@@ -1,0 +1,126 @@
+// The sessions of WHIP (RFC 9725) and WHEP, by room. All viewers of a room get its latest publisher, or the target's own
+// stream while it has none. A room is there while somebody is connected to it. HTTP is routes.ts's part.
+
+import { randomUUID } from 'node:crypto';
+import { flawOf } from '../../../node/webrtc/link/parameters.ts';
+import type { Link, LinkParameters, Links } from '../../../node/webrtc/link/types.ts';
+import { type RtcSection, readRtcDescription } from '../../../node/wire/sdp-webrtc.ts';
+import type { Service } from '../service.ts';
+import { Connection, isFull } from './connection.ts';
+import { agreedLine, type Direction } from './lines.ts';
+import type { OwnStream } from './own-stream.ts';
+
+export type Outcome =
+  | { readonly status: 204 }
+  | { readonly status: 200 | 201; readonly id: string; readonly entityTag: string; readonly sdp: string }
+  | { readonly status: 400 | 404 | 412 | 422 | 503; readonly error: string; readonly message: string };
+
+interface Session {
+  readonly connection: Connection;
+  readonly link: Link;
+  /** The lines of the answer that name its bundle. */
+  readonly bundle: readonly string[];
+  remote: LinkParameters;
+}
+
+/** Publishers and viewers, as they came. */
+type Stage = Record<Direction, Set<Connection>>;
+
+const UNKNOWN: Outcome = { status: 404, error: 'unknown_session', message: 'there is no such session, or it has ended' };
+const entityTagOf = ({ local }: Link): string => `"${local.ufrag}"`;
+
+export class Stages {
+  readonly #service: Service;
+  readonly #links: Links;
+  readonly #own: OwnStream;
+  readonly #stages = new Map<string, Stage>();
+  readonly #sessions = new Map<string, Session>();
+
+  constructor(service: Service, links: Links, own: OwnStream) {
+    this.#service = service;
+    this.#links = links;
+    this.#own = own;
+  }
+
+  /** Takes the first sound and the first video of the offer that it can. */
+  async begin(room: string, direction: Direction, client: string, text: string): Promise<Outcome> {
+    const { webrtcCodec } = this.#service.options;
+    const offer = readRtcDescription(text);
+    if ('cause' in offer) return { status: 400, error: 'bad_offer', message: offer.detail };
+    const flaw = flawOf(offer.transport);
+    if (flaw !== null) return { status: 400, error: 'bad_offer', message: flaw.detail };
+    const lines = offer.sections.map((section) => agreedLine(section, direction, webrtcCodec));
+    if (lines.every((line) => line === null)) {
+      const message = `the offer ${direction === 'in' ? 'sends' : 'takes'} neither Opus nor ${webrtcCodec} (--webrtc-codec)`;
+      return { status: 422, error: 'no_media', message };
+    }
+    if (isFull(this.#service)) return { status: 503, error: 'too_many_connections', message: 'the limit of peer connections is reached' };
+    const id = randomUUID();
+    const connection: Connection = new Connection(this.#service, this.#links, {
+      secured: () => this.#enter(room, direction, connection),
+      closed: () => {
+        this.#sessions.delete(id);
+        this.#leave(room, direction, connection);
+      },
+    });
+    const link = await connection.open(client, offer.transport);
+    if (link === null) return { status: 503, error: 'no_socket', message: 'no UDP socket could be opened (ulimit -n)' };
+    connection.setRemote(offer);
+    const sections = offer.sections.map((theirs, index): RtcSection => {
+      const line = lines.find((each) => each?.kind === theirs.kind);
+      if (!line || line !== lines[index]) return { ...theirs, isRejected: true };
+      return (direction === 'in' ? connection.receive(line) : connection.send(line)).line;
+    });
+    const sdp = connection.describe(link.local, sections);
+    const bundle = [/^a=group:.*/m, /^m=.*/m, /^a=mid:.*/m].flatMap((line) => line.exec(sdp)?.[0] ?? []);
+    this.#sessions.set(id, { connection, link, bundle, remote: offer.transport });
+    return { status: 201, id, entityTag: entityTagOf(link), sdp };
+  }
+
+  /** `fragment` (RFC 8840): candidates, which are not needed, or new credentials, which restart ICE. */
+  patch(id: string, fragment: string, ifMatch = '*'): Outcome {
+    const session = this.#sessions.get(id);
+    if (session === undefined) return UNKNOWN;
+    const { connection, link, bundle } = session;
+    if (!['*', '"*"', entityTagOf(link)].includes(ifMatch)) return { status: 412, error: 'stale', message: 'ICE was restarted since' };
+    const ufrag = /^a=ice-ufrag:(.*)/m.exec(fragment)?.[1];
+    if (ufrag === undefined || ufrag === session.remote.ufrag) return { status: 204 };
+    const remote = { ...session.remote, ufrag, password: /^a=ice-pwd:(.*)/m.exec(fragment)?.[1] ?? '' };
+    const flaw = flawOf(remote);
+    if (flaw !== null) return { status: 400, error: 'bad_fragment', message: flaw.detail };
+    session.remote = remote;
+    link.setRemote(remote);
+    const attributes = [`ice-ufrag:${link.local.ufrag}`, `ice-pwd:${link.local.password}`, ...connection.candidates, 'end-of-candidates'];
+    return { status: 200, id, entityTag: entityTagOf(link), sdp: [...bundle, ...attributes.map((each) => `a=${each}`), ''].join('\r\n') };
+  }
+
+  end(id: string): Outcome {
+    const session = this.#sessions.get(id);
+    session?.connection.close('left');
+    return session === undefined ? UNKNOWN : { status: 204 };
+  }
+
+  stop(): void {
+    this.#stages.clear();
+    for (const { connection } of this.#sessions.values()) connection.close('stopped');
+  }
+
+  #enter(room: string, direction: Direction, connection: Connection): void {
+    const stage = this.#stages.get(room) ?? { in: new Set(), out: new Set() };
+    this.#stages.set(room, stage);
+    stage[direction].add(connection);
+    this.#show(stage, direction === 'in' ? stage.out : [connection]);
+  }
+
+  #leave(room: string, direction: Direction, connection: Connection): void {
+    const stage = this.#stages.get(room);
+    if (!stage?.[direction].delete(connection)) return;
+    if (stage.in.size + stage.out.size === 0) this.#stages.delete(room);
+    else if (direction === 'in') this.#show(stage, stage.out);
+  }
+
+  #show(stage: Stage, viewers: Iterable<Connection>): void {
+    const feeds = { ...this.#own.wake(), ...[...stage.in].at(-1)?.feeds };
+    for (const viewer of viewers) for (const outbound of viewer.outbound.values()) outbound.follow(feeds[outbound.line.kind]);
+  }
+}
