@@ -5,7 +5,7 @@ import { formatDuration } from '../node/base/duration.ts';
 import { plainName } from '../node/base/plain-name.ts';
 
 /** Addresses that a run can begin with in place of a file. */
-export const isAddress = (text: string): boolean => /^(https?|wss?|sips?):/i.test(text);
+export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|wh[ie]ps?):/i.test(text);
 
 export const QUICK_USERS = 10;
 export const QUICK_MS = 30_000;
@@ -39,8 +39,11 @@ export interface QuickParts {
   readonly thresholds: readonly string[];
 }
 
-export function quickParts(address: string, { endpoints = QUICK_USERS, rate, for: lengthMs = QUICK_MS }: QuickInit): QuickParts {
-  const scheme = address.slice(0, address.indexOf(':')).toLowerCase();
+export function quickParts(written: string, init: QuickInit): QuickParts {
+  const scheme = written.slice(0, written.indexOf(':')).toLowerCase();
+  // A stream has one publisher.
+  const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS } = init;
+  const address = written.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
   const { ramp, hold } = quickStages(lengthMs);
   const [type, behavior, thresholds] = kinds(scheme, { address, path, isArrival: rate !== undefined });
@@ -90,6 +93,11 @@ const isStream = (path: string): boolean => /\.m3u8?(\?|$)/i.test(path);
 type Kind = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
 
 function kinds(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Kind {
+  if (scheme.startsWith('wh')) {
+    const name = scheme.slice(0, 4);
+    const quality = name === 'whip' ? 'webrtc_dropped: rate<1%' : 'webrtc_unrepaired: rate<1%';
+    return ['webrtc', [`${name}:`, `  url: ${quoted(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', quality]];
+  }
   if (scheme.startsWith('http') && isStream(path)) {
     return ['hls', [`url: ${quoted(address)}`], ['hls_req_failed: rate<1%', 'hls_first_frame: p(95)<5000', 'hls_stalled: rate<1%']];
   }

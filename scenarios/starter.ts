@@ -4,7 +4,7 @@
 
 import { quickParts } from './quick.ts';
 
-export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'sip', 'rtp', 'sipp', 'exec'] as const;
+export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'webrtc', 'sip', 'rtp', 'sipp', 'exec'] as const;
 export type StarterType = (typeof STARTER_TYPES)[number];
 
 export const starterText = (name: string, type: StarterType): string => [head(name), bodies[type], tail(thresholds[type])].join('\n');
@@ -26,6 +26,7 @@ const more: Readonly<Record<string, readonly string[]>> = {
     '# lines: [{ share: 10%, down: 1.5Mbit, delay: 80ms }]',
     '# verify: true              # some look into what they load',
   ],
+  webrtc: ['  # token: secret', '# Media that comes from another address needs a line under targets, as media: 10.0.0.21:*'],
   sip: ['# auth: { user: alice, password: secret }', '# register: { expires: 10m }'],
 };
 
@@ -191,6 +192,35 @@ const bodies: Readonly<Record<StarterType, string>> = {
             text: '{"type":"answer","poll":\${captured.poll},"choice":0}'
         reconnect: { attempts: 20, wait: 1s, max: 30s, jitter: 0.5, resets: true }
 `,
+  webrtc: `meetings:
+  count: 2                     # streams
+
+groups:
+  presenters:
+    type: webrtc
+    perMeeting: 1
+    load:
+      shape:
+        - { step: 100%, for: 37s }
+    behavior:
+      whip:                    # or janus, livekit, or custom for your own signalling
+        url: \${targets.api}/whip/stage-\${meeting.index}
+        # token: secret
+      publish: camera-360p     # audio, talker, camera-720p, camera-720p-simulcast, screen
+  viewers:
+    type: webrtc
+    perMeeting: 10             # 2 streams with 10 each are 20 endpoints: 100% below
+    load:
+      shape:
+        - { ramp: 100%, over: 10s }
+        - { hold: 20s }
+        - { ramp: 0, over: 5s }
+    behavior:
+      whep:
+        url: \${targets.api}/whep/stage-\${meeting.index}
+      # ice: { servers: [{ url: 'turn:10.0.0.9:3478', username: load, credential: secret }], relayOnly: true }
+      # reconnect: { attempts: 3, wait: 1s }
+`,
   sip: `${meetings('id: $.id, passcode: $.passcode, uri: $.sipUri')}# The target takes calls with --sip-port 5060.
 groups:
   callers:
@@ -316,6 +346,7 @@ const thresholds: Readonly<Record<StarterType, readonly string[]>> = {
   websocket: ['ws_rtt: p(95)<500', 'ep_join_duration{group:talkers}: p(95)<2000'],
   hls: ['hls_first_frame: p(95)<3000', 'hls_stalled: rate<1%', 'hls_req_failed: rate<1%'],
   viewer: ['hls_first_frame: p(95)<3000', 'hls_stalled: rate<1%', 'ws_connect_failed: rate<1%'],
+  webrtc: ['webrtc_join_failed: rate<1%', 'webrtc_first_key_frame: p(95)<2000', 'webrtc_frozen: rate<1%', 'webrtc_mos: p(5)>4.0'],
   sip: ['sip_call_failed: rate<0.01', 'sip_call_setup: p(95)<1000', 'sip_mos: p(5)>4.0'],
   rtp: ['rtp_lost: rate<0.005', 'rtp_mos: p(5)>4.0'],
   sipp: ['sipp_calls_failed: count==0', 'sipp_response_time: p(95)<1000'],

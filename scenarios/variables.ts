@@ -142,7 +142,7 @@ export function substituteTree(tree: unknown, resolved: Resolved, namesAt: Names
       if (!value.includes('${')) return value;
       const isKnown = checkReferences(value, path, resolved, namesAt);
       if (!isKnown) poisoned.add(pathKey(path));
-      const put = putIn(value, resolved.known, path.at(-1) === 'url' ? urlEscape : undefined);
+      const put = putIn(value, resolved.known, path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined);
       if (put !== value) replaced.add(pathKey(path));
       if (namesIn(value).some((name) => resolved.standIns.has(name))) poisoned.add(pathKey(path));
       return put;

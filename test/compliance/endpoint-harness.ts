@@ -13,8 +13,8 @@ import { scenarioFolder } from './endpoint-samples.ts';
 
 export interface Harness {
   readonly factory: EndpointFactory;
-  /** Metric names recorded so far. */
-  readonly recorded: Set<string>;
+  /** The values so far, by METRIC and by METRIC:VALUE of each tag. */
+  readonly recorded: Map<string, number[]>;
   /** Breaches of the declarations. */
   readonly complaints: string[];
   readonly failures: string[];
@@ -31,19 +31,26 @@ export interface Running {
   readonly abort: (reason: 'leave' | 'drain' | 'now') => void;
 }
 
-function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded: Set<string>, complaints: string[]): Recorder {
+function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded: Map<string, number[]>, complaints: string[]): Recorder {
   const declared = new Map([...type.metrics, ...(type.metricsOf?.(options) ?? [])].map((metric) => [metric.name, metric]));
-  const judge = (kind: MetricKind, name: string, tags: Tags = {}): (() => void) => {
+  const judge = (kind: MetricKind, name: string, tags: Tags = {}): ((value: number | boolean) => void) => {
     const metric = declared.get(name);
     if (metric === undefined) complaints.push(`${name} is not declared`);
     else if (metric.kind !== kind) complaints.push(`${name} is declared as ${metric.kind}, not ${kind}`);
     for (const tag of Object.keys(tags)) if (!metric?.tags?.includes(tag)) complaints.push(`tag ${tag} of ${name} is not declared`);
-    return () => recorded.add(name);
+    const keys = [name, ...Object.values(tags).map((value) => `${name}:${value}`)];
+    return (value) => {
+      for (const key of keys) {
+        const values = recorded.get(key) ?? [];
+        values.push(Number(value));
+        recorded.set(key, values);
+      }
+    };
   };
   const finite =
-    (name: string, note: () => void) =>
+    (name: string, note: (value: number) => void) =>
     (value: number): void => {
-      note();
+      note(value);
       if (!Number.isFinite(value) || value < 0) complaints.push(`${name} recorded ${value}`);
     };
   return {
@@ -57,14 +64,19 @@ function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded
   };
 }
 
-export async function createHarness(type: EndpointType<unknown>, options: unknown, targets: readonly string[]): Promise<Harness> {
-  const recorded = new Set<string>();
+export async function createHarness(
+  type: EndpointType<unknown>,
+  options: unknown,
+  targets: readonly string[],
+  group = 'sample',
+): Promise<Harness> {
+  const recorded = new Map<string, number[]>();
   const [complaints, failures, broken]: [string[], string[], string[]] = [[], [], []];
   const joined = new Set<number>();
   let runs = 0;
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => broken.push(String(error)) });
   const factory = await type.prepare({
-    group: 'sample',
+    group,
     options,
     recorder: watchedRecorder(type, options, recorded, complaints),
     clock,
@@ -83,7 +95,7 @@ export async function createHarness(type: EndpointType<unknown>, options: unknow
       share: { stripe: 0, stripes: 1, endpointsMax: 1 },
       endpointIndex: index,
       lifeIndex: 0,
-      values: { 'endpoint.index': String(index), 'endpoint.id': `sample-${index}`, 'group.name': 'sample' },
+      values: { 'endpoint.index': String(index), 'endpoint.id': `${group}-${index}`, 'group.name': group },
       rng: createRng(index),
       dueMs: nowMs,
       stopAtMs: nowMs + 60_000,
@@ -93,7 +105,7 @@ export async function createHarness(type: EndpointType<unknown>, options: unknow
       get leaving() {
         return controller.signal.aborted ? controller.signal.reason : null;
       },
-      tags: { group: 'sample' },
+      tags: { group },
       fail: (cause, example) => void failures.push(`${cause}: ${example}`),
       broken: (cause, example) => void broken.push(`${cause}: ${example}`),
       joined: () => void joined.add(index),

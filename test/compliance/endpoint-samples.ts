@@ -56,6 +56,14 @@ export const samples: Readonly<Record<string, Sample>> = {
     }),
     sign: 'hls_first_frame',
   },
+  webrtc: {
+    behavior: (port) => ({
+      whep: { url: `http://127.0.0.1:${port}/whep` },
+      subscribe: { only: 'audio' },
+      reconnect: { attempts: 2, wait: '20ms', factor: 1 },
+    }),
+    sign: 'webrtc_first_packet',
+  },
   exec: {
     behavior: (port) => ({
       command: ['python3', './tcp_echo.py'],

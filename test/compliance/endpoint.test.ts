@@ -7,8 +7,11 @@ import { samples } from './endpoint-samples.ts';
 
 const types = await loadEndpointTypes();
 
+/** Its suite starts twenty Chromiums: test/long/browser.test.ts runs it. */
+const ELSEWHERE = ['browser'];
+
 it('has a sample for every endpoint type', () => {
-  expect([...types.keys()].filter((type) => samples[type] === undefined)).toEqual([]);
+  expect([...types.keys()].filter((type) => samples[type] === undefined)).toEqual(ELSEWHERE);
 });
 
 for (const [name, type] of types) {

@@ -1,4 +1,4 @@
-// A server that is everything a target may be: well-behaved (HTTP, WebSocket echo, SIP, or a plain echo, by what the
+// A server that is everything a target may be: well-behaved (HTTP, WebSocket echo, SIP, WHEP, or a plain echo, by what the
 // client says first), silent, resetting, talking rubbish, stopping half way. It knows how many connections it holds, so
 // a test can tell whether a client left any behind. On the same port it takes datagrams and echoes them, which is also
 // where its SIP side wants media.
@@ -7,7 +7,9 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
+import { openServerPeers, type ServerPeers } from '../support/webrtc-server.ts';
 import { sipAnswer } from './nasty-sip.ts';
 
 export const moods = ['well', 'silent', 'resetting', 'garbage', 'half'] as const;
@@ -27,7 +29,13 @@ const PLAYLIST = '#EXTM3U\n#EXT-X-TARGETDURATION:60\n#EXTINF:60,\nsegment.ts\n#E
 export async function startNastyServer(): Promise<NastyServer> {
   const sockets = new Set<Socket>();
   let accepted = 0;
-  const http = createHttpServer((request, response) => {
+  let peers: ServerPeers | undefined;
+  const http = createHttpServer(async (request, response) => {
+    if (request.url === '/whep') {
+      peers ??= openServerPeers();
+      const sdp = await peers.open().answer(await readText(request).catch(() => ''));
+      return void response.writeHead(201, { location: '/session' }).end(sdp);
+    }
     request.resume();
     const isStream = request.url?.endsWith('.m3u8') === true;
     const type = isStream ? 'application/vnd.apple.mpegurl' : 'application/json';
@@ -75,6 +83,7 @@ export async function startNastyServer(): Promise<NastyServer> {
     open: () => sockets.size,
     async close() {
       for (const socket of sockets) socket.destroy();
+      peers?.close();
       datagrams.close();
       rooms.close();
       http.close();

@@ -12,6 +12,7 @@ const TYPES: Readonly<Record<string, Mapping>> = {
   websocket: { url: 'ws://127.0.0.1:1/' },
   hls: { url: 'http://127.0.0.1:1/live.m3u8' },
   viewer: { stream: { url: 'http://127.0.0.1:1/live.m3u8' } },
+  webrtc: { whep: { url: 'http://127.0.0.1:1/' } },
   sip: { server: 'sip:127.0.0.1:5060', call: 'sip:a@127.0.0.1' },
   rtp: { streams: [{ to: '127.0.0.1:4000', audio: 'audio-80k' }] },
   sipp: { server: '127.0.0.1:5060' },

@@ -67,6 +67,7 @@ export class Dialogue {
   #socket: Connection | null = null;
   #queue: Promise<void> = Promise.resolve();
   #queued = 0;
+  #isEnding = false;
   #isClosed = false;
 
   constructor(group: DialogueGroup, init: DialogueInit) {
@@ -85,6 +86,10 @@ export class Dialogue {
 
   get values(): Values {
     return { ...this.#init.context.values, ...this.#init.captured };
+  }
+
+  isTarget(origin: string): boolean {
+    return this.#group.transport.isAdmitted(origin);
   }
 
   render(template: Template, own?: Values): string {
@@ -108,12 +113,12 @@ export class Dialogue {
       return this.#init.onError(targetFault('signalling-flood', `${QUEUED_MAX} messages wait for their turn`));
     this.#queue = this.#queue.then(() => {
       this.#queued--;
-      return this.attempt(act);
+      return this.#isEnding ? undefined : this.attempt(act);
     });
   }
 
   at(atMs: number, act: () => unknown): void {
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#isEnding) return;
     const entry = this.#group.clock.at(atMs, () => {
       this.#timers.delete(entry);
       void this.attempt(act);
@@ -129,7 +134,14 @@ export class Dialogue {
     });
   }
 
-  stopTimers(): void {
+  /** In place of all that is planned, and of all that would be. */
+  lastAt(atMs: number, act: () => unknown): void {
+    this.#stopTimers();
+    this.at(atMs, act);
+    this.#isEnding = true;
+  }
+
+  #stopTimers(): void {
     for (const entry of this.#timers) this.#group.clock.cancel(entry);
     this.#timers.clear();
   }
@@ -233,7 +245,7 @@ export class Dialogue {
 
   close(): void {
     this.#isClosed = true;
-    this.stopTimers();
+    this.#stopTimers();
     for (const giveUp of this.#pending.keys()) giveUp();
     this.#socket?.destroy();
     this.#socket = null;

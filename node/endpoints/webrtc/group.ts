@@ -11,6 +11,7 @@ import type { Step } from '../../http/steps.ts';
 import { createTransport } from '../../http/transport.ts';
 import type { CallOptions } from '../../plan/call-shape.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
+import { dataChannelLibrary } from '../../webrtc/link/library-security.ts';
 import { openPeers } from '../../webrtc/peers.ts';
 import type { PairQuality, Peers, Profile } from '../../webrtc/types.ts';
 import type { GroupContext } from '../endpoint.ts';
@@ -65,6 +66,11 @@ export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair:
     compileCall: callOf,
   });
   const peers = openPeers({ clock, recorder, health, admitTarget, onPair });
+  const library = peers.fallback !== null || data !== undefined || abilities.needsChannels ? dataChannelLibrary() : null;
+  if (typeof library === 'string') {
+    peers.close();
+    throw new Error(library);
+  }
   const series = createSeries(recorder, peers.fallback);
   const unpublished = subscription.publishers > 0 && !abilities.needsSending ? 'media' : 'data channel';
   return {

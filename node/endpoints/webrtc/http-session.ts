@@ -58,6 +58,7 @@ export function prepareHttpSessions({ url, token, headers }: HttpSessionOptions,
 }
 
 class HttpSession implements Session {
+  readonly outlivesConnections = true;
   readonly #shared: Shared;
   readonly #stage: Stage;
   #url = '';
@@ -69,6 +70,8 @@ class HttpSession implements Session {
   #session: Promise<Place> | null = null;
   /** Of the ICE session. */
   #entityTag: string | undefined;
+  /** A PATCH that DELETE has overtaken fails by no fault of the server. */
+  #isLeaving = false;
 
   constructor(shared: Shared, stage: Stage) {
     this.#shared = shared;
@@ -107,6 +110,7 @@ class HttpSession implements Session {
     this.#trickle?.hold();
     await this.#own(peer.offer({ restartsIce: true }));
     const answer = await this.#patch('restart ICE', '"*"', this.#fragment);
+    if (this.#isLeaving) return;
     const text = answer.text();
     const [ufrag] = valuesOf(text, 'ice-ufrag');
     const [password] = valuesOf(text, 'ice-pwd');
@@ -119,6 +123,7 @@ class HttpSession implements Session {
   }
 
   async leave(): Promise<void> {
+    this.#isLeaving = true;
     // A server ends the sessions of viewers whose stream has ended.
     const isExpected = ({ status }: HttpAnswer): boolean => status === 404 || status === 410;
     if (this.#session !== null) await this.#send('leave', await this.#session, { method: 'DELETE', isExpected });
@@ -147,7 +152,12 @@ class HttpSession implements Session {
 
   async #patch(name: string, entityTag: string | undefined, body: string): Promise<HttpAnswer> {
     const headers = entityTag === undefined ? FRAGMENT : [...FRAGMENT, 'if-match', entityTag];
-    return this.#send(name, await (this.#session as Promise<Place>), { method: 'PATCH', headers, body, isExpected: isUnsupported });
+    return this.#send(name, await (this.#session as Promise<Place>), {
+      method: 'PATCH',
+      headers,
+      body,
+      isExpected: (answer) => this.#isLeaving || isUnsupported(answer),
+    });
   }
 
   /** Servers share out load by redirects, so the token follows them to other targets of the run; but never out of TLS. */
@@ -166,6 +176,8 @@ class HttpSession implements Session {
       const answer = await dialogue.request(name, { ...place, method, headers: [...fields, ...headers], body }, isFine);
       if (!isRedirect(answer)) return answer;
       place = locationOf(name, answer);
+      if (!dialogue.isTarget(place.origin))
+        throw targetFault('redirect-refused', `${name}: ${place.origin} is not among the run's targets`);
     }
     throw targetFault('redirect-limit', `${name}: more than ${REDIRECTS_MAX} redirects`);
   }

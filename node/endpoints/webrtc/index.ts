@@ -16,13 +16,17 @@ import { targetsOf } from './targets.ts';
 /** Thousandths of a core: for one packet a second, sent or received, and for signalling, consent and reports. */
 const MILLICORES_PER_PACKET = 0.012;
 const MILLICORES_IDLE = 0.1;
+/** A connection with data channels is carried by a library. */
+const CHANNELS_FACTOR = 4;
 /** Feedback on what is received. */
 const FEEDBACK_BPS = 10_000;
 
 function costMillicores(options: WebrtcOptions): number {
-  const { sends, subscription } = behaviorOf(options);
+  const { sends, subscription, abilities } = behaviorOf(options);
   const messagesPerS = (options.data?.rate ?? 0) * (1 + subscription.publishers);
-  return MILLICORES_IDLE + MILLICORES_PER_PACKET * (packetsSentPerS(sends) + packetsReceivedPerS(sends, subscription) + messagesPerS);
+  const sent = (packetsSentPerS(sends) + messagesPerS) * (options.data === undefined ? 1 : CHANNELS_FACTOR);
+  const received = packetsReceivedPerS(sends, subscription) * (options.data !== undefined || abilities.needsChannels ? CHANNELS_FACTOR : 1);
+  return MILLICORES_IDLE + MILLICORES_PER_PACKET * (sent + received);
 }
 
 const uplinkBps = (options: WebrtcOptions): number =>

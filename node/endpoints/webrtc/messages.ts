@@ -40,7 +40,7 @@ export class Messages {
     const { rate } = this.#options;
     this.isOpen = true;
     channel.onMessage = (message) => this.#receive(envelope.unwrap(message));
-    if (!isOwn || this.#isSending || rate === 0 || context.leaving !== null) return;
+    if (!isOwn || this.#isSending || rate === 0) return;
     this.#isSending = true;
     this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
   }

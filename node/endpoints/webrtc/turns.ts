@@ -12,7 +12,7 @@ import type { Series } from './metrics.ts';
 export interface VisitParts {
   readonly name: string;
   readonly dialogue: Pick<Dialogue, 'at'>;
-  readonly context: Pick<EndpointContext, 'runStartMs' | 'rng' | 'fail' | 'leaving'>;
+  readonly context: Pick<EndpointContext, 'runStartMs' | 'rng' | 'fail'>;
   readonly clock: Clock;
   readonly series: Series;
 }
@@ -20,6 +20,12 @@ export interface VisitParts {
 interface TurnsOptions {
   readonly every: number;
   readonly share: number;
+}
+
+/** `talkers`: with or without `name`. */
+export function isTurnOf(name: string, talkers: readonly string[], turn: number): boolean {
+  const others = talkers.filter((other) => other !== name);
+  return turn % (others.length + 1) === others.filter((other) => other < name).length;
 }
 
 export class Turns {
@@ -53,20 +59,12 @@ export class Turns {
 
   #take(turn: number, peer: Pick<Peer, 'setTalking'>): void {
     const { dialogue, context, clock } = this.#parts;
-    const isOwn = this.#isOwn(turn);
+    const isOwn = this.talkers === null ? context.rng.float() < this.#options.share : isTurnOf(this.name, this.talkers(), turn);
     if (isOwn !== this.#isTalking) {
       this.#isTalking = isOwn;
       this.#unnamedMs = isOwn ? clock.nowMs() : null;
       peer.setTalking(isOwn);
     }
     dialogue.at(context.runStartMs + (turn + 1) * this.#options.every, () => this.#take(turn + 1, peer));
-  }
-
-  #isOwn(turn: number): boolean {
-    const { name } = this;
-    const { context } = this.#parts;
-    if (this.talkers === null) return context.rng.float() < this.#options.share;
-    const others = this.talkers().filter((other) => other !== name);
-    return turn % (others.length + 1) === others.filter((other) => other < name).length;
   }
 }

@@ -39,6 +39,8 @@ export interface Abilities {
   readonly usual: { readonly profile: ProfileName; readonly publishers: number };
   readonly needsSending?: boolean;
   readonly hasData?: boolean;
+  /** Its connections carry data channels, with or without messages of ours. */
+  readonly needsChannels?: boolean;
   readonly hasLayers?: boolean;
   readonly hasRestart?: boolean;
   readonly hasTrickle?: boolean;
@@ -59,6 +61,8 @@ export interface SignallingGroup {
 
 /** Of one visit. */
 export interface Session {
+  /** No socket tells the server that a participant is gone: `leave` is called after a failure too. */
+  readonly outlivesConnections?: boolean;
   /** Resolves when all is said that gets a participant in. */
   join(): Promise<void>;
   restartIce?(): Promise<void>;

@@ -54,8 +54,8 @@ export class Visit implements Stage {
   #hasMedia = false;
   /** When media was first promised. */
   #promisedMs = Number.POSITIVE_INFINITY;
-  /** What was wrong already when the participant began to leave. */
-  #owed: Failure | null = null;
+  /** What was wrong before the goodbye. */
+  #failure: Failure | null = null;
 
   constructor(group: Group, init: VisitInit) {
     const { context, captured, cookies } = init;
@@ -81,25 +81,10 @@ export class Visit implements Stage {
   }
 
   leave(): void {
-    if (this.#state !== 'staying') return;
     const { leaving, graceMs } = this.#init.context;
-    if (leaving === 'now') return this.#end(null);
-    const { dialogue } = this;
-    const nowMs = this.#group.clock.nowMs();
-    this.#state = 'leaving';
-    this.#owed = this.#owedAt(nowMs);
-    dialogue.stopTimers();
-    const limitMs = graceMs * GOODBYE_SHARE;
-    dialogue.at(nowMs + limitMs, () => {
-      const { unanswered } = dialogue;
-      const isOwed = limitMs >= OWED_MS && unanswered !== undefined;
-      this.#end(isOwed ? { side: 'target', cause: UNANSWERED, example: `${unanswered}: no answer for ${limitMs} ms` } : null);
-    });
-    void dialogue.attempt(async () => {
-      await this.#session.leave();
-      if (dialogue.isConnected) dialogue.disconnect();
-      else this.#end(null);
-    });
+    if (leaving === 'now' || this.#state !== 'staying') return this.#end(null);
+    this.#failure = this.#owedAt(this.#group.clock.nowMs());
+    this.#sayGoodbye(graceMs * GOODBYE_SHARE);
   }
 
   expectMedia(): void {
@@ -110,8 +95,8 @@ export class Visit implements Stage {
     if (this.#state !== 'staying') throw new Fault(null);
     const { peers, options, sends, series, clock, timeoutMs } = this.#group;
     const { isSending, onCandidate } = wish;
-    const usual = options.data === undefined ? null : isSending ? [options.data.label] : [];
-    const { channels = usual } = wish;
+    // Also where nothing is sent: Janus forwards messages only to who has opened a channel.
+    const { channels = options.data === undefined ? null : [options.data.label] } = wish;
     const peer = peers.open({
       name: this.name,
       rng: this.rng,
@@ -135,7 +120,7 @@ export class Visit implements Stage {
         this.#reached('media');
       },
       onChannel: (channel) => {
-        this.#messages?.take(channel, channel.label === channels?.[0], wish.envelope);
+        this.#messages?.take(channel, isSending && channel.label === channels?.[0], wish.envelope);
         this.#reached('data channel');
       },
       onTrouble: (cause, detail) => {
@@ -145,7 +130,7 @@ export class Visit implements Stage {
       },
       onFailed: ({ side, cause, detail }) => {
         // Servers hang up on who says goodbye.
-        if (this.#state === 'staying') this.#end({ side, cause, example: detail });
+        if (this.#state === 'staying') this.#giveUp({ side, cause, example: detail });
       },
     });
     this.#peers.push(peer);
@@ -156,9 +141,9 @@ export class Visit implements Stage {
 
   /** The behaviour's; else those of the server's that are targets of the run, as many name public ones. */
   #iceServers(named: readonly IceServer[]): IceServer[] {
-    const { iceServers, transport } = this.#group;
+    const { iceServers } = this.#group;
     const { dialogue } = this;
-    if (iceServers.length === 0) return named.filter(({ url }) => transport.isAdmitted(iceTargetOf(url))).slice(0, ICE_SERVERS_MAX);
+    if (iceServers.length === 0) return named.filter(({ url }) => dialogue.isTarget(iceTargetOf(url))).slice(0, ICE_SERVERS_MAX);
     return iceServers.map(({ url, username, credential }) => ({
       url: dialogue.render(url),
       username: dialogue.render(username),
@@ -200,7 +185,30 @@ export class Visit implements Stage {
       return this.#end(null);
     }
     const { failure } = error;
-    if (failure !== null) this.#end(this.#state === 'leaving' && failure.cause.startsWith('closed-') ? null : failure);
+    if (failure === null) return;
+    if (this.#state === 'staying') this.#giveUp(failure);
+    else this.#end(failure.cause.startsWith('closed-') ? null : failure);
+  }
+
+  #giveUp(failure: Failure): void {
+    if (this.#session.outlivesConnections !== true) return this.#end(failure);
+    this.#failure = failure;
+    this.#sayGoodbye(OWED_MS);
+  }
+
+  #sayGoodbye(limitMs: number): void {
+    const { dialogue } = this;
+    this.#state = 'leaving';
+    dialogue.lastAt(this.#group.clock.nowMs() + limitMs, () => {
+      const { unanswered } = dialogue;
+      const isOwed = limitMs >= OWED_MS && unanswered !== undefined;
+      this.#end(isOwed ? { side: 'target', cause: UNANSWERED, example: `${unanswered}: no answer for ${limitMs} ms` } : null);
+    });
+    void dialogue.attempt(async () => {
+      await this.#session.leave();
+      if (dialogue.isConnected) dialogue.disconnect();
+      else this.#end(null);
+    });
   }
 
   #end(latest: Failure | null): void {
@@ -208,7 +216,7 @@ export class Visit implements Stage {
     this.#state = 'over';
     const { series } = this.#group;
     const { context } = this.#init;
-    const failure = this.#owed ?? latest;
+    const failure = this.#failure ?? latest;
     this.dialogue.close();
     for (const peer of this.#peers) peer.close();
     if (failure !== null) (failure.side === 'target' ? context.fail : context.broken)(failure.cause, failure.example);

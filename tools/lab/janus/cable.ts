@@ -2,8 +2,9 @@
 // process, whatever becomes of the programs inside: without the cable, what is still sent to its far end would leave by
 // the machine's default route.
 
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
 import { inOwnNetwork } from '../boot/own-network.ts';
 
 export interface Cable {
@@ -16,6 +17,13 @@ export interface Cable {
 
 /** Four addresses for each process id, of those set aside for benchmarks (RFC 2544). */
 const addressOf = (pid: number, end: 1 | 2): string => `198.${18 + ((pid >> 14) & 1)}.${(pid >> 6) & 255}.${(pid & 63) * 4 + end}`;
+
+/** Why there can be none here with these programs at its end; empty when there can. */
+export function missingForCable(...programs: string[]): string {
+  const missing = [...programs, 'ip', 'setpriv', 'unshare', 'nsenter'].filter((program) => findExecutable(program) === undefined);
+  if (missing.length > 0) return `${missing.join(' and ')} not found`;
+  return spawnSync('unshare', ['--net', 'true']).status === 0 ? '' : 'only root makes network namespaces';
+}
 
 export async function layCable(): Promise<Cable> {
   const [program, ...words] = inOwnNetwork(['sh', '-c', 'exec sleep infinity >&-']);

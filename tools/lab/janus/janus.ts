@@ -1,13 +1,12 @@
 // A Janus for tests and benchmarks, in a network namespace of its own: it offers no candidate on a loopback, and must
 // reach nobody else. It dies with the caller at the latest.
 
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
-import { layCable } from './cable.ts';
+import { layCable, missingForCable } from './cable.ts';
 import { ADMIN_PORT, ADMIN_SECRET, configuration, SOCKET_PORT } from './configuration.ts';
 
 export interface Janus {
@@ -32,11 +31,7 @@ const READY_MS_MAX = 30_000;
 const POLL_MS = 25;
 
 /** Why none can be started here; empty when one can. */
-export function missingForJanus(): string {
-  const missing = ['janus', 'ip', 'setpriv', 'unshare', 'nsenter'].filter((program) => findExecutable(program) === undefined);
-  if (missing.length > 0) return `${missing.join(' and ')} not found`;
-  return spawnSync('unshare', ['--net', 'true']).status === 0 ? '' : 'only root makes network namespaces';
-}
+export const missingForJanus = (): string => missingForCable('janus');
 
 export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-janus-'));

@@ -24,6 +24,7 @@ interface Side {
 const EARLY_MAX = 32;
 
 export class CustomSession implements Session {
+  readonly outlivesConnections: boolean;
   readonly #script: Script;
   readonly #stage: Stage;
   /** The participant's, and what was captured. */
@@ -38,6 +39,7 @@ export class CustomSession implements Session {
   #isLeaving = false;
 
   constructor(script: Script, stage: Stage) {
+    this.outlivesConnections = script.socket === undefined;
     this.#script = script;
     this.#stage = stage;
     this.#values = { ...stage.dialogue.values };

@@ -63,6 +63,7 @@ export const signalling: Signalling<LivekitOptions> = {
     publishersMax: PUBLISHERS_MAX,
     usual: { profile: 'camera-720p-simulcast', publishers: 4 },
     hasData: true,
+    needsChannels: true,
     hasLayers: true,
     hasTrickle: true,
     namesRelays: true,

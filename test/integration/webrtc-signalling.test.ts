@@ -1,0 +1,229 @@
+// The signallings of the type `webrtc` against servers written here, with real peer connections on loopback: what they
+// say, and what becomes of a participant whose server misbehaves. Janus itself is in test/long.
+
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { DisconnectReason } from '@livekit/protocol';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type WebSocket, WebSocketServer } from 'ws';
+import { fragmentOf, valuesOf } from '../../node/endpoints/webrtc/http-fields.ts';
+import { PROFILES } from '../../node/webrtc/profiles.ts';
+import { API, LivekitRoom } from '../support/livekit-room.ts';
+import { until } from '../support/until.ts';
+import { behaviorOfManual, startCrowd } from '../support/webrtc-crowd.ts';
+import { openServerPeers } from '../support/webrtc-server.ts';
+
+interface Asked {
+  /** Method and path. */
+  readonly line: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+}
+type Reply = [status: number, headers?: OutgoingHttpHeaders, body?: string | null];
+
+async function serve(reply: (asked: Asked) => Reply | Promise<Reply>, onSocket: (socket: WebSocket) => unknown = () => {}) {
+  const asked: Asked[] = [];
+  const server = createServer(async (request, response) => {
+    const each = { line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) };
+    asked.push(each);
+    const [status, headers, body] = await reply(each);
+    response.writeHead(status, headers).end(body);
+  });
+  new WebSocketServer({ server }).on('connection', onSocket);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const stop = (): void => server.close().closeAllConnections();
+  onTestFinished(stop);
+  const place = `//127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { url: `http:${place}`, socketUrl: `ws:${place}`, asked, stop, lines: () => asked.map(({ line }) => line) };
+}
+
+function serverPeers() {
+  const peers = openServerPeers();
+  onTestFinished(peers.close);
+  return peers;
+}
+
+const SILENT = { sends: PROFILES.viewer };
+const SESSION = { location: '/session' };
+
+describe('WHIP and WHEP', () => {
+  it('follow a redirect with the token, trickle, restart and leave', async () => {
+    const peer = serverPeers().open(SILENT);
+    let offer = '';
+    const edge = await serve(async ({ line, headers, body }) => {
+      if (line === 'POST /edge/a') {
+        offer = body;
+        return [201, { location: 'session', etag: '"1"' }, await peer.answer(offer)];
+      }
+      if (headers['if-match'] !== '"*"') return [204];
+      const renewed = offer.replace(/(ice-ufrag|ice-pwd):.*/g, (_, name) => `${name}:${valuesOf(body, name)[0]}`);
+      return [200, { etag: '"2"' }, fragmentOf((await peer.answer(renewed)) ?? '')];
+    });
+    const front = await serve(({ line }) =>
+      line === 'POST /whip' ? [307, { location: `${edge.url}/edge/a` }] : [200, {}, '{"token":"t"}'],
+    );
+    const crowd = await startCrowd({
+      before: [{ url: `${front.url}/login`, captures: { token: '$.token' } }],
+      whip: { url: `${front.url}/whip`, token: '${captured.token}' },
+      publish: 'audio',
+      ice: { trickle: true, restartEvery: '500ms' },
+      after: [{ url: `${front.url}/logout` }],
+    });
+    const trickled = (tag: string) => edge.asked.some(({ headers, body }) => headers['if-match'] === tag && body.includes('a=candidate:'));
+    await crowd.reaches('there is a second path', () => crowd.sum('paths') >= 2 && trickled('"1"') && trickled('"2"'));
+    await crowd.leavesWell();
+    expect(offer).not.toContain('a=candidate');
+    expect(front.lines()).toEqual(['POST /login', 'POST /whip', 'POST /logout']);
+    expect(new Set(edge.lines())).toEqual(new Set(['POST /edge/a', 'PATCH /edge/session', 'DELETE /edge/session']));
+    expect(new Set(edge.asked.map(({ headers }) => headers.authorization))).toEqual(new Set(['Bearer t']));
+  });
+
+  it('answer the offer of a server', async () => {
+    const peer = serverPeers().open();
+    const { url } = await serve(async ({ line, body }) => {
+      if (line === 'PATCH /session') peer.takeAnswer(body);
+      return line === 'POST /' ? [406, SESSION, await peer.offer()] : [204];
+    });
+    const crowd = await startCrowd({ whep: { url } });
+    await crowd.getsIn();
+    await crowd.leavesWell();
+  });
+
+  it('ask for a relay, and go to the one that is a target', async () => {
+    const link = ['127.0.0.2', '127.0.0.1'].map((host) => `<turn:${host}:1?transport=tcp>; rel="ice-server"; username=u; credential=p`);
+    const server = await serve(() => [204, { link }]);
+    const crowd = await startCrowd({ whep: { url: server.url }, ice: { relayOnly: true } });
+    await crowd.ended();
+    expect([server.lines(), crowd.causes(), crowd.broken]).toEqual([['OPTIONS /'], ['turn-connect-refused'], []]);
+  });
+
+  it.each<[string, Reply]>([
+    ['status-401', [401]],
+    ['garbage', [200, {}, '<html>']],
+    ['no-location', [201, {}, 'v=0']],
+    ['redirect-limit', [307, { location: '/' }]],
+    ['redirect-refused', [307, { location: 'http://127.0.0.2:1/' }]],
+  ])('say %s', async (cause, reply) => {
+    const crowd = await startCrowd({ whep: { url: (await serve(() => reply)).url } });
+    await crowd.ended();
+    expect([crowd.causes(), crowd.broken, crowd.values('join_failed')]).toEqual([[cause], [], [1]]);
+  });
+
+  it('give back a session whose description is of no use', async () => {
+    const server = await serve(() => [201, SESSION, 'v=0\r\n']);
+    const crowd = await startCrowd({ whep: { url: server.url } });
+    await crowd.ended();
+    expect([crowd.causes(), server.lines()]).toEqual([[expect.stringMatching(/^sdp-/)], ['POST /', 'DELETE /session']]);
+  });
+});
+
+describe('a participant', () => {
+  it('who watches is not in without media, however soon it leaves', async () => {
+    const peer = serverPeers().open(SILENT);
+    const { url } = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, await peer.answer(body)]));
+    const crowd = await startCrowd({ whep: { url } });
+    await crowd.records('join');
+    await crowd.leave();
+    expect([crowd.joined(), crowd.failures]).toEqual([0, [expect.stringMatching(/^unanswered: no media for/)]]);
+  });
+
+  it('comes back after a drop, and is thrown out when its goodbye finds no server', async () => {
+    const peers = serverPeers();
+    const [first, second] = [peers.open(), peers.open()];
+    const unused = [first, second];
+    const server = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, (await unused.shift()?.answer(body)) ?? null]));
+    const crowd = await startCrowd({ whep: { url: server.url }, reconnect: { attempts: 1, wait: '10ms' } });
+    await crowd.getsIn();
+    first.close();
+    await until('it is in again', () => crowd.values('join_failed').length === 2);
+    expect([crowd.joined(), crowd.causes(), crowd.values('join_failed')]).toEqual([1, ['dtls-closed'], [0, 0]]);
+    server.stop();
+    await crowd.leave();
+    expect([crowd.joined(), crowd.values('dropped')]).toEqual([0, [1, 1]]);
+  });
+});
+
+describe('custom', () => {
+  it("answers every offer on a second connection, as the manual's example says", async () => {
+    const peers = serverPeers();
+    const [taking, giving] = [peers.open(SILENT), peers.open()];
+    const heard: string[] = [];
+    const server = await serve(
+      async ({ body }) => [200, {}, await taking.answer(body)],
+      async (socket) => {
+        const offer = async () => socket.send(JSON.stringify({ offer: await giving.offer() }));
+        socket.on('message', (data) => {
+          const { answer } = JSON.parse(String(data));
+          if (answer !== undefined) giving.takeAnswer(answer);
+          if (heard.push(answer === undefined ? 'candidate' : 'answer') === 2) void offer();
+        });
+        await offer();
+      },
+    );
+    const crowd = await startCrowd({ ...behaviorOfManual('peer: second', { api: server.url, rooms: server.socketUrl }), publish: 'audio' });
+    await crowd.getsIn();
+    await crowd.records('first_packet');
+    await expect.poll(() => heard).toEqual(['answer', 'candidate', 'answer']);
+    await crowd.leavesWell();
+    expect(server.asked[0]?.headers['content-type']).toBe('application/sdp');
+  });
+
+  it('finds a message that came before its step, keeps text as text, and quotes a refusal', async () => {
+    const { socketUrl } = await serve(
+      () => [404],
+      (socket) => {
+        socket.send('42{"id":"a\\"b"}');
+        socket.send('ready');
+        socket.on('message', (data) => socket.send(`full for ${JSON.parse(String(data)).id}`));
+      },
+    );
+    const steps = [
+      { until: { equals: 'ready' } },
+      { until: { json: '$.id' }, captures: { id: '$.id' } },
+      { name: 'join', json: { id: '${captured.id}' }, until: { equals: 'in' } },
+    ];
+    const crowd = await startCrowd({ custom: { socket: { url: socketUrl }, steps, failWhen: { contains: 'full' } } });
+    await crowd.ended();
+    expect([crowd.failures, crowd.values('req_failed:join')]).toEqual([['refused: the server said full for a"b'], [1]]);
+  });
+});
+
+it.each([
+  ['janus-403', '{"janus":"error","transaction":"1","error":{"code":403,"reason":"Unauthorized"}}'],
+  ['garbage', '{"janus":"success","transaction":"1"}'],
+  ['garbage', '{"janus":"event","plugindata":{"data":{"publishers":[null]}}}'],
+  ['hung-up', '{"janus":"timeout"}'],
+])('janus says %s of %s', async (cause, message) => {
+  const { socketUrl } = await serve(
+    () => [404],
+    (socket) => socket.on('message', () => socket.send(message)),
+  );
+  const crowd = await startCrowd({ janus: { url: socketUrl, plugin: 'echotest' } });
+  await crowd.ended();
+  expect([crowd.causes(), crowd.broken]).toEqual([[cause], []]);
+});
+
+it('livekit: with the right secret participants meet, until the server sends them away', async () => {
+  const room = new LivekitRoom('127.0.0.1');
+  await room.listen();
+  onTestFinished(() => room.close());
+  const livekit = { url: room.url, ...API, room: 'room' };
+  const stranger = await startCrowd({ livekit: { ...livekit, apiSecret: 'wrong' } });
+  await stranger.ended();
+  expect(stranger.causes()).toEqual(['status-401']);
+
+  const publish = { video: { rate: '200kbit', frameRate: 10, adaptive: false } };
+  const camera = await startCrowd({ livekit, publish, data: { rate: 10 } }, 1, 'camera');
+  const viewer = await startCrowd({ livekit, publish: 'viewer', subscribe: { layer: 'medium' }, data: { rate: 0 } }, 1, 'viewer');
+  await viewer.records('data_delivery');
+  await viewer.records('first_key_frame');
+  await viewer.leavesWell();
+  const requests = room.guests.get('viewer-0')?.requests;
+  expect(requests?.find((each) => each.case === 'trackSetting')?.value).toMatchObject({ quality: 1 });
+  expect(requests?.at(-1)?.case).toBe('leave');
+  room.guests.get('camera-0')?.say({ case: 'leave', value: { reason: DisconnectReason.ROOM_DELETED } });
+  await camera.ended();
+  expect([camera.joined(), camera.failures]).toEqual([0, ['hung-up: LiveKit sent the participant away: ROOM_DELETED']]);
+});

@@ -1,0 +1,169 @@
+// The type `webrtc` against a real Janus, whose admin API says what has reached it, and against janus-whep-server.
+
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import type { Server } from 'node:http';
+import { createRequire, registerHooks } from 'node:module';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { MOUNTPOINT, ROOM } from '../../tools/lab/janus/configuration.ts';
+import { type Janus, missingForJanus, startJanus } from '../../tools/lab/janus/janus.ts';
+import { needFor } from '../support/parts.ts';
+import { behaviorOfManual, startCrowd } from '../support/webrtc-crowd.ts';
+
+interface HandleInfo {
+  readonly plugin_specific: { readonly id?: number };
+  readonly webrtc: { readonly media: Record<string, { type: string; ssrc: object; stats: { in: Record<string, number> } }> };
+}
+
+const need = needFor(missingForJanus());
+const SMALL = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
+
+describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
+  let janus: Janus;
+  const at = (plugin: string, room?: number) => ({ janus: { url: janus.url, plugin, room } });
+  const medium = async (kind: string) =>
+    Object.values((await janus.handles<HandleInfo>())[0]?.webrtc.media ?? {}).find(({ type }) => type === kind);
+
+  beforeAll(async () => {
+    janus = await startJanus();
+  });
+  beforeEach(() => expect.poll(async () => (await janus.handles()).length).toBe(0));
+  afterAll(() => janus.stop());
+
+  it('EchoTest gets every packet that is counted as sent', async () => {
+    const crowd = await startCrowd({ ...at('echotest'), publish: SMALL });
+    await crowd.reaches('some seconds came back', () => crowd.sum('packets_received:audio') >= 150);
+    for (const kind of ['audio', 'video']) {
+      const before = crowd.sum(`packets_sent:${kind}`);
+      const seen = (await medium(kind))?.stats.in.packets;
+      // One may be on its way, and the first may have come before Janus had its keys.
+      expect(seen).toBeGreaterThanOrEqual(before - 4);
+      expect(seen).toBeLessThanOrEqual(crowd.sum(`packets_sent:${kind}`));
+    }
+    expect(crowd.sum('packets_sent:video') / crowd.sum('packets_sent:audio')).toBeCloseTo(20 / 50, 1);
+    await crowd.leavesWell();
+  });
+
+  it.each(['VP8', 'VP9', 'H264', 'AV1'])('EchoTest sends %s back', async (codec) => {
+    const crowd = await startCrowd({ ...at('echotest'), publish: { video: { codec } } });
+    await crowd.records('first_key_frame');
+    await crowd.leavesWell();
+  });
+
+  it.each([
+    ['echotest', undefined, 'data_rtt'],
+    ['videoroom', ROOM, 'data_delivery'],
+  ])('%s carries messages beside media', async (plugin, room, metric) => {
+    const crowd = await startCrowd({ ...at(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
+    await crowd.records(metric, 10);
+    await crowd.records('first_packet', 2);
+    await crowd.leavesWell();
+  });
+
+  it('VideoRoom gives each viewer the layer that it asks for', async () => {
+    const room = at('videoroom', ROOM);
+    const camera = await startCrowd({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });
+    await camera.getsIn();
+    await expect.poll(async () => (await medium('video'))?.ssrc).toHaveProperty('ssrc-peer-sim-2');
+    const watching = Object.entries({ low: 180, medium: 360, high: 720 }).map(async ([layer, height]) => {
+      const viewer = await startCrowd({ ...room, publish: 'viewer', subscribe: { layer } }, 1, layer);
+      await viewer.reaches(`${height} lines come`, () => viewer.values('frame_height').at(-1) === height);
+      await viewer.leavesWell();
+    });
+    await Promise.all(watching);
+    await camera.leavesWell();
+  });
+
+  it('VideoRoom: who come at once all see each other, and a viewer takes another for who leaves', async () => {
+    const room = at('videoroom', ROOM);
+    const viewer = await startCrowd({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
+    const first = await startCrowd({ ...room, publish: SMALL, subscribe: 0 }, 1, 'first');
+    await viewer.records('first_key_frame');
+    const others = await startCrowd({ ...room, publish: SMALL, subscribe: 9 }, 6);
+    await others.records('first_key_frame', 6 * 6);
+    expect(viewer.values('first_key_frame')).toHaveLength(1);
+    await first.leavesWell();
+    await viewer.records('first_key_frame', 2);
+    await others.leavesWell();
+    await viewer.leavesWell();
+  });
+
+  it.each(['videoroom', 'audiobridge'])('%s names who takes the turn, also across restarts of ICE', async (plugin) => {
+    const crowd = await startCrowd({ ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } }, 2);
+    await crowd.records('speaker_switch', 3);
+    await crowd.reaches('paths are found anew', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
+    const before = crowd.sum('packets_received');
+    await crowd.reaches('sound goes on', () => crowd.sum('packets_received') > before + 50);
+    await crowd.leavesWell();
+  });
+
+  it('Streaming plays a mountpoint', async () => {
+    const source = createSocket('udp4');
+    const packet = Buffer.from('806f00000000000000000001f8fffe', 'hex');
+    const playing = setInterval(() => {
+      packet.writeUInt16BE(packet.readUInt16BE(2) + 1, 2);
+      packet.writeUInt32BE(packet.readUInt16BE(2) * 960, 4);
+      source.send(Buffer.from(packet), MOUNTPOINT.audioPort, janus.host);
+    }, 20);
+    onTestFinished(() => {
+      clearInterval(playing);
+      source.close();
+    });
+    const crowd = await startCrowd({ ...at('streaming', MOUNTPOINT.id), subscribe: { only: 'audio' }, ice: { restartEvery: '1s' } });
+    await crowd.getsIn();
+    await crowd.reaches('a path is found anew', () => crowd.sum('paths') >= 2);
+    await crowd.leavesWell();
+  });
+
+  it('janus-whep-server lets viewers watch a publisher', async () => {
+    const camera = await startCrowd({ ...at('videoroom', ROOM), publish: SMALL }, 1, 'camera');
+    await camera.reaches('it sends', () => camera.sum('packets_sent') > 20);
+    const require = createRequire(createRequire(import.meta.url).resolve('janus-whep-server'));
+    // Its client of Janus loads an addon for Unix sockets, which are not used here, and which nobody builds for this Node.
+    const hooks = registerHooks({
+      resolve: (name, context, next) =>
+        name === 'unix-dgram' ? { url: 'data:text/javascript,export let createSocket', shortCircuit: true } : next(name, context),
+    });
+    onTestFinished(() => hooks.deregister());
+    const app = require('express')();
+    const whep = new (require('janus-whep-server').JanusWhepServer)({
+      janus: { address: janus.url },
+      rest: { app, basePath: '/whep' },
+      debug: 'err',
+    });
+    await whep.start();
+    const server: Server = app.listen(0, janus.ownHost);
+    onTestFinished(() => whep.destroy().then(() => server.close()));
+    await once(server, 'listening');
+    const feed = (await janus.handles<HandleInfo>())[0]?.plugin_specific.id;
+    const endpoint = whep.createEndpoint({ id: 'stage', plugin: 'videoroom', room: ROOM, feed, token: 'secret' });
+    const url = `http://${janus.ownHost}:${(server.address() as AddressInfo).port}/whep/endpoint/stage`;
+    const viewers = await startCrowd({ whep: { url, token: 'secret' }, ice: { trickle: true } }, 2, 'viewers', [`${janus.host}:*`]);
+    await viewers.records('first_key_frame', 2);
+    await viewers.leavesWell();
+    expect(endpoint.countSubscribers()).toBe(0);
+    await camera.leavesWell();
+  });
+
+  it('says which room is not there', async () => {
+    const crowd = await startCrowd(at('videoroom', 99));
+    await crowd.ended();
+    expect(crowd.failures).toEqual(['janus-426: join: No such room (99)']);
+  });
+
+  it("one that trickles lets ours in, and the manual's custom signalling; when it stops, both are thrown out", async () => {
+    const other = await startJanus({ isTrickling: true });
+    onTestFinished(other.stop);
+    const crowds = [
+      await startCrowd({ janus: { url: other.url, plugin: 'videoroom', room: ROOM }, publish: SMALL, ice: { trickle: true } }, 2),
+      await startCrowd(behaviorOfManual('janus.plugin.echotest', { rooms: other.url }), 2),
+    ];
+    for (const crowd of crowds) await crowd.records('first_key_frame', 2);
+    await other.stop();
+    for (const crowd of crowds) {
+      await crowd.ended();
+      expect([crowd.joined(), crowd.causes()]).toEqual([0, ['closed-1006', 'closed-1006']]);
+    }
+  });
+});

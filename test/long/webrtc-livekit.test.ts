@@ -1,0 +1,41 @@
+// LiveKit's own client and ours in one room of the stand-in: each gets the other's media and messages, and both say the
+// same to the server. The real one is in a network of its own.
+
+import { fileURLToPath } from 'node:url';
+import { expect, it, onTestFinished } from 'vitest';
+import { wallNowMs } from '../../node/adapters/clock.ts';
+import { accessToken } from '../../node/endpoints/webrtc/signalling/livekit/token.ts';
+import { layCable, missingForCable } from '../../tools/lab/janus/cable.ts';
+import { API, LivekitRoom } from '../support/livekit-room.ts';
+import { needFor } from '../support/parts.ts';
+import { startDaemon, whenReady } from '../support/peers/daemon.ts';
+import { startCrowd } from '../support/webrtc-crowd.ts';
+
+const need = needFor(missingForCable());
+
+it.skipIf(need.isMissing)(need.title("meets LiveKit's own client"), async () => {
+  const cable = await layCable();
+  const room = new LivekitRoom(cable.ownHost, cable.host);
+  await room.listen();
+  onTestFinished(() => room.close());
+  const token = accessToken({ ...API, identity: 'real', room: 'room', canSubscribe: true }, wallNowMs());
+  const [program, ...words] = cable.inside([
+    process.execPath,
+    fileURLToPath(new URL('../support/peers/livekit-client.ts', import.meta.url)),
+    room.url,
+    token,
+  ]);
+  const real = startDaemon(program, words);
+  onTestFinished(real.stop);
+  await whenReady(real, () => real.output().includes('publishes'), 20_000);
+
+  const crowd = await startCrowd({ livekit: { url: room.url, ...API, room: 'room' }, data: { rate: 5 }, ice: { trickle: true } });
+  await crowd.records('first_key_frame');
+  await crowd.records('data_rtt');
+  await crowd.records('req_duration:keep alive');
+  await expect.poll(real.output).toContain('sees people-0 in 720 lines');
+  await expect.poll(real.output).toContain('hears people-0');
+  const saidBy = (identity: string) => new Set(room.guests.get(identity)?.requests.map((request) => request.case));
+  expect(saidBy('people-0')).toEqual(saidBy('real'));
+  await crowd.leavesWell();
+});

@@ -1,0 +1,61 @@
+// Some participants of the type `webrtc` with one behaviour, as a test starts them, waits for their figures and sends
+// them home. They are gone when the test is over.
+
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished } from 'vitest';
+import { parse } from 'yaml';
+import type { EndpointType } from '../../node/endpoints/endpoint.ts';
+import { endpointType } from '../../node/endpoints/webrtc/index.ts';
+import { createHarness } from '../compliance/endpoint-harness.ts';
+import { blocksOf } from './docs.ts';
+import { until } from './until.ts';
+
+const GRACE_MS = 20_000;
+
+export async function startCrowd(behavior: object, count = 1, name = 'people', targets: readonly string[] = []) {
+  const options = endpointType.options.parse(behavior);
+  const harness = await createHarness(endpointType as EndpointType<unknown>, options, [...endpointType.targets(options), ...targets], name);
+  const running = Array.from({ length: count }, () => harness.run(GRACE_MS));
+  const ended = () => Promise.all(running.map((each) => each.ended));
+  const leave = (reason: 'leave' | 'now' = 'leave') => {
+    for (const each of running) each.abort(reason);
+    return ended();
+  };
+  const values = (series: string): number[] => {
+    harness.factory.flush?.();
+    return harness.recorded.get(`webrtc_${series}`) ?? [];
+  };
+  const troubles = (): string[] => [...harness.failures, ...harness.broken, ...harness.complaints];
+  /** Fails at the first trouble. */
+  const reaches = async (what: string, isReached: () => boolean | Promise<boolean>): Promise<void> => {
+    await until(what, () => troubles().length > 0 || isReached());
+    expect(troubles()).toEqual([]);
+  };
+  onTestFinished(async () => {
+    await leave('now');
+    await harness.close();
+  });
+  return {
+    ...harness,
+    running,
+    ended,
+    leave,
+    values,
+    reaches,
+    sum: (series: string) => values(series).reduce((sum, value) => sum + value, 0),
+    causes: () => harness.failures.map((failure) => failure.split(': ')[0]),
+    records: (series: string, times = 1) => reaches(`${series} has ${times} values`, () => values(series).length >= times),
+    getsIn: () => reaches('all are in', () => harness.joined() === count),
+    async leavesWell() {
+      await leave();
+      expect([troubles(), harness.joined()]).toEqual([[], count]);
+    },
+  };
+}
+
+/** The behaviour that the manual shows with this text in it, aimed at these targets. */
+export function behaviorOfManual(text: string, targets: Readonly<Record<string, string>>): object {
+  const manual = readFileSync(new URL('../../node/endpoints/webrtc/README.md', import.meta.url), 'utf8');
+  const block = blocksOf(manual).find((each) => each.text.includes(text))?.text ?? '';
+  return parse(block.replace(/\$\{targets\.(\w+)\}/g, (_, name) => targets[name] ?? '')).behavior;
+}

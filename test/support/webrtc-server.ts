@@ -1,0 +1,55 @@
+// The media side of servers that tests write for a signalling: peer connections on loopback that send a small profile to
+// whoever asks, and take what they are sent.
+
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { createRng } from '../../node/base/rng.ts';
+import { openPeers } from '../../node/webrtc/peers.ts';
+import { PROFILES } from '../../node/webrtc/profiles.ts';
+import type { Peer, PeerInit } from '../../node/webrtc/types.ts';
+import { createAdmission } from '../../node/worker/targets.ts';
+import { createTimers } from '../../node/worker/timers.ts';
+
+export interface ServerPeers {
+  open(init?: Partial<PeerInit>): Peer;
+  close(): void;
+}
+
+const ignore = (): void => {};
+const unheard = () => ({ record: ignore, add: ignore, set: ignore });
+
+export function openServerPeers(host = '127.0.0.1'): ServerPeers {
+  const clock = createTimers({
+    nowMs: monotonicNowMs,
+    onFired: ignore,
+    onFault(error) {
+      throw error;
+    },
+  });
+  const recorder = { trend: unheard, counter: unheard, rate: unheard, gauge: unheard };
+  const peers = openPeers({ clock, recorder, health: { taint: ignore, socketDrops: ignore }, admitTarget: createAdmission([`${host}:*`]) });
+  const rng = createRng(4711);
+  return {
+    open: (init) =>
+      peers.open({
+        name: 'server',
+        rng,
+        dueMs: clock.nowMs(),
+        sends: PROFILES.audio,
+        receives: { audio: 0, video: 0 },
+        toward: host,
+        iceServers: [],
+        isRelayOnly: false,
+        ports: 'own',
+        channels: null,
+        timeoutMs: 20_000,
+        onConnected: ignore,
+        onTrouble: ignore,
+        onFailed: ignore,
+        ...init,
+      }),
+    close() {
+      peers.close();
+      clock.close();
+    },
+  };
+}
