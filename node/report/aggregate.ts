@@ -9,13 +9,12 @@ import type { NodeId } from '../core/messages.ts';
 import { isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { createHistogram, type Histogram, mergeEncoded } from './histogram.ts';
 import { type Mishap, noteMishaps, STILL_MS_MIN } from './mishaps.ts';
-import { absorbPair, isPair } from './pairs.ts';
+import { absorbPair, isPair, type PairSummary } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
 import { addToPlaces, type PlaceRules, type Places } from './places.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from './stats-types.ts';
-import type { PairSummary } from './summary-types.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
 
 export const AGGREGATE_BOUNDS = {

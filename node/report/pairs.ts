@@ -3,7 +3,16 @@
 // a window's series, and are taken out before anything keeps a series for each: aggregate, outputs.
 
 import type { Series } from './stats-types.ts';
-import type { PairSummary } from './summary-types.ts';
+
+export interface PairSummary {
+  /** The subscriber's. */
+  readonly group: string;
+  readonly publisher: string;
+  readonly subscriber: string;
+  readonly media: 'audio' | 'video';
+  /** MOS or video score of its worst interval. */
+  readonly score: number;
+}
 
 const PAIRS_MAX = 10;
 const PAIR_METRIC = 'webrtc_worst_pair';

@@ -123,10 +123,13 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
 
   // An endpoint type may declare a built-in metric again (checks, data_sent): it still has its place here, not there.
   const reserved = new Set(BUILTIN_METRICS.map(({ name }) => name));
+  // What two types share stands under the one that it is named after.
+  const homeOf = (name: string): string | undefined =>
+    types.find(({ type, metrics }) => name.startsWith(`${type}_`) && metrics.some((metric) => metric.name === name))?.type;
   for (const { type, metrics } of types)
     add(
       type,
-      metrics.filter(({ name }) => !reserved.has(name)),
+      metrics.filter(({ name }) => !reserved.has(name) && (homeOf(name) ?? type) === type),
     );
   add(
     'endpoints',

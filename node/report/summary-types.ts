@@ -6,6 +6,7 @@
 import type { ExitCode, ExitName } from '../base/errors.ts';
 import type { EndReason } from '../core/messages.ts';
 import type { NoteRow } from './notes.ts';
+import type { PairSummary } from './pairs.ts';
 import type { BoardRequest } from './recent-requests.ts';
 import type { Spending } from './spending.ts';
 import type { MetricKind, MetricUnit, Tags } from './stats-types.ts';
@@ -140,16 +141,6 @@ export interface WebrtcSummary {
   readonly worstPairs: readonly PairSummary[];
   /** What groups of both types, `browser` and `webrtc`, have measured. */
   readonly besideBrowsers: readonly BesideBrowsers[];
-}
-
-export interface PairSummary {
-  /** The subscriber's. */
-  readonly group: string;
-  readonly publisher: string;
-  readonly subscriber: string;
-  readonly media: 'audio' | 'video';
-  /** MOS or video score of its worst interval. */
-  readonly score: number;
 }
 
 /** Medians of trends, shares of rates. */

@@ -1,9 +1,8 @@
 // The worst pairs of one group in one worker. It tells its node of a pair when it comes among them or gets worse, so most
 // seconds carry none. How they are ranked, here and for the swarm, is in report/pairs.ts.
 
-import { rankPair, seriesOfPair } from '../report/pairs.ts';
+import { type PairSummary, rankPair, seriesOfPair } from '../report/pairs.ts';
 import type { Series } from '../report/stats-types.ts';
-import type { PairSummary } from '../report/summary-types.ts';
 import type { PairQuality } from './types.ts';
 
 /** Publishers are named by the target. */

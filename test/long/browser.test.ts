@@ -114,6 +114,25 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     expect(harness.joined()).toBe(0);
   });
 
+  const idsOf = (pattern: RegExp): number[] =>
+    kit
+      .processes()
+      .filter((line) => pattern.test(line))
+      .map((line) => Number.parseInt(line, 10));
+
+  it("whose Chromium dies in a step is the generator's fault, and the next life has another", async () => {
+    const behavior = { url: `${origin}/form`, steps: [{ click: 'button' }, { wait: '#never' }], flags: [`--of-kit=${kit.folder}`] };
+    const harness = await createHarness(type, type.options.parse(behavior), [origin]);
+    onTestFinished(harness.close);
+    for (const count of [1, 2]) {
+      const { ended } = harness.run(1_000);
+      await until('it has clicked', () => said.length === count, PATIENCE_MS);
+      process.kill(idsOf(/^\d+ \S*chrom.*--of-kit/)[0]!, 'SIGKILL');
+      await ended;
+    }
+    expect(harness).toMatchObject({ failures: [], broken: Array(2).fill(expect.stringMatching(/^browser-crashed/)) });
+  });
+
   function startRun(behavior: object, duration: string) {
     const group = {
       type: 'browser',
@@ -143,11 +162,6 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
   it('is gone after kill -9 of its worker, even when Chromium hangs', async () => {
     startRun({ steps: [{ click: 'button' }] }, '60s');
     await until('the page is there', () => said.length > 0, PATIENCE_MS);
-    const idsOf = (pattern: RegExp): number[] =>
-      kit
-        .processes()
-        .filter((line) => pattern.test(line))
-        .map((line) => Number.parseInt(line, 10));
     const chromiums = idsOf(/^\d+ \S*chrom/);
     expect(chromiums.length).toBeGreaterThan(0);
     for (const id of chromiums) process.kill(id, 'SIGSTOP');

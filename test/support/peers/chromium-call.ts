@@ -9,7 +9,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { endpointType } from '../../../node/endpoints/browser/index.ts';
 import type { EndpointContext } from '../../../node/endpoints/endpoint.ts';
@@ -134,6 +134,7 @@ const factory = await endpointType.prepare({
   group: 'real',
   options: endpointType.options.parse({ url: 'http://127.0.0.1:8080/', timeout: call.isUnlisted ? '5s' : '30s' }),
   recorder: theirs,
+  wallNowMs,
   clock,
   health,
   admitTarget: createAdmission(['127.0.0.1:8080', ...(call.isUnlisted ? [] : [`${OWN_ADDRESS}:*`])]),
