@@ -79,7 +79,7 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
   const staging = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
   try {
     cpSync(distFolder, join(staging, 'dist'), { recursive: true });
-    addMediaAddon(distFolder, join(staging, 'dist'));
+    addMediaAddons(distFolder, join(staging, 'dist'));
     writeFileSync(join(staging, 'quilt-swarm'), LAUNCHER, { mode: 0o755 });
     mkdirSync(join(staging, 'runtime'));
     // No hard link: tar gives up when another launch on this machine changes the number of links meanwhile.
@@ -136,12 +136,14 @@ function missingExtras(extras: readonly BundleExtra[]): Problem[] {
  * The addon of koffi for this kind of machine, without which media takes twice the processor time. `npm run build` puts
  * it into dist/; npm installs it beside a package, where a copy of dist/ would miss it.
  */
-function addMediaAddon(distFolder: string, staged: string): void {
-  const name = `@koromix/koffi-${process.platform}-${process.arch}`;
-  const to = join(staged, 'node_modules', name);
-  const places = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
-  const from = places.map((place) => join(place, name)).find((path) => existsSync(path));
-  if (from !== undefined && !existsSync(to)) cpSync(from, to, { recursive: true, dereference: true });
+function addMediaAddons(distFolder: string, staged: string): void {
+  const machine = `${process.platform}-${process.arch}`;
+  for (const name of [`@koromix/koffi-${machine}`, `@node-datachannel/${machine}-gnu`]) {
+    const to = join(staged, 'node_modules', name);
+    const places = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
+    const from = places.map((place) => join(place, name)).find((path) => existsSync(path));
+    if (from !== undefined && !existsSync(to)) cpSync(from, to, { recursive: true, dereference: true });
+  }
 }
 
 async function stageExtra({ folder, revision }: BundleExtra, to: string): Promise<Problem | null> {

@@ -38,6 +38,7 @@ export function networkCause(error: { readonly code?: unknown; readonly name?: s
   const code = typeof error.code === 'string' ? error.code : '';
   if (EXHAUSTED.has(code)) return { side: 'generator', cause: 'sockets-exhausted' };
   if (code === 'QUILT_MEMORY') return { side: 'generator', cause: 'memory-exhausted' };
+  if (code === 'QUILT_NO_LIBRARY') return { side: 'generator', cause: 'no-library' };
   if (UNSENDABLE.has(code)) return { side: 'generator', cause: 'invalid-request' };
   const known = CAUSES[code];
   if (known !== undefined) return { side: 'target', cause: known };

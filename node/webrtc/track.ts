@@ -136,18 +136,19 @@ export class Track implements ScreenListener {
     const { feedback } = this.#codec;
     const canAsk = this.screen !== null && feedback.includes('nack');
     const between = { from: rtcp.ssrc, about: this.ssrc ?? 0 };
+    const begin = (): number => rtcp.begin(() => this.block(nowMs));
     this.gaps.giveUp(nowMs - (canAsk ? REPAIR_MS : DISORDER_MS));
     this.screen?.goOn(nowMs);
     const sequences = canAsk ? this.gaps.ask(nowMs, 1.5 * roundTripMs + 20) : [];
     if (sequences.length > 0) {
       this.#series.nacks.us.add(sequences.length);
-      rtcp.send(writeNacks(rtcp.out, rtcp.begin(), between, sequences));
+      rtcp.send(writeNacks(rtcp.out, begin(), between, sequences));
     }
     if (this.screen?.needsKey !== true || nowMs - this.#keyAskedMs < KEY_AGAIN_MS + roundTripMs) return;
     this.#keyAskedMs = nowMs;
     this.#series.keyRequests.us.add(1);
     const isFir = feedback.includes('ccm fir') && !feedback.includes('nack pli');
-    rtcp.send(isFir ? writeFir(rtcp.out, rtcp.begin(), between, this.#keysAsked++) : writePli(rtcp.out, rtcp.begin(), between));
+    rtcp.send(isFir ? writeFir(rtcp.out, begin(), between, this.#keysAsked++) : writePli(rtcp.out, begin(), between));
   }
 
   block(nowMs: number): ReportBlock | null {

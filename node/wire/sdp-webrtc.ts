@@ -45,6 +45,8 @@ export interface RtcTransport {
   readonly fingerprints: readonly { readonly algorithm: string; readonly value: string }[];
   readonly setup: 'actpass' | 'active' | 'passive';
   readonly isLite: boolean;
+  /** Of a description that was read. False: it has no application line, or has rejected ours; SCTP is not tried then. */
+  readonly hasChannels?: boolean;
 }
 
 export interface RtcDescription {
@@ -101,7 +103,14 @@ export function readRtcDescription(text: string): RtcDescription | RtcRefusal {
   // Without a word a side is active (RFC 4145, 4).
   const setup = (['actpass', 'passive'] as const).find((each) => each === (first.setup ?? session.setup)) ?? 'active';
   return {
-    transport: { ufrag, password, fingerprints, setup, isLite: lines.includes('a=ice-lite') },
+    transport: {
+      ufrag,
+      password,
+      fingerprints,
+      setup,
+      isLite: lines.includes('a=ice-lite'),
+      hasChannels: used.some(({ type }) => type === 'application'),
+    },
     candidates: distinct('a=candidate:', CANDIDATES_MAX).map((line) => line.slice(2)),
     hasAllCandidates: lines.includes('a=end-of-candidates'),
     hasReducedRtcp: used.some(({ rtcpRsize }) => rtcpRsize !== undefined),

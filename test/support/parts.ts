@@ -20,6 +20,7 @@ export type SystemPart =
   | 'curl'
   | 'nginx'
   | 'ffmpeg'
+  | 'turnserver'
   | 'baresip'
   | 'linphone-daemon';
 

@@ -83,6 +83,18 @@ describe('loss', () => {
     expect(viewer.of('mos')[1]).toBeLessThan(4.2);
   });
 
+  it('is told behind a report on its stream, where feedback may not come alone', async () => {
+    const { play, shape, sent } = await connected(camera(), without('rsize'));
+    play(200);
+    shape.extraMs = (packet) => (packet[3]! % 9 === 0 ? LOST : 0);
+    play(300);
+    const nack = sent.rtcp.find((packet) => packet.includes(Buffer.of(0x81, 205)))!;
+    expect([nack.readUInt16BE(0), nack.readUInt32BE(8)]).toEqual([
+      0x81c9,
+      sent.rtp.find((packet) => typeOf(packet) === 96)!.readUInt32BE(8),
+    ]);
+  });
+
   it('is not what a little disorder is', async () => {
     const { viewer, play, shape } = await connected(camera());
     play(200);
