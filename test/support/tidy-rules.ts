@@ -90,7 +90,7 @@ const unstrippable: ReadonlyArray<{ name: string; pattern: RegExp }> = [
     name: 'namespace',
     pattern: /^\s*(?:export\s+|declare\s+)*(?:namespace|module)\s+(?!(?:as|in|of|instanceof|satisfies)\b)[A-Za-z_$][\w$.]*\s*\{/gm,
   },
-  { name: 'parameter property', pattern: /\bconstructor\s*\([^)]*\b(?:private|public|protected|readonly)\s+[A-Za-z_$]/g },
+  { name: 'parameter property', pattern: /\bconstructor\s*\([^)]*(?<!:\s*)\b(?:private|public|protected|readonly)\s+[A-Za-z_$]/g },
   { name: 'import =', pattern: /(?<![\w$.])import\s+[A-Za-z_$][\w$]*\s*=/g },
 ];
 

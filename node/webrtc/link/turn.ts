@@ -47,6 +47,7 @@ interface Peer {
 
 const CHANNEL_FIRST = 0x4000;
 const CHANNELS_MAX = 0x1000;
+const LIFETIME_S = 600;
 /** Permissions last five minutes. */
 const REFRESH_MS_MAX = 240_000;
 const REFRESH_MS_MIN = 1_000;
@@ -224,12 +225,12 @@ export class Relay implements Base, LineUser {
 
   #planRefresh(granted: StunMessage): void {
     const { clock } = this.#init;
-    const halfMs = (numberOf(granted, ATTRIBUTE.lifetime) ?? 600) * 500;
+    const halfMs = (numberOf(granted, ATTRIBUTE.lifetime) ?? LIFETIME_S) * 500;
     this.#timer = clock.at(clock.nowMs() + Math.max(REFRESH_MS_MIN, Math.min(REFRESH_MS_MAX, halfMs)), () => void this.#refresh());
   }
 
   async #refresh(): Promise<void> {
-    const response = await this.#ask(METHOD.refresh, []);
+    const response = await this.#ask(METHOD.refresh, [[ATTRIBUTE.lifetime, LIFETIME_S]]);
     if (response?.class !== CLASS.success) return this.#fail(this.#failureOf('turn-lost', 'more time for its allocation', response));
     this.#planRefresh(response);
     for (const peer of this.#peers) if (peer.receiver !== null) void this.#bind(peer);
