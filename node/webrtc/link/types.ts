@@ -3,18 +3,10 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
+import type { RtcTransport } from '../../wire/sdp-webrtc.ts';
 
 /** What one side's description says of its end. */
-export interface LinkParameters {
-  readonly ufrag: string;
-  readonly password: string;
-  /** As in SDP: `sha-256`, and hex pairs with colons. */
-  readonly fingerprints: readonly { readonly algorithm: string; readonly value: string }[];
-  readonly setup: 'actpass' | 'active' | 'passive';
-  readonly isLite: boolean;
-  /** Of the peer's first description. False: it has no application line, or has rejected ours; SCTP is not tried then. */
-  readonly hasChannels?: boolean;
-}
+export type LinkParameters = RtcTransport;
 
 export interface IceServer {
   /** `stun:host:port`, `turn:host:port?transport=tcp`, `turns:host:port` (RFC 7064, 7065). */
