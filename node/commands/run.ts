@@ -107,7 +107,7 @@ async function runScenario(file: string, written: WrittenFlags, extras: Extras, 
 
 /** Somebody's first run: half a minute of refusals says no more than one. A scenario may have its reasons. */
 async function refusalOf({ scenario }: PreparedRun): Promise<Problem | null> {
-  const [place = ''] = targetsOf(scenario);
+  const place = targetsOf(scenario).find((target) => !target.endsWith('*')) ?? '';
   const isOverTcp = scenario.groups.every(({ type }) => type !== 'sip');
   if (!isOverTcp || !(await isRefused(hostOf(place), Number(place.slice(place.lastIndexOf(':') + 1))))) return null;
   const hint = 'start the service, or give another address; quilt-swarm target serves one to try things on';

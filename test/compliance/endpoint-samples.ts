@@ -13,6 +13,8 @@ export interface Sample {
   readonly isConnectOnly?: boolean;
   /** Sends datagrams only: there is no connection to be refused, and nobody there looks like silence. */
   readonly isDatagram?: boolean;
+  /** Beside the nasty server's port. */
+  readonly targets?: readonly string[];
   readonly needs?: readonly SystemPart[];
 }
 
@@ -63,6 +65,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       reconnect: { attempts: 2, wait: '20ms', factor: 1 },
     }),
     sign: 'webrtc_first_packet',
+    targets: ['127.0.0.1:*'],
   },
   exec: {
     behavior: (port) => ({

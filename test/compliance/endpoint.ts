@@ -26,7 +26,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
     let harness: Harness;
     const optionsOf = (port = server.port): unknown => type.options.parse(sample.behavior(port));
     const start = async (targets = [`127.0.0.1:${server.port}`], port?: number): Promise<Harness> => {
-      harness = await createHarness(type, optionsOf(port), targets);
+      harness = await createHarness(type, optionsOf(port), [...targets, ...(sample.targets ?? [])]);
       return harness;
     };
 

@@ -40,12 +40,12 @@ it('the target takes anybody who has only its addresses', { timeout: PATIENCE_MS
   expect((JSON.parse(ran.out()) as Summary).requests?.rows.find(({ name }) => name === 'INVITE')).toMatchObject({ failed: 0 });
 });
 
-it('a service that is not up is told before the load', { timeout: PATIENCE_MS }, async () => {
+it.each(['http', 'whep'])('a service for %s that is not up is told before the load', { timeout: PATIENCE_MS }, async (scheme) => {
   const server = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   const { port } = server.address() as { port: number };
   await new Promise((resolve) => server.close(resolve));
-  const { code, err } = await kit.run(`http://127.0.0.1:${port}/`, '--for', '30s');
+  const { code, err } = await kit.run(`${scheme}://127.0.0.1:${port}/`, '--for', '30s');
   expect(err()).toContain(`nothing listens at 127.0.0.1:${port}: connection refused`);
   expect(code).toBe(104);
 });

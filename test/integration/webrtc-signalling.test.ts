@@ -29,7 +29,7 @@ async function serve(reply: (asked: Asked) => Reply | Promise<Reply>, onSocket: 
     const each = { line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) };
     asked.push(each);
     const [status, headers, body] = await reply(each);
-    response.writeHead(status, headers).end(body);
+    response.writeHead(status, { ...headers, connection: 'close' }).end(body);
   });
   new WebSocketServer({ server }).on('connection', onSocket);
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -126,7 +126,17 @@ describe('a participant', () => {
     const crowd = await startCrowd({ whep: { url } });
     await crowd.records('join');
     await crowd.leave();
-    expect([crowd.joined(), crowd.failures]).toEqual([0, [expect.stringMatching(/^unanswered: no media for/)]]);
+    expect([crowd.joined(), crowd.failures]).toEqual([0, [expect.stringMatching(/^not-joined: no media for/)]]);
+  });
+
+  it('was in to the end, though its goodbye is answered late and badly; its media does not wait for that', async () => {
+    const hungUp = Promise.withResolvers<Reply>();
+    const peer = serverPeers().open({ onFailed: () => hungUp.resolve([500]) });
+    const { url } = await serve(async ({ body }) => (body === '' ? hungUp.promise : [201, SESSION, await peer.answer(body)]));
+    const crowd = await startCrowd({ whep: { url } });
+    await crowd.getsIn();
+    await crowd.leave();
+    expect([crowd.joined(), crowd.causes(), crowd.values('dropped')]).toEqual([1, ['status-500'], [0]]);
   });
 
   it('comes back after a drop, and is thrown out when its goodbye finds no server', async () => {

@@ -134,7 +134,8 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     });
     await whep.start();
     const server: Server = app.listen(0, janus.ownHost);
-    onTestFinished(() => whep.destroy().then(() => server.close()));
+    // Its own destroy() leaves the connection open, which then tries again for ever.
+    onTestFinished(() => whep.janus.connection.close().then(() => server.close()));
     await once(server, 'listening');
     const feed = (await janus.handles<HandleInfo>())[0]?.plugin_specific.id;
     const endpoint = whep.createEndpoint({ id: 'stage', plugin: 'videoroom', room: ROOM, feed, token: 'secret' });

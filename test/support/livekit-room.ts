@@ -152,7 +152,7 @@ class Guest {
     if (kind === 'pingReq') this.say({ case: 'pongResp', value: { lastPingTimestamp: value.timestamp } });
     else if (kind === 'leave') this.#socket.close();
     else if (kind === 'offer') this.say({ case: 'answer', value: { type: 'answer', id: value.id, sdp: await this.#answer(value.sdp) } });
-    else if (kind === 'answer' && value.id === this.#offers) {
+    else if (kind === 'answer') {
       this.#apply(SignalTarget.SUBSCRIBER, readRtcDescription(value.sdp) as RtcDescription);
       this.#answered = this.#offered;
     } else if (kind === 'trickle') {

@@ -6,11 +6,13 @@ export interface Candidate {
   readonly mid: string;
 }
 
+type Send = (candidates: readonly Candidate[]) => void;
+
 export class Trickle {
-  readonly #send: (candidates: readonly Candidate[]) => void;
+  readonly #send: Send;
   #held: Candidate[] | null = [];
 
-  constructor(send: (candidates: readonly Candidate[]) => void) {
+  constructor(send: Send) {
     this.#send = send;
   }
 

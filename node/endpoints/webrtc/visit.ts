@@ -2,6 +2,7 @@
 // signalling opens, decides when the participant is in and whether it was to the end, and closes everything. The first
 // fault of any of its parts ends it. Whether to come back is the participant's decision.
 
+import type { TimerEntry } from '../../base/clock.ts';
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { CookieJar } from '../../http/cookies.ts';
@@ -36,7 +37,11 @@ export interface VisitEnd {
 export const GOODBYE_SHARE = 0.5;
 /** What has not come for so long when the participant leaves, the server owed it. */
 const OWED_MS = 2_000;
+/** Of the goodbye before the end of the connections, after which a server may not know the session any more. */
+const HEAD_START_MS = 100;
 const ICE_SERVERS_MAX = 4;
+
+const isClosing = ({ cause }: Failure): boolean => cause.startsWith('closed-');
 
 export class Visit implements Stage {
   readonly name: string;
@@ -50,6 +55,7 @@ export class Visit implements Stage {
   readonly #peers: Peer[] = [];
   readonly #ended = Promise.withResolvers<VisitEnd>();
   #state: 'staying' | 'leaving' | 'over' = 'staying';
+  #hangUp: TimerEntry | null = null;
   #isIn = false;
   #hasMedia = false;
   /** When media was first promised. */
@@ -84,7 +90,7 @@ export class Visit implements Stage {
     const { leaving, graceMs } = this.#init.context;
     if (leaving === 'now' || this.#state !== 'staying') return this.#end(null);
     this.#failure = this.#owedAt(this.#group.clock.nowMs());
-    this.#sayGoodbye(graceMs * GOODBYE_SHARE);
+    this.#sayGoodbye(Math.min(graceMs * GOODBYE_SHARE, this.#group.timeoutMs));
   }
 
   expectMedia(): void {
@@ -174,7 +180,7 @@ export class Visit implements Stage {
       example: `${missing} for ${Math.round(nowMs - sinceMs)} ms, then the participant left`,
     });
     const { dueMs } = this.#init;
-    if (!this.#isIn) return nowMs - dueMs >= OWED_MS || !this.#group.hasAnybodyJoined ? owed(UNANSWERED, this.#missing(), dueMs) : null;
+    if (!this.#isIn) return nowMs - dueMs >= OWED_MS || !this.#group.hasAnybodyJoined ? owed('not-joined', this.#missing(), dueMs) : null;
     if (!this.#hasMedia && nowMs - this.#promisedMs >= OWED_MS) return owed('no-media', 'no media at all', this.#promisedMs);
     return this.#messages?.isOpen === false && nowMs - dueMs >= 2 * OWED_MS ? owed('data-refused', 'no data channel', dueMs) : null;
   }
@@ -186,8 +192,11 @@ export class Visit implements Stage {
     }
     const { failure } = error;
     if (failure === null) return;
-    if (this.#state === 'staying') this.#giveUp(failure);
-    else this.#end(failure.cause.startsWith('closed-') ? null : failure);
+    if (this.#state === 'staying') return this.#giveUp(failure);
+    // Who finds no server to say goodbye to was talking to nobody; other trouble with it spoils no stay.
+    if (failure.cause === 'connect-refused' || !this.#isIn) return this.#end(isClosing(failure) ? null : failure);
+    if (this.#state === 'leaving' && !isClosing(failure)) this.#tell(failure);
+    this.#end(null);
   }
 
   #giveUp(failure: Failure): void {
@@ -199,10 +208,13 @@ export class Visit implements Stage {
   #sayGoodbye(limitMs: number): void {
     const { dialogue } = this;
     this.#state = 'leaving';
-    dialogue.lastAt(this.#group.clock.nowMs() + limitMs, () => {
+    const { clock } = this.#group;
+    // Media ends on time, however slow the server is.
+    this.#hangUp = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
+    dialogue.lastAt(clock.nowMs() + limitMs, () => {
       const { unanswered } = dialogue;
-      const isOwed = limitMs >= OWED_MS && unanswered !== undefined;
-      this.#end(isOwed ? { side: 'target', cause: UNANSWERED, example: `${unanswered}: no answer for ${limitMs} ms` } : null);
+      if (limitMs >= OWED_MS && unanswered !== undefined) this.#init.context.fail(UNANSWERED, `${unanswered}: no answer for ${limitMs} ms`);
+      this.#end(null);
     });
     void dialogue.attempt(async () => {
       await this.#session.leave();
@@ -211,15 +223,24 @@ export class Visit implements Stage {
     });
   }
 
+  #tell({ side, cause, example }: Failure): void {
+    const { context } = this.#init;
+    (side === 'target' ? context.fail : context.broken)(cause, example);
+  }
+
+  #closePeers(): void {
+    if (this.#hangUp !== null) this.#group.clock.cancel(this.#hangUp);
+    for (const peer of this.#peers.splice(0)) peer.close();
+  }
+
   #end(latest: Failure | null): void {
     if (this.#state === 'over') return;
     this.#state = 'over';
     const { series } = this.#group;
-    const { context } = this.#init;
     const failure = this.#failure ?? latest;
     this.dialogue.close();
-    for (const peer of this.#peers) peer.close();
-    if (failure !== null) (failure.side === 'target' ? context.fail : context.broken)(failure.cause, failure.example);
+    this.#closePeers();
+    if (failure !== null) this.#tell(failure);
     if (this.#isIn) series.dropped.add(failure !== null);
     else if (failure !== null) series.joinFailed.add(true);
     this.#ended.resolve({ wasIn: this.#isIn, failure });
