@@ -133,8 +133,8 @@ function missingExtras(extras: readonly BundleExtra[]): Problem[] {
 }
 
 /**
- * The addon of koffi for this kind of machine, without which media takes twice the processor time. `npm run build` puts
- * it into dist/; npm installs it beside a package, where a copy of dist/ would miss it.
+ * The addons for this kind of machine: without them media costs twice as much, and WebRTC fails. `npm run build` puts
+ * them into dist/; npm installs them beside a package, where a copy of dist/ would miss them.
  */
 function addMediaAddons(distFolder: string, staged: string): void {
   const machine = `${process.platform}-${process.arch}`;
