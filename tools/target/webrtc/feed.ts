@@ -1,5 +1,6 @@
 // One sound or video on its way through the server: payloads with their numbers, whoever made them. It keeps the latest
-// for who asks again, and turns the wishes of many for a key frame into few requests.
+// for who asks again, and turns the wishes of many for a key frame into few requests. Video is passed on a frame at a
+// time: each follower has a socket of its own, and packets in a row on one socket cost one system call.
 
 import type { MediaKind } from '../../../node/webrtc/types.ts';
 import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
@@ -10,6 +11,7 @@ export const TICKS_PER_MS = { audio: 48, video: 90 } as const;
 export const PAYLOAD_BYTES_MAX = 1_460;
 /** A second of 2 Mbit/s, in 0.4 MB for each publisher. */
 export const PACKETS_KEPT = 256;
+const BURST_PACKETS = 16;
 const KEY_GAP_MS_MIN = 300;
 
 export interface Packet {
@@ -17,6 +19,8 @@ export interface Packet {
   sequence: number;
   timestamp: number;
   hasMarker: boolean;
+  /** A decoder can begin here. */
+  isEntry: boolean;
   /** The payload is bytes[start, end). */
   readonly bytes: Buffer;
   start: number;
@@ -24,8 +28,7 @@ export interface Packet {
 }
 
 export interface Follower {
-  /** `isEntry`: a decoder can begin here. */
-  pass(packet: Packet, isEntry: boolean, atMs: number): void;
+  pass(packet: Packet, atMs: number): void;
 }
 
 export type Feeds = Partial<Record<MediaKind, Feed>>;
@@ -34,6 +37,8 @@ export class Feed {
   readonly followers = new Set<Follower>();
   readonly #codec: TargetOptions['webrtcCodec'] | null;
   readonly #kept: Packet[] = [];
+  readonly #burst: Packet[] = [];
+  #burstCount = 0;
   #isKeyWanted = false;
   #keyAskedMs = Number.NEGATIVE_INFINITY;
 
@@ -44,7 +49,7 @@ export class Feed {
   /** The packet to write a payload into, from 0, and to `publish`. */
   claim(sequence: number, timestamp: number, hasMarker: boolean): Packet {
     const slot = this.#codec === null ? 0 : sequence % PACKETS_KEPT;
-    this.#kept[slot] ??= { sequence, timestamp, hasMarker, bytes: Buffer.alloc(PAYLOAD_BYTES_MAX), start: 0, end: 0 };
+    this.#kept[slot] ??= { sequence, timestamp, hasMarker, isEntry: false, bytes: Buffer.alloc(PAYLOAD_BYTES_MAX), start: 0, end: 0 };
     const packet = this.#kept[slot];
     packet.sequence = sequence;
     packet.timestamp = timestamp;
@@ -53,11 +58,15 @@ export class Feed {
   }
 
   publish(packet: Packet, end: number, atMs: number): void {
-    const isEntry = this.#codec === null || PICTURE_FORMATS[this.#codec].keyHeight(packet.bytes, 0, end) >= 0;
-    if (isEntry) this.#isKeyWanted = false;
+    packet.isEntry = this.#codec === null || PICTURE_FORMATS[this.#codec].keyHeight(packet.bytes, 0, end) >= 0;
+    if (packet.isEntry) this.#isKeyWanted = false;
     packet.start = this.#codec === 'VP8' ? Math.min(end, dropVp8Numbers(packet.bytes)) : 0;
     packet.end = end;
-    for (const follower of this.followers) follower.pass(packet, isEntry, atMs);
+    this.#burst[this.#burstCount++] = packet;
+    if (this.#codec !== null && !packet.hasMarker && this.#burstCount < BURST_PACKETS) return;
+    for (const follower of this.followers)
+      for (let index = 0; index < this.#burstCount; index++) follower.pass(this.#burst[index] as Packet, atMs);
+    this.#burstCount = 0;
   }
 
   find(sequence: number): Packet | undefined {

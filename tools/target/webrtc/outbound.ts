@@ -51,9 +51,9 @@ export class Outbound implements Follower {
     this.#feed?.wantKeyFrame();
   }
 
-  pass(packet: Packet, isEntry: boolean, atMs: number): void {
+  pass(packet: Packet, atMs: number): void {
     if (this.#entry === null || packet.sequence + this.#sequenceOffset > this.#sequence + PACKETS_KEPT) {
-      if (!isEntry) return this.wantKeyFrame();
+      if (!packet.isEntry) return this.wantKeyFrame();
       this.#entry = packet.sequence;
       this.#sequenceOffset = this.#sequence + 1 - packet.sequence;
       this.#timestampOffset = this.#timestampAt(Math.max(atMs, this.#sentMs + 1)) - packet.timestamp;
