@@ -21,6 +21,8 @@ export interface Tally {
   readonly rate: (metric: string) => { readonly pass: number; readonly total: number };
   /** Of a trend, `percentile` from 0 to 100; NaN when nothing was recorded. */
   readonly percentile: (metric: string, percentile: number) => number;
+  /** Samples of a trend. */
+  readonly count: (metric: string) => number;
   readonly errors: readonly ErrorCount[];
   readonly health: readonly WorkerHealth[];
 }
@@ -66,6 +68,7 @@ export function tallyOf(deltas: readonly Delta[]): Tally {
       const histogram = histograms.get(metric);
       return histogram === undefined ? Number.NaN : valueAtPercentile(histogram, percentile);
     },
+    count: (metric) => histograms.get(metric)?.count ?? 0,
     errors: deltas.flatMap(({ errors }) => errors),
     health: deltas.map(({ health }) => health),
   };

@@ -66,6 +66,11 @@ export function describeCores(): string {
   return `pinned: generator on processor ${sides.generator}, peer on ${sides.peer}`;
 }
 
+/** For a process that was started elsewhere, with all its threads. */
+export function moveTo(side: Side, pid: number): void {
+  if (sides !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', sides[side], String(pid)]);
+}
+
 function build(name: Baseline, folder: string): string {
   const path = join(folder, name);
   if (existsSync(path)) return path;

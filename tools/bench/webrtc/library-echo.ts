@@ -1,0 +1,71 @@
+// The baseline: URL COUNT participants of Janus' EchoTest on node-datachannel, each sending 50 and 20 packets a second and
+// counting what comes back, without statistics or feedback. Prints the count so far for each line on its input.
+
+import { once } from 'node:events';
+import { Audio, PeerConnection, type Track, Video } from 'node-datachannel';
+import { WebSocket } from 'ws';
+
+interface Answer {
+  readonly janus: string;
+  readonly transaction: string;
+  readonly data: { readonly id: number };
+  readonly jsep: { readonly sdp: string };
+}
+
+const TICK_MS = 5;
+const [url = '', count = '0'] = process.argv.slice(2);
+const socket = new WebSocket(url, 'janus-protocol');
+await once(socket, 'open');
+const waiting: ((answer: Answer) => void)[] = [];
+socket.on('message', (text) => {
+  const answer = JSON.parse(String(text)) as Answer;
+  if (answer.janus !== 'ack') waiting[Number(answer.transaction)]?.(answer);
+});
+const ask = (request: object): Promise<Answer> =>
+  new Promise((resolve) => socket.send(JSON.stringify({ ...request, transaction: String(waiting.push(resolve) - 1) })));
+
+const connections: PeerConnection[] = [];
+const streams: { track: Track; packet: Buffer; everyMs: number; ticks: number; sent: number; dueMs: number }[] = [];
+let received = 0;
+
+function addStream(connection: PeerConnection, media: Audio | Video, type: number, bytes: number, everyMs: number, ticks: number): void {
+  const ssrc = streams.length + 1;
+  media.addSSRC(ssrc, 'baseline');
+  const track = connection.addTrack(media);
+  track.onMessage((packet) => {
+    if (packet[1] === type) received++;
+  });
+  const packet = Buffer.alloc(12 + bytes);
+  packet.writeUInt16BE(0x8000 | type);
+  packet.writeUInt32BE(ssrc, 8);
+  streams.push({ track, packet, everyMs, ticks, sent: 0, dueMs: performance.now() });
+}
+
+setInterval(() => {
+  const nowMs = performance.now();
+  for (const stream of streams)
+    for (; stream.dueMs <= nowMs; stream.dueMs += stream.everyMs) {
+      if (stream.sent === 0 && !stream.track.isOpen()) continue;
+      stream.packet.writeUInt16BE(++stream.sent & 0xffff, 2);
+      stream.packet.writeUInt32BE(stream.sent * stream.ticks, 4);
+      stream.track.sendMessageBinary(stream.packet);
+    }
+}, TICK_MS);
+
+const session = (await ask({ janus: 'create' })).data.id;
+while (connections.length < Number(count)) {
+  const connection = new PeerConnection('baseline', { iceServers: [], disableAutoNegotiation: true });
+  connections.push(connection);
+  const [audio, video] = [new Audio('0', 'SendRecv'), new Video('1', 'SendRecv')];
+  audio.addOpusCodec(111);
+  video.addVP8Codec(96);
+  addStream(connection, audio, 111, 80, 20, 960);
+  addStream(connection, video, 96, 1_000, 50, 4_500);
+  connection.setLocalDescription('offer');
+  const handle = (await ask({ janus: 'attach', session_id: session, plugin: 'janus.plugin.echotest' })).data.id;
+  const jsep = { type: 'offer', sdp: connection.localDescription()?.sdp };
+  const answer = await ask({ janus: 'message', session_id: session, handle_id: handle, body: { audio: true, video: true }, jsep });
+  connection.setRemoteDescription(answer.jsep.sdp, 'answer');
+}
+process.stdout.write('ready\n');
+process.stdin.on('data', () => process.stdout.write(`${received}\n`));
