@@ -46,6 +46,8 @@ export interface Refusal {
 export interface Closed {
   readonly code: number;
   readonly example: string;
+  /** The generator gave up, and the target did nothing wrong. */
+  readonly isOutOfRoom?: true;
 }
 
 export interface Connection {

@@ -58,6 +58,7 @@ export function refusalOf(answer: UpgradeAnswer | string, host: string, accept: 
   if (answer.status !== 101)
     return statusRefusal(answer.status, retryAfterMs({ 'retry-after': field('retry-after'), date: field('date') }));
   if (field('upgrade')?.toLowerCase() !== 'websocket') return garbage(host, 'Invalid Upgrade header');
+  if (!/\bupgrade\b/i.test(String(fields.connection))) return garbage(host, 'Invalid Connection header');
   if (field('sec-websocket-accept') !== accept) return garbage(host, 'Invalid Sec-WebSocket-Accept header');
   if (field('sec-websocket-extensions') !== undefined) return garbage(host, 'an extension that nobody asked for');
   const chosen = field('sec-websocket-protocol');

@@ -97,6 +97,8 @@ export class LinuxStreams implements Streams {
   #epollFd = -1;
   #handle: PollHandle | null = null;
   #isWatching = false;
+  /** A read filled the buffer. To rest now would hold the target back, and count as its delay. */
+  #hasMore = false;
   #next: TimerEntry | null = null;
 
   constructor(calls: LinuxCalls, clock: Clock) {
@@ -223,10 +225,11 @@ export class LinuxStreams implements Streams {
 
   readonly #turn = (): void => {
     this.#next = null;
+    this.#hasMore = false;
     let events = 0;
     for (let ready = EVENTS; ready === EVENTS && events < EVENTS_A_TURN; events += ready) ready = this.#serve();
     if (this.#openCount === 0) return;
-    if (events >= EVENTS_A_TURN) this.#wakeIn(0);
+    if (events >= EVENTS_A_TURN || this.#hasMore) this.#wakeIn(0);
     else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? REST_MS_OPENING : REST_MS);
     else this.#watch(true);
   };
@@ -278,6 +281,7 @@ export class LinuxStreams implements Streams {
     const length = this.#calls.recvmsg(way.fd, this.#arena.addressOf(HEADER_AT), MSG_DONTWAIT);
     if (length < 0) return this.#readFailed(stream, way);
     if (length === 0) return this.#fail(stream, null);
+    if (length === BUFFER_BYTES) this.#hasMore = true;
     if (stream.isOpening) {
       stream.isOpening = false;
       this.#openingCount--;

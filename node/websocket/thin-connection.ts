@@ -170,8 +170,9 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     this.#limit = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#closed(farewell));
   }
 
-  #breach({ code, message }: Breach): void {
+  #breach({ code, message, isOutOfRoom }: Breach): void {
     this.#sayClose(code);
+    if (isOutOfRoom) return this.#closed({ code, isOutOfRoom, example: `we closed: in one worker, ${message}; take more workers` });
     const { messageBytesMax } = this.#group.options;
     this.#closed(code === CLOSE.tooLarge ? tooLarge(messageBytesMax) : brokenProtocol(this.#host, code, message));
   }

@@ -116,11 +116,12 @@ export class Visit implements ConnectionListener {
     this.#session?.pong(atMs);
   }
 
-  onClosed({ code, example }: Closed): void {
+  onClosed({ code, example, isOutOfRoom }: Closed): void {
     const { options, compiled } = this.#group;
     if (this.#init.context.leaving !== null) return this.#end('left');
     const isIn = this.#session?.isJoined || compiled.joinedWhen === null;
     if (isIn && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
+    if (isOutOfRoom) this.#fail('memory-exhausted', example, 'generator');
     if (!this.#hasFailed) this.#fail(`closed-${code}`, isIn ? example : `before it was in: ${example}`);
     this.#end('lost');
   }

@@ -24,6 +24,8 @@ export interface FrameSink {
 export interface Breach {
   readonly code: number;
   readonly message: string;
+  /** Nothing is wrong with this message: all connections together have too many unfinished ones. */
+  readonly isOutOfRoom?: true;
 }
 
 /** What unfinished frames and messages of many connections may take together. */
@@ -46,7 +48,8 @@ export class Unfinished {
   filled = 0;
   /** Fragments of a message, of which the last has not come; 0: there is none. */
   opcode = 0;
-  fragments: Buffer[] = [];
+  /** One after the other in one buffer: an object for each would let empty ones take memory without end. */
+  fragments: Buffer = NOTHING;
   fragmentBytes = 0;
   /** Taken of the room. */
   bytes = 0;
@@ -64,10 +67,22 @@ export class Unfinished {
     return true;
   }
 
-  /** To be called when the connection is over, too. */
-  release(): void {
-    this.#room.bytes -= this.bytes;
-    this.bytes = 0;
+  /** Gives room back; all of it when the connection is over. */
+  release(bytes = this.bytes): void {
+    this.#room.bytes -= bytes;
+    this.bytes -= bytes;
+  }
+
+  /** False when there is no room for it. */
+  maybeAddFragment(payload: Buffer, messageBytesMax: number): boolean {
+    const bytes = this.fragmentBytes + payload.length;
+    if (bytes > this.fragments.length) {
+      const size = Math.max(bytes, Math.min(messageBytesMax, 2 * this.fragments.length));
+      if (!this.take(size - this.fragments.length)) return false;
+      this.fragments = Buffer.concat([this.fragments], size);
+    }
+    this.fragmentBytes += payload.copy(this.fragments, this.fragmentBytes);
+    return true;
   }
 
   get isIdle(): boolean {
@@ -100,6 +115,7 @@ export function readFrames(piece: Buffer, before: Unfinished | null, reading: Fr
     if (unfinished.filled < unfinished.payload.length) return unfinished;
     const { first, payload } = unfinished;
     unfinished.payload = null;
+    unfinished.release(payload.length);
     const taken = takeFrame(first, payload, unfinished, reading);
     if (isBreach(taken)) return over(taken);
     unfinished = taken;
@@ -135,9 +151,7 @@ export function readFrames(piece: Buffer, before: Unfinished | null, reading: Fr
     if (isBreach(taken)) return over(taken);
     unfinished = taken;
   }
-  if (unfinished === null || !unfinished.isIdle) return unfinished;
-  unfinished.release();
-  return null;
+  return unfinished?.isIdle ? null : unfinished;
 }
 
 /** -1 while the second byte has not come. */
@@ -175,6 +189,7 @@ function tooLarge(first: number, length: number, unfinished: Unfinished | null, 
 const noRoom = ({ bytesMax }: Room): Breach => ({
   code: CLOSE.tooLarge,
   message: `unfinished messages of all connections take more than ${bytesMax} bytes`,
+  isOutOfRoom: true,
 });
 
 /** What is unfinished after a whole frame, or what is wrong with it. */
@@ -194,22 +209,21 @@ function takeData(
   isFinal: boolean,
   payload: Buffer,
   before: Unfinished | null,
-  { sink, room }: FrameReading,
+  { sink, room, messageBytesMax }: FrameReading,
 ): Unfinished | Breach | null {
   const isWithin = before !== null && before.opcode !== 0;
   if (isWithin !== (opcode === OPCODE.continuation))
     return protocolBreach(isWithin ? 'a message within another' : 'a continuation of nothing');
   if (!isWithin && isFinal) return deliver(opcode, payload, sink) ?? before;
   const unfinished = before ?? new Unfinished(room);
-  if (!unfinished.take(payload.length)) return noRoom(room);
+  if (!unfinished.maybeAddFragment(payload, messageBytesMax)) return noRoom(room);
   if (!isWithin) unfinished.opcode = opcode;
-  unfinished.fragments.push(Buffer.from(payload));
-  unfinished.fragmentBytes += payload.length;
   if (!isFinal) return unfinished;
-  const whole = Buffer.concat(unfinished.fragments);
+  const whole = unfinished.fragments.subarray(0, unfinished.fragmentBytes);
   const kind = unfinished.opcode;
   unfinished.opcode = 0;
-  unfinished.fragments = [];
+  unfinished.release(unfinished.fragments.length);
+  unfinished.fragments = NOTHING;
   unfinished.fragmentBytes = 0;
   return deliver(kind, whole, sink) ?? unfinished;
 }
@@ -224,6 +238,7 @@ function takeClose(payload: Buffer, sink: FrameSink): Breach | null {
   if (payload.length === 1) return protocolBreach('half a close code');
   const code = payload.length === 0 ? CLOSE.noStatus : payload.readUInt16BE(0);
   if (payload.length > 0 && !isCloseCode(code)) return protocolBreach(`no close code: ${code}`);
+  if (!isUtf8(payload.subarray(2))) return { code: CLOSE.notText, message: 'a reason for closing that is no UTF-8' };
   sink.onClose(code, payload.toString('utf8', 2));
   return null;
 }

@@ -83,6 +83,7 @@ it.each<[string, Buffer[], number]>([
   ['a message within another', [serverFrame(OPCODE.text, text(1), false), serverFrame(OPCODE.text, text(1))], 1002],
   ['half a close code', [serverFrame(OPCODE.close, text(1))], 1002],
   ['no close code', [serverFrame(OPCODE.close, Buffer.from([0x03, 0xed]))], 1002],
+  ['a reason that is no UTF-8', [serverFrame(OPCODE.close, Buffer.from([0x03, 0xe8, 0xff]))], 1007],
   ['no UTF-8', [serverFrame(OPCODE.text, Buffer.from([0xff]))], 1007],
   ['a message that is too large', [serverFrame(OPCODE.text, text(1_001)).subarray(0, 10)], 1009],
   ['fragments that are too large', [serverFrame(OPCODE.text, text(600), false), serverFrame(OPCODE.continuation, text(600))], 1009],
@@ -99,6 +100,18 @@ it('has no more room for what is unfinished than it was given', () => {
   expect(room.bytes).toBe(900);
   unfinished?.release();
   expect(room.bytes).toBe(0);
+});
+
+it('gives room back with each message, though no piece ends where a message does', () => {
+  const message = Buffer.concat([serverFrame(OPCODE.text, text(100), false), serverFrame(OPCODE.continuation, text(100))]);
+  const shifted = Buffer.concat([message.subarray(50), message.subarray(0, 50)]);
+  const { heard, room } = hear([message.subarray(0, 50), ...Array(20).fill(shifted)], 1_000, 1_000);
+  expect([heard, room.bytes]).toEqual([Array(20).fill(`message ${text(100)}${text(100)}`), 100]);
+});
+
+it('keeps nothing of empty fragments', () => {
+  const empty = Array(100).fill(serverFrame(OPCODE.continuation, text(0), false));
+  expect(hear([serverFrame(OPCODE.text, text(0), false), ...empty]).unfinished?.fragments).toHaveLength(0);
 });
 
 it('survives rubbish', () => {
