@@ -8,17 +8,21 @@ import { valuesOf } from './summary-metrics.ts';
 import { formatPercent, formatValue } from './units.ts';
 
 export const AUDIENCE = 'ws_audience';
+const SILENCE = 'ws_silence';
 const DELIVERY = 'ws_delivery';
 
 export function audienceRemarks(aggregate: Aggregate, group: string): string[] {
   const heard = select(aggregate, AUDIENCE, { group });
   const late = valuesOf(select(aggregate, DELIVERY, { group }), 0);
-  if (heard?.kind !== 'rate' || heard.total === 0 || late?.kind !== 'trend') return [];
+  const silence = valuesOf(select(aggregate, SILENCE, { group }), 0);
+  if (silence?.kind !== 'trend' || silence.count === 0) return [];
+  if (heard?.kind !== 'rate' || heard.total === 0 || late?.kind !== 'trend')
+    return [`the audience heard no message that fits \`delivery\` (${group})`];
   const error = valuesOf(select(aggregate, METRIC.swarmTimeError, {}), 0);
   const ms = (value: number): string => formatValue(value, 'ms');
   const exact = error?.kind === 'trend' ? `; between nodes times are right to within ${ms(error.max)}` : '';
   const counts = `${heard.pass.toLocaleString('en')} of ${heard.total.toLocaleString('en')}`;
   return [
-    `messages were heard by ${formatPercent(heard.pass / heard.total)} of the audience (${counts}), half within ${ms(late.p50)}, the last after ${ms(late.max)}${exact} (${group})`,
+    `messages were heard by ${formatPercent(heard.pass / heard.total)} of the audience (${counts}), half within ${ms(late.p50)}, the last after ${ms(late.max)}; the longest silence was ${ms(silence.max)}${exact} (${group})`,
   ];
 }

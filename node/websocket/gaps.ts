@@ -63,7 +63,7 @@ export class Gaps {
 
   /** The highest number heard. */
   #count(last: number, number: number): number {
-    for (let missing = last + 1; missing < number; missing++) this.#ratio.add(false);
+    if (number > last + 1) this.#ratio.add(false, number - last - 1);
     return Math.max(last, number);
   }
 }

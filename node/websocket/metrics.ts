@@ -43,8 +43,9 @@ export const websocketMetrics = [
     name: 'ws_audience',
     kind: 'rate',
     unit: 'percent',
-    help: 'share that heard a message, of the listeners who were in when the first of them heard it',
+    help: 'share that heard a message, of the listeners who had got in when it was sent',
   },
+  { name: 'ws_silence', kind: 'trend', unit: 'ms', help: "how long none of a worker's audience heard a new message" },
   { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'from when a WebSocket ping was due until its pong' },
   { name: 'ws_errors', kind: 'counter', unit: 'count', help: 'connections and messages that went wrong', tags: ['cause'] },
   {
@@ -77,6 +78,7 @@ export interface WebsocketSeries {
   readonly delivery: Trend;
   readonly deliveryRatio: Rate;
   readonly audience: Rate;
+  readonly silence: Trend;
   readonly ping: Trend;
   readonly dataSent: Counter;
   readonly dataReceived: Counter;
@@ -98,6 +100,7 @@ export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
     delivery: recorder.trend('ws_delivery'),
     deliveryRatio: recorder.rate('ws_delivery_ratio'),
     audience: recorder.rate('ws_audience'),
+    silence: recorder.trend('ws_silence'),
     ping: recorder.trend('ws_ping'),
     dataSent: recorder.counter('data_sent'),
     dataReceived: recorder.counter('data_received'),

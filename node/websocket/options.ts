@@ -115,6 +115,7 @@ export const sessionFields = {
       sentAt: jsonPathShape.describe('Where it carries ${message.sentAtMs}.'),
       toAll: z.boolean().optional().describe('Everybody in the group is meant to hear each message: ws_audience tells how many did.'),
     })
+    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'toAll needs id, to tell messages apart' })
     .optional()
     .describe('Measures ws_delivery: from when another endpoint was due to send until it arrived here.'),
   ping: durationShape.optional().describe('WebSocket ping at this period; ws_ping measures the answer.'),

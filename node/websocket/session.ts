@@ -43,6 +43,8 @@ export interface SessionInit {
   readonly dueMs: number;
   /** Prefix of this session's message ids, unlike any other session's of the run; null for who sends none. */
   readonly idPrefix: string | null;
+  /** Who has this session, and had those before it. */
+  readonly listener: { seat: number };
 }
 
 /** More bytes waiting for a target that does not read would only measure the generator's memory. */
@@ -50,6 +52,10 @@ const BUFFERED_BYTES_MAX = 1024 * 1024;
 const EXAMPLE_CHARACTERS = 200;
 /** Own messages without an answer that are remembered; the oldest count as unanswered. */
 const PENDING_MAX = 1000;
+/** No two nodes disagree by so much: a time further ahead does not count from T0. */
+const AHEAD_MS_MAX = 60_000;
+/** Of who is not, or not yet, one of an audience. */
+export const NO_SEAT = -1;
 const NO_VALUES: Values = {};
 const NONE_PENDING: ReadonlyMap<number, number> = new Map();
 
@@ -65,6 +71,7 @@ export class Session {
   #captured: Values;
   readonly #openMs: number;
   #isJoined = false;
+  #hasToldNoTime = false;
   #sequence = 0;
   #pingDueMs = Number.NaN;
   #nextPing: TimerEntry | null = null;
@@ -106,7 +113,6 @@ export class Session {
     const { series, clock, compiled, options } = this.#group;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
-    if (this.#isJoined) this.#group.audience?.leave();
     series.sessionDuration.record(nowMs - this.#openMs);
     const enoughMs = hasLeft ? Math.min(compiled.roundTrip?.longest.patienceMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
     const waiting = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= enoughMs);
@@ -152,8 +158,10 @@ export class Session {
   #join(): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
-    const { compiled, audience } = this.#group;
-    audience?.enter();
+    const { compiled, audience, clock } = this.#group;
+    const { listener, idPrefix } = this.#init;
+    if (audience !== null && listener.seat === NO_SEAT) listener.seat = audience.enter(clock.nowMs());
+    if (idPrefix !== null) audience?.speakAs(listener.seat, idPrefix.slice(0, -1));
     this.#init.context.joined();
     for (const message of compiled.helloInside) this.say(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
@@ -291,22 +299,31 @@ export class Session {
   }
 
   #delivered(message: Incoming, nowMs: number): void {
-    const { compiled, series, sentIds } = this.#group;
-    const { context, idPrefix } = this.#init;
+    const { compiled, series, sentIds, audience } = this.#group;
+    const { context, idPrefix, listener } = this.#init;
     const { delivery } = compiled;
     if (delivery === null) return;
     const id = delivery.id === null ? undefined : lookUp(message.json(), delivery.id);
     const idText = id === undefined ? '' : jsonText(id);
     if (idPrefix !== null && idText.startsWith(idPrefix)) return;
-    const sentAtMs = Number(lookUp(message.json(), delivery.sentAt));
-    if (!Number.isFinite(sentAtMs)) return;
+    const sentMs = context.runStartMs + Number(lookUp(message.json(), delivery.sentAt) ?? Number.NaN);
+    // Without `toAll`, `when` may be meant loosely, and hold of messages that carry no time.
+    if (!Number.isFinite(sentMs) && audience === null) return;
+    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#tellNoTime(message);
+    if (audience !== null && (listener.seat === NO_SEAT || !audience.isOwed(listener.seat, sentMs))) return;
     // Between machines the two clocks differ by the error of the swarm time estimate, which may make a fast delivery
     // look negative.
-    series.delivery.record(Math.max(0, nowMs - context.runStartMs - sentAtMs));
+    series.delivery.record(Math.max(0, nowMs - sentMs));
     if (idText === '') return;
-    this.#group.audience?.hear(idText, nowMs);
+    audience?.hear(listener.seat, idText, sentMs, nowMs);
     this.#gaps ??= new Gaps(sentIds, series.deliveryRatio);
     this.#gaps.note(idText);
+  }
+
+  #tellNoTime({ text }: Incoming): void {
+    if (this.#hasToldNoTime) return;
+    this.#hasToldNoTime = true;
+    this.#fail('no-time', `delivery.sentAt finds no \${message.sentAtMs} of this run in ${text.slice(0, EXAMPLE_CHARACTERS)}`);
   }
 
   #fail(cause: string, example: string): void {

@@ -29,7 +29,7 @@ export function createStayingGroup(options: StayingOptions, { recorder, clock, l
     reconnect: options.reconnect,
     compiled,
     series,
-    audience: options.delivery?.toAll === true ? new Audience(series.audience) : null,
+    audience: options.delivery?.toAll === true ? new Audience(series) : null,
     clock,
     reader: new MessageReader(compiled.jsonAfter),
     sentIds: new SentIds(),

@@ -6,7 +6,7 @@ import type { CookieJar } from '../http/cookies.ts';
 import type { Values } from '../plan/template.ts';
 import type { ReconnectOptions } from './options.ts';
 import { reconnectWaitMs } from './reconnect.ts';
-import type { SessionContext } from './session.ts';
+import { NO_SEAT, type SessionContext } from './session.ts';
 import { Visit, type VisitEnd, type VisitGroup, type VisitHost } from './visit.ts';
 
 export interface StayingGroup extends VisitGroup {
@@ -35,6 +35,8 @@ export class Staying implements VisitHost {
   #lost = 0;
   /** The next visit, while it is waited for. */
   #next: TimerEntry | null = null;
+  /** In the group's audience: taken by the first session that gets in, and kept while connections are lost. */
+  seat = NO_SEAT;
 
   constructor(group: StayingGroup, init: StayingInit) {
     this.#group = group;
@@ -57,23 +59,33 @@ export class Staying implements VisitHost {
 
   /** To be called when the endpoint is asked to leave. */
   leave(): void {
+    this.leaveAudience();
     if (this.#next === null) return this.#visit?.leave();
     this.#group.clock.cancel(this.#next);
     this.#next = null;
     this.#init.onOver(false);
   }
 
+  /** No more messages are owed. To be called when the endpoint's life ends without leave(). */
+  leaveAudience(): void {
+    if (this.seat !== NO_SEAT) this.#group.audience?.leave(this.seat, this.#group.clock.nowMs());
+    this.seat = NO_SEAT;
+  }
+
   #connect(dueMs: number): void {
     const { context, captured, cookies, idPrefix } = this.#init;
     const prefix = this.#group.compiled.send === null ? null : `${idPrefix()}${this.#visits++}.`;
-    this.#visit = new Visit(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix }, this);
+    this.#visit = new Visit(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
     this.#visit.begin();
   }
 
   visitEnded(end: VisitEnd): void {
     const { reconnect, clock } = this.#group;
     const { context, onOver } = this.#init;
-    if (end === 'left' || end === 'over') return onOver(false);
+    if (end === 'left' || end === 'over') {
+      this.leaveAudience();
+      return onOver(false);
+    }
     if (reconnect?.resets === true && this.#visit?.hasOpened) this.#lost = 0;
     if (reconnect === undefined || this.#lost >= reconnect.attempts) return onOver(context.leaving === null);
     const waitMs = reconnectWaitMs(reconnect, this.#lost++, context.rng.float);

@@ -199,7 +199,7 @@ it.each([
 
 it('counts what is missing between the numbers of one sender', () => {
   const seen: boolean[] = [];
-  const gaps = new Gaps(new SentIds(), { add: (pass: boolean) => void seen.push(pass) });
+  const gaps = new Gaps(new SentIds(), { add: (pass, count = 1) => void seen.push(...Array(count).fill(pass)) });
   for (const id of ['a.0.5', 'a.0.6', 'b.0.0', 'a.0.9', 'a.0.8', 'odd', 'b.0.1']) gaps.note(id);
   expect(seen.filter((pass) => !pass)).toHaveLength(2);
   expect(seen.filter((pass) => pass)).toHaveLength(7);

@@ -1,12 +1,11 @@
-// Parts of the websocket type that compute: waits between connections, addresses that connections go out from, how many
-// of an audience heard a message, and what held connections need of a machine.
+// Parts of the websocket type that compute: waits between connections, addresses that connections go out from, and what
+// held connections need of a machine.
 
 import { expect, it } from 'vitest';
 import { heldLines, heldPlan } from '../../node/commands/parts/held-view.ts';
 import { workersToHold } from '../../node/plan/held-connections.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import type { ValidLoad } from '../../node/plan/scenario-types.ts';
-import { Audience } from '../../node/websocket/audience.ts';
 import { reconnectWaitMs } from '../../node/websocket/reconnect.ts';
 import { loopbackAddresses, SourceAddresses } from '../../node/websocket/source-addresses.ts';
 import { scenarioOf } from '../support/scenarios.ts';
@@ -42,23 +41,6 @@ it('goes out from one address as long as few go out, and passes by those without
   sources.release(2);
   expect(sources.take()).toBe(2);
   expect(new Set([...loopbackAddresses(4711), ...loopbackAddresses(4712)]).size).toBe(16);
-});
-
-it('counts who heard a message of those who were in', () => {
-  const counts = { true: 0, false: 0 };
-  const add = (pass: boolean, count = 1): void => {
-    counts[`${pass}`] += count;
-  };
-  const audience = new Audience({ add });
-  for (let listener = 0; listener < 5; listener++) audience.enter();
-  for (const id of ['a.1', 'a.1', 'a.2', 'a.1', 'a.1', 'a.2', 'a.1']) audience.hear(id, 1000);
-  audience.settle(5_000);
-  expect(counts).toEqual({ true: 0, false: 0 });
-  audience.settle(11_000);
-  expect(counts).toEqual({ true: 7, false: 3 });
-  audience.hear('a.3', 12_000);
-  for (let listener = 0; listener < 5; listener++) audience.leave();
-  expect(counts).toEqual({ true: 8, false: 7 });
 });
 
 it('knows how many workers hold so many connections, each shard as a whole', () => {

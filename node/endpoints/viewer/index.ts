@@ -67,7 +67,10 @@ async function prepare({ options, recorder, clock, admitTarget, scenarioFolder }
   };
   return {
     create: (context) => new Viewer(group, context),
-    flush: () => audience.count(),
+    flush() {
+      audience.count();
+      group.staying?.audience?.settle(clock.nowMs());
+    },
     close: audience.transport.close,
   };
 }

@@ -62,6 +62,7 @@ export class Viewer implements Endpoint {
       caller.leaveBy(clock.nowMs() + context.graceMs * AFTER_SHARE);
       await performSteps(after, { caller, clock, context, dueMs: clock.nowMs(), place: 'after' });
     } finally {
+      this.#staying?.leaveAudience();
       caller.release();
     }
   }

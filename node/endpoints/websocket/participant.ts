@@ -67,6 +67,7 @@ export class Participant implements Endpoint {
     const { values, endpointIndex, lifeIndex } = context;
     return new Promise((resolve) => {
       const onOver = (isThrownOut: boolean): void => {
+        this.#staying?.leaveAudience();
         if (isThrownOut) context.thrownOut();
         resolve();
       };

@@ -1,0 +1,120 @@
+// What listeners make of what a server does, on connections that the test plays and a clock that it turns: who is owed a
+// message, and when a connection is as good as lost.
+
+import { expect, it } from 'vitest';
+import { optionsShape } from '../../node/endpoints/websocket/options.ts';
+import { loadLink } from '../../node/http/link.ts';
+import type { Recorder } from '../../node/report/stats-types.ts';
+import type { Connect, ConnectionListener } from '../../node/websocket/connection.ts';
+import type { SessionContext } from '../../node/websocket/session.ts';
+import { Staying } from '../../node/websocket/staying.ts';
+import { createStayingGroup } from '../../node/websocket/staying-group.ts';
+import { TurnedClock } from '../support/turned-clock.ts';
+
+/** The server's end of a connection. */
+interface Line {
+  readonly listener: ConnectionListener;
+  readonly headers: readonly string[];
+  readonly got: unknown[];
+}
+
+function stage(behavior: object) {
+  const clock = new TurnedClock(0);
+  const samples: Record<string, number[]> = {};
+  const note = (name: string) => (value: number) => {
+    samples[name] = [...(samples[name] ?? []), value];
+  };
+  const recorder: Recorder = {
+    trend: (name) => ({ record: note(name) }),
+    counter: (name) => ({ add: note(name) }),
+    gauge: (name) => ({ set: note(name), add: note(name) }),
+    rate: (name) => ({ add: (pass, count = 1) => note(`${name} ${pass}`)(count) }),
+  };
+  const lines: Line[] = [];
+  const connect: Connect = ({ headers }, listener) => {
+    const got: unknown[] = [];
+    const send = (data?: unknown): void => void got.push(data);
+    lines.push({ listener, headers, got });
+    clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs()));
+    return { missing: '', isConnecting: false, isOpen: true, bufferedBytes: 0, send, ping: send, close() {}, destroy() {} };
+  };
+  const options = optionsShape.parse({ url: 'ws://127.0.0.1/', ...behavior });
+  const link = loadLink(options, () => Buffer.alloc(0));
+  const group = { ...createStayingGroup(options, { recorder, clock, link, admitTarget() {} }), connect };
+  const causes: string[] = [];
+  const fail = (cause: string): void => void causes.push(cause);
+  const context = { values: {}, rng: { float: () => 0.5 }, leaving: null, graceMs: 0, runStartMs: 0, fail, broken: fail, joined() {} };
+  const people: Staying[] = [];
+  const tell = (line: number, text: string): void => lines[line]?.listener.onMessage(Buffer.from(text), clock.nowMs());
+  return {
+    clock,
+    samples,
+    lines,
+    causes,
+    people,
+    tell,
+    async come(count = 1) {
+      for (let index = 0; index < count; index++) {
+        const prefix = `p${people.length}.`;
+        const init = { context: context as unknown as SessionContext, captured: {}, cookies: null, idPrefix: () => prefix, onOver() {} };
+        people.push(new Staying(group, init));
+        people.at(-1)?.connectAt(clock.nowMs());
+      }
+      await clock.turn(0);
+    },
+    cast(to: readonly number[], id: string, at: unknown = clock.nowMs()) {
+      for (const line of to) tell(line, JSON.stringify({ id, at }));
+    },
+    lose: (line: number) => lines[line]?.listener.onClosed({ code: 1006, example: '' }),
+    /** Heard and missed, when patience is over. */
+    async judged(): Promise<number[]> {
+      await clock.turn(11_000);
+      group.audience?.settle(clock.nowMs());
+      return [true, false].map((pass) => (samples[`ws_audience ${pass}`] ?? []).reduce((sum, each) => sum + each, 0));
+    },
+  };
+}
+
+const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true };
+
+it.each<[string, (on: ReturnType<typeof stage>) => unknown, number[]]>([
+  ['who hears twice makes up for nobody', (on) => on.cast([0, 0, 1], 'a.1'), [2, 1]],
+  ['what nobody heard is missed by all', (on) => ['a.1', 'a.4'].map((id) => on.cast([0, 1, 2], id)), [6, 6]],
+  ['what comes out of order is heard', (on) => ['a.1', 'a.3', 'a.2'].map((id) => on.cast([0, 1, 2], id)), [9, 0]],
+  ['ids may end in a time', (on) => ['a.1', 'a.1700000000000'].map((id) => on.cast([0, 1, 2], id)), [6, 0]],
+  ['who lost its connection misses', (on) => [on.lose(0), on.cast([1, 2], 'a.1')], [2, 1]],
+  [
+    'what is made up for is heard',
+    async (on) => [on.lose(0), on.cast([1, 2], 'a.1'), await on.clock.turn(2000), on.cast([3], 'a.1', 0)],
+    [3, 0],
+  ],
+  ['who leaves at that moment misses nothing', (on) => [on.cast([1, 2], 'a.1'), on.people[0]?.leave()], [2, 0]],
+  ['who leaves later has missed', async (on) => [on.cast([1, 2], 'a.1'), await on.clock.turn(2000), on.people[0]?.leave()], [2, 1]],
+  ['too late is one miss', async (on) => [on.cast([1, 2], 'a.1'), await on.judged(), on.cast([0], 'a.1', 0)], [2, 1]],
+  ['history is owed to nobody', (on) => on.cast([0], 'a.1', -5000), [0, 0]],
+  ['an own message is not owed', (on) => on.cast([0, 1, 2], 'p0.0.0'), [2, 0]],
+])('of an audience of three, %s', async (_name, story, counts) => {
+  const on = stage({ delivery, reconnect: { wait: '1s' }, send: { rate: 0.001, text: 'here' } });
+  await on.come(3);
+  await story(on);
+  expect(await on.judged()).toEqual(counts);
+});
+
+it('measures the silence after the last message', async () => {
+  const on = stage({ delivery });
+  await on.come();
+  await on.clock.turn(1000);
+  on.cast([0], 'a.1');
+  await on.clock.turn(30_000);
+  on.people[0]?.leave();
+  expect(on.samples.ws_silence).toEqual([1000, 30_000]);
+});
+
+it.each([1_700_000_000_000, null, 'noon'])('takes %s for no time of the run, and says so once', async (at) => {
+  const on = stage({ delivery });
+  await on.come();
+  on.cast([0, 0], 'a.1', at);
+  expect([on.causes, on.samples.ws_delivery]).toEqual([['no-time'], undefined]);
+});
+
+it('refuses toAll without id', () => expect(() => stage({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
