@@ -24,6 +24,8 @@ export interface Message {
   readonly template: Template;
   /** Its text is the base64 of what is sent. */
   readonly isBinary: boolean;
+  /** It has names of MESSAGE_NAMES. */
+  readonly isNumbered: boolean;
 }
 
 export interface Reply {
@@ -47,6 +49,10 @@ export interface CompiledWebsocket {
   readonly jsonAfter: string;
   /** Conditions refer to values of the endpoint, which are made only then. */
   readonly needsValues: boolean;
+  /** Some message needs an id. */
+  readonly needsIds: boolean;
+  /** By this text a server ends the session and leaves the connection open. */
+  readonly dismissal: string | null;
   readonly joinedWhen: Matcher | null;
   readonly failWhen: Matcher | null;
   readonly send: { readonly message: Message; readonly size: number; readonly intervalMs: number } | null;
@@ -67,6 +73,8 @@ export function compileWebsocket(written: ConnectionOptions & SessionOptions): C
     subprotocols,
     jsonAfter,
     needsValues: areNamed([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
+    needsIds: send !== undefined || [...written.hello, ...replies, ...written.goodbye].some(hasMessageNames),
+    dismissal: options.dismissal,
     replies: replies.map(({ when, after = null, captures = {}, ...payload }) => ({
       after,
       when: compileCondition(when),
@@ -98,20 +106,25 @@ export function compileWebsocket(written: ConnectionOptions & SessionOptions): C
   };
 }
 
-function messageOf({ json, text, base64 }: Payload, jsonAfter: string): Message {
-  if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true };
-  if (text !== undefined) return { template: compileTemplate(text), isBinary: false };
-  return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonAfter), isBinary: false };
+const hasMessageNames = ({ json, text, base64 }: Payload): boolean => /\$\{\s*message\./.test(text ?? base64 ?? JSON.stringify(json ?? ''));
+
+function messageOf(payload: Payload, jsonAfter: string): Message {
+  const { json, text, base64 } = payload;
+  const isNumbered = hasMessageNames(payload);
+  if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true, isNumbered };
+  if (text !== undefined) return { template: compileTemplate(text), isBinary: false, isNumbered };
+  return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonAfter), isBinary: false, isNumbered };
 }
 
 /** All parts that are given must hold. `json` alone asks whether something is there. */
-function compileCondition({ json, equals, not, contains }: Condition): Matcher {
+function compileCondition({ json, equals, not, contains, startsWith }: Condition): Matcher {
   const path = json === undefined ? null : pathOf(json);
   // A whole message is text.
   const compile = (wanted: Scalar): Comparison => compileComparison(path === null ? String(wanted) : wanted);
   const isWanted = equals === undefined ? null : compile(equals);
   const isUnwanted = not === undefined ? null : compile(not);
   return (message, values, captured) => {
+    if (startsWith !== undefined && !message.text.startsWith(startsWith)) return false;
     if (contains !== undefined && !message.text.includes(contains)) return false;
     const found = path === null ? message.text : lookUp(message.json(), path);
     if (found === undefined) return false;

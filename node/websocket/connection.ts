@@ -4,6 +4,7 @@
 // words for it are here.
 
 import type { Clock } from '../base/clock.ts';
+import type { CookieFields } from '../http/cookies.ts';
 import type { Link } from '../http/link.ts';
 import type { ConnectionOptions } from './options.ts';
 
@@ -27,11 +28,11 @@ export interface ConnectionInit {
  * nothing after destroy(). `atMs`: when it came to this machine, in the clock's time.
  */
 export interface ConnectionListener {
-  readonly onOpen: (atMs: number) => void;
+  readonly onOpen: (atMs: number, answer: CookieFields) => void;
   readonly onRefused: (refusal: Refusal) => void;
   /** `data` is valid during the call only. */
   readonly onMessage: (data: Buffer, atMs: number) => void;
-  readonly onPong: (atMs: number) => void;
+  readonly onPong: (data: Buffer, atMs: number) => void;
   readonly onClosed: (closed: Closed) => void;
 }
 
@@ -59,7 +60,7 @@ export interface Connection {
   readonly bufferedBytes: number;
   /** Text, or bytes as a binary message. */
   readonly send: (data: string | Buffer) => void;
-  readonly ping: () => void;
+  readonly ping: (data: Buffer) => void;
   /** Politely; `onClosed` tells when the other side has agreed. */
   readonly close: (code: number) => void;
   readonly destroy: () => void;

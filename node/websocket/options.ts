@@ -18,8 +18,9 @@ export const conditionShape = z
       .describe('The value at `json`, or the whole message; text may hold ${...}.'),
     not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('The same, and it is another one.'),
     contains: z.string().optional().describe('Text that the message contains.'),
+    startsWith: z.string().optional().describe('Text that the message begins with.'),
   })
-  .refine((condition) => Object.keys(condition).length > 0, { message: 'say json, equals, not or contains' });
+  .refine((condition) => Object.keys(condition).length > 0, { message: 'say json, equals, not, contains or startsWith' });
 
 const payloadFields = {
   json: jsonShape.optional(),
@@ -119,6 +120,7 @@ export const sessionFields = {
     .optional()
     .describe('Measures ws_delivery: from when another endpoint was due to send until it arrived here.'),
   ping: durationShape.optional().describe('WebSocket ping at this period; ws_ping measures the answer.'),
+  silenceMax: durationShape.optional().describe('Without a message or pong for so long, the connection is given up as lost.'),
   goodbye: z.array(payloadShape).max(20).default([]).describe('Sent before leaving.'),
 };
 

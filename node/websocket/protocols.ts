@@ -11,6 +11,7 @@ type Known = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
   /** Gets a client in; one of the scenario's own, with a token in it, takes its place. */
   readonly opening: Payload;
   readonly isOpening: (message: Payload) => boolean;
+  readonly dismissal?: string;
 };
 
 /** Engine.IO wants to be told which of its transports this is. */
@@ -21,37 +22,50 @@ function socketIoUrl(url: string): string {
   return `${path}?${query === undefined ? '' : `${query}&`}EIO=4&transport=websocket`;
 }
 
-const protocols: Readonly<Record<NonNullable<Options['protocol']>, Known>> = {
-  'socket.io': {
-    jsonAfter: '42',
+/** Every packet of a namespace names it after its kind, as the opening does: `40/live,`. */
+function socketIo({ hello }: Options): Known {
+  const isOpening = ({ text = '' }: Payload): boolean => text.startsWith('40');
+  const name = /^40(\/[^,]+)/.exec(hello.find(isOpening)?.text ?? '')?.[1];
+  // One that differs between endpoints is the scenario's to write into its messages.
+  const namespace = name === undefined || name.includes('${') ? '' : `${name},`;
+  return {
+    jsonAfter: `42${namespace}`,
     opening: { text: '40' },
-    isOpening: ({ text = '' }) => text.startsWith('40'),
-    joinedWhen: { contains: '40{' },
-    failWhen: { contains: '44{' },
+    isOpening,
+    joinedWhen: { startsWith: `40${namespace}` },
+    failWhen: { startsWith: '44' },
+    dismissal: `41${namespace}`,
     replies: [{ when: { equals: '2' }, text: '3' }],
-  },
-  'graphql-ws': {
+  };
+}
+
+const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Options) => Known>> = {
+  'socket.io': socketIo,
+  'graphql-ws': () => ({
     subprotocols: ['graphql-transport-ws'],
     opening: { json: { type: 'connection_init' } },
     isOpening: ({ json }) => (json as { type?: unknown } | undefined)?.type === 'connection_init',
     joinedWhen: { json: '$.type', equals: 'connection_ack' },
     failWhen: { json: '$.type', equals: 'error' },
     replies: [{ when: { json: '$.type', equals: 'ping' }, json: { type: 'pong' } }],
-  },
+  }),
 };
 
 export type WithProtocol<T> = T & {
   /** Said when the endpoint is in. */
   readonly helloInside: Options['hello'];
+  readonly dismissal: string | null;
 };
 
 /** The options with what the protocol adds to them. */
 export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
-  if (options.protocol === undefined) return { ...options, helloInside: [] };
-  const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonAfter } = protocols[options.protocol];
+  if (options.protocol === undefined) return { ...options, helloInside: [], dismissal: null };
+  const known = protocols[options.protocol](options);
+  const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonAfter, dismissal = null } = known;
   const own = options.hello.filter(isOpening);
   return {
     ...options,
+    dismissal,
     joinedWhen: options.joinedWhen ?? joinedWhen,
     failWhen: options.failWhen ?? failWhen,
     jsonAfter: options.jsonAfter ?? jsonAfter,

@@ -49,6 +49,8 @@ export interface SessionInit {
 
 /** More bytes waiting for a target that does not read would only measure the generator's memory. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** A ping carries when it was due, and its pong brings that back (RFC 6455, 5.5.3): it may come after the next ping. */
+const STAMP_BYTES = 8;
 const EXAMPLE_CHARACTERS = 200;
 /** Own messages without an answer that are remembered; the oldest count as unanswered. */
 const PENDING_MAX = 1000;
@@ -73,6 +75,8 @@ export class Session {
   #isJoined = false;
   #hasToldNoTime = false;
   #sequence = 0;
+  /** Messages outside the schedule are counted apart, and so leave no gaps in its numbers. */
+  #asides = 0;
   #pingDueMs = Number.NaN;
   #nextPing: TimerEntry | null = null;
   /** When the last answer to an own message came. */
@@ -134,12 +138,30 @@ export class Session {
   }
 
   say(message: Message): void {
-    const text = this.#textOf(message);
+    const text = this.#asideOf(message, this.#group.clock.nowMs());
     if (text !== undefined) this.#transmit(text, message.isBinary);
   }
 
+  /** The text of a greeting, reply or goodbye. */
+  #asideOf(message: Message, dueMs: number): string | undefined {
+    if (!message.isNumbered) return this.#textOf(message, this.#captured);
+    const sequence = this.#asides++;
+    return this.#textOf(message, this.#namesOf(`a${sequence}`, sequence, dueMs));
+  }
+
+  #namesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
+    const { context, idPrefix } = this.#init;
+    return {
+      ...this.#captured,
+      'message.id': `${idPrefix}${id}`,
+      'message.seq': String(sequence),
+      'message.sentAtMs': (dueMs - context.runStartMs).toFixed(3),
+      'message.padding': '',
+    };
+  }
+
   /** Undefined, and told, when a name in it has no value. */
-  #textOf({ template }: Message, local: Values = this.#captured): string | undefined {
+  #textOf({ template }: Message, local: Values): string | undefined {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
     const text = template.render(context.values, local);
@@ -182,7 +204,6 @@ export class Session {
 
   #sendDue(send: NonNullable<CompiledWebsocket['send']>, dueMs: number): void {
     const { clock, options, series, compiled } = this.#group;
-    const { context, idPrefix } = this.#init;
     const isLate = clock.nowMs() - dueMs > (options.send?.behindMax ?? 0);
     const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
     if (isLate || isBlocked) {
@@ -191,13 +212,7 @@ export class Session {
       return;
     }
     const sequence = this.#sequence++;
-    const local: Record<string, string> = {
-      ...this.#captured,
-      'message.id': `${idPrefix}${sequence}`,
-      'message.seq': String(sequence),
-      'message.sentAtMs': (dueMs - context.runStartMs).toFixed(3),
-      'message.padding': '',
-    };
+    const local = this.#namesOf(String(sequence), sequence, dueMs);
     let text = this.#textOf(send.message, local);
     if (text !== undefined && send.size > 0) {
       local['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
@@ -227,16 +242,20 @@ export class Session {
       if (!this.isOpen) return;
       if (!Number.isNaN(this.#pingDueMs)) this.#fail('no-pong', `no pong within ${periodMs} ms`);
       this.#pingDueMs = dueMs;
-      this.#connection.ping();
+      const stamp = Buffer.allocUnsafe(STAMP_BYTES);
+      stamp.writeDoubleBE(dueMs);
+      this.#connection.ping(stamp);
       this.#pingAt(dueMs + periodMs, periodMs);
     });
   }
 
   /** `atMs`: when it came, here and below. */
-  pong(atMs: number): void {
+  pong(data: Buffer, atMs: number): void {
     if (Number.isNaN(this.#pingDueMs)) return;
-    this.#group.series.ping.record(Math.max(0, atMs - this.#pingDueMs));
-    this.#pingDueMs = Number.NaN;
+    const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
+    if (!(dueMs >= this.#openMs && dueMs <= this.#pingDueMs)) return;
+    this.#group.series.ping.record(Math.max(0, atMs - dueMs));
+    if (dueMs === this.#pingDueMs) this.#pingDueMs = Number.NaN;
   }
 
   receive(data: Buffer, atMs: number): void {
@@ -267,13 +286,15 @@ export class Session {
           .filter(([, value]) => value !== undefined);
         this.#captured = { ...this.#captured, ...Object.fromEntries(found.map(([name, value]) => [name, jsonText(value)])) };
       }
-      const text = answer === null ? undefined : this.#textOf(answer);
-      if (answer === null || text === undefined) continue;
+      if (answer === null) continue;
+      const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
+      const text = this.#asideOf(answer, dueMs);
+      if (text === undefined) continue;
       const send = (): void => {
         if (this.#connection.isOpen) this.#transmit(text, answer.isBinary);
       };
       if (after === null) send();
-      else clock.until(clock.nowMs() + drawThinkMs(after, context.rng.float), context.signal).then((how) => how === 'due' && send());
+      else clock.until(dueMs, context.signal).then((how) => how === 'due' && send());
     }
   }
 

@@ -2,7 +2,7 @@
 // it leaves or there is nothing to come back to.
 
 import type { TimerEntry } from '../base/clock.ts';
-import type { CookieJar } from '../http/cookies.ts';
+import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Values } from '../plan/template.ts';
 import type { ReconnectOptions } from './options.ts';
 import { reconnectWaitMs } from './reconnect.ts';
@@ -29,6 +29,7 @@ export interface StayingInit {
 export class Staying implements VisitHost {
   readonly #group: StayingGroup;
   readonly #init: StayingInit;
+  #cookies: CookieJar | null;
   #visit: Visit | null = null;
   #visits = 0;
   /** Connections lost or refused, one after the other. */
@@ -41,6 +42,7 @@ export class Staying implements VisitHost {
   constructor(group: StayingGroup, init: StayingInit) {
     this.#group = group;
     this.#init = init;
+    this.#cookies = init.cookies;
   }
 
   get hasBegun(): boolean {
@@ -73,10 +75,16 @@ export class Staying implements VisitHost {
   }
 
   #connect(dueMs: number): void {
-    const { context, captured, cookies, idPrefix } = this.#init;
-    const prefix = this.#group.compiled.send === null ? null : `${idPrefix()}${this.#visits++}.`;
+    const { context, captured, idPrefix } = this.#init;
+    const cookies = this.#cookies;
+    const prefix = this.#group.compiled.needsIds ? `${idPrefix()}${this.#visits++}.` : null;
     this.#visit = new Visit(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
     this.#visit.begin();
+  }
+
+  cookieJar(): CookieJar | null {
+    if (this.#group.reconnect !== undefined) this.#cookies ??= createCookieJar();
+    return this.#cookies;
   }
 
   visitEnded(end: VisitEnd): void {

@@ -98,8 +98,8 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     if (typeof data === 'string') this.#write(OPCODE.text, Buffer.from(data, 'utf8'));
     else this.#write(OPCODE.binary, data);
   }
-  ping(): void {
-    this.#write(OPCODE.ping, NOTHING);
+  ping(data: Buffer): void {
+    this.#write(OPCODE.ping, data);
   }
   close(code: number): void {
     this.#sayClose(code);
@@ -140,7 +140,7 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     if (refusal !== null || typeof answer === 'string') return this.#refuse(refusal ?? CLOSED_EARLY);
     this.#opening = null;
     this.#dropLimit();
-    this.#listener.onOpen(this.#atMs);
+    this.#listener.onOpen(this.#atMs, answer.fields.all());
     if (all.length > answer.length && !this.#isOver) this.#read(all.subarray(answer.length));
   }
 
@@ -158,8 +158,8 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
   onPing(data: Buffer): void {
     this.#write(OPCODE.pong, data);
   }
-  onPong(): void {
-    this.#listener.onPong(this.#atMs);
+  onPong(data: Buffer): void {
+    this.#listener.onPong(data, this.#atMs);
   }
   onClose(code: number, reason: string): void {
     this.#sayClose(code);
@@ -204,8 +204,6 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     this.#limit = null;
   }
 }
-
-const NOTHING = Buffer.alloc(0);
 
 const masks = new Uint32Array(1024);
 let masksLeft = 0;

@@ -3,8 +3,9 @@
 // nobody asked for are counted with their cause. Whether to come back is the endpoint type's decision.
 
 import type { TimerEntry } from '../base/clock.ts';
-import { type CookieJar, withCookies } from '../http/cookies.ts';
+import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
+import type { Place } from '../http/types.ts';
 import { splitUrl } from '../http/url.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
 import type { Closed, Connect, Connection, ConnectionListener, Refusal } from './connection.ts';
@@ -27,6 +28,8 @@ export interface VisitInit extends SessionInit {
 export type VisitEnd = 'left' | 'over' | 'lost' | 'refused';
 
 export interface VisitHost {
+  /** For what the answer to the upgrade sets; null when nothing would ever send it back. */
+  readonly cookieJar: () => CookieJar | null;
   /** Once, and never within begin(). */
   readonly visitEnded: (end: VisitEnd) => void;
 }
@@ -37,6 +40,9 @@ export const CLOSE_SHARE = 0.5;
 /** A target that has not let an endpoint in for so long owed it an answer. */
 const HANDSHAKE_MS_ENOUGH = 2_000;
 
+/** Cookies know hosts and no schemes: those of http://host go to ws://host. */
+const placeOf = (url: string): Place => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
+
 /** A class without promises: tens of thousands of these wait for something to happen. */
 export class Visit implements ConnectionListener {
   readonly #group: VisitGroup;
@@ -46,6 +52,10 @@ export class Visit implements ConnectionListener {
   #session: Session | null = null;
   /** The latest moment to join by, and after that to have said goodbye. */
   #limit: TimerEntry | null = null;
+  /** Until the connection is open. */
+  #url = '';
+  /** With `silenceMax`: when something came last, and the next look at that. */
+  #silence: { heardMs: number; look: TimerEntry } | null = null;
   #hasFailed = false;
   #isOver = false;
   /** After `refused`: the least to wait before another visit, as the target asked. */
@@ -99,21 +109,41 @@ export class Visit implements ConnectionListener {
     this.#end('refused');
   }
 
-  onOpen(atMs: number): void {
+  onOpen(atMs: number, answer: CookieFields): void {
     const { series, compiled, options, clock } = this.#group;
     series.connectFailed.add(false);
+    if (answer['set-cookie'] !== undefined) this.#host.cookieJar()?.take(placeOf(this.#url), answer, atMs);
+    this.#url = '';
+    if (options.silenceMax !== undefined) this.#watchSilence(atMs, options.silenceMax);
     this.#session = new Session(this.#group, this.#init, this.#connection as Connection, atMs);
     if (compiled.joinedWhen !== null) this.#limitAt(clock.nowMs() + options.joinTimeout, () => this.#joinedByNow());
     this.#session.begin();
   }
 
   onMessage(data: Buffer, atMs: number): void {
+    if (this.#silence !== null) this.#silence.heardMs = atMs;
     this.#session?.receive(data, atMs);
+    const { dismissal } = this.#group.compiled;
+    if (data.length === dismissal?.length && data.toString() === dismissal) {
+      this.#connection?.close(this.#group.options.closeCode);
+      return this.onClosed({ code: 1000, example: `the target ended the session (${dismissal})` });
+    }
     if (this.#limit !== null && this.#session?.isJoined && this.#init.context.leaving === null) this.#limitAt(null);
   }
 
-  onPong(atMs: number): void {
-    this.#session?.pong(atMs);
+  onPong(data: Buffer, atMs: number): void {
+    if (this.#silence !== null) this.#silence.heardMs = atMs;
+    this.#session?.pong(data, atMs);
+  }
+
+  #watchSilence(heardMs: number, silenceMsMax: number): void {
+    const look = this.#group.clock.at(heardMs + silenceMsMax, () => {
+      if (this.#silence === null || this.#init.context.leaving !== null) return;
+      if (this.#silence.heardMs > heardMs) return this.#watchSilence(this.#silence.heardMs, silenceMsMax);
+      this.#fail('silent', `we closed: no message or pong for ${silenceMsMax} ms`);
+      this.#end('lost');
+    });
+    this.#silence = { heardMs, look };
   }
 
   onClosed({ code, example, isOutOfRoom }: Closed): void {
@@ -142,6 +172,7 @@ export class Visit implements ConnectionListener {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#limitAt(null);
+    if (this.#silence !== null) this.#group.clock.cancel(this.#silence.look);
     this.#connection?.destroy();
     this.#session?.close(end === 'left');
     this.#host.visitEnded(end);
@@ -158,9 +189,8 @@ export class Visit implements ConnectionListener {
     }
     try {
       admitTarget(url);
-      // Cookies know hosts and no schemes: those of http://host go to ws://host.
-      const place = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
-      const headers = cookies === null ? fields : withCookies(fields, place, cookies, this.#group.clock.nowMs());
+      this.#url = url;
+      const headers = cookies === null ? fields : withCookies(fields, placeOf(url), cookies, this.#group.clock.nowMs());
       return connect({ url, headers }, this);
     } catch (error) {
       context.broken((error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request', (error as Error).message);

@@ -61,11 +61,13 @@ export class WsConnection implements Connection {
     });
     // A greeting may come in the same packet as the answer to the upgrade.
     this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
-    this.#socket.on('pong', () => this.#isOver || listener.onPong(clock.nowMs()));
-    this.#socket.once('open', () => {
-      this.#hasOpened = true;
-      if (!this.#isOver) listener.onOpen(clock.nowMs());
-    });
+    this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
+    this.#socket.once('upgrade', (answer) =>
+      this.#socket.once('open', () => {
+        this.#hasOpened = true;
+        if (!this.#isOver) listener.onOpen(clock.nowMs(), answer.headers);
+      }),
+    );
     this.#listenForEnds();
   }
 
@@ -125,8 +127,8 @@ export class WsConnection implements Connection {
   send(data: string | Buffer): void {
     this.#socket.send(data);
   }
-  ping(): void {
-    this.#socket.ping();
+  ping(data: Buffer): void {
+    this.#socket.ping(data);
   }
   close(code: number): void {
     this.#socket.close(code);

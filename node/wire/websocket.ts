@@ -13,7 +13,7 @@ export interface FrameSink {
   /** Bytes are valid during the call only, here and below. */
   readonly onMessage: (data: Buffer) => void;
   readonly onPing: (data: Buffer) => void;
-  readonly onPong: () => void;
+  readonly onPong: (data: Buffer) => void;
   /** The last that is read. */
   readonly onClose: (code: number, reason: string) => void;
   /** Nothing more is wanted. */
@@ -198,7 +198,7 @@ function takeFrame(first: number, payload: Buffer, before: Unfinished | null, re
   const opcode = first & 15;
   const isFinal = (first & 0x80) !== 0;
   if (opcode === OPCODE.ping) sink.onPing(payload);
-  else if (opcode === OPCODE.pong) sink.onPong();
+  else if (opcode === OPCODE.pong) sink.onPong(payload);
   else if (opcode === OPCODE.close) return takeClose(payload, sink) ?? before;
   else return takeData(opcode, isFinal, payload, before, reading);
   return before;

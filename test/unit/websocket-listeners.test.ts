@@ -35,7 +35,7 @@ function stage(behavior: object) {
     const got: unknown[] = [];
     const send = (data?: unknown): void => void got.push(data);
     lines.push({ listener, headers, got });
-    clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs()));
+    clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }));
     return { missing: '', isConnecting: false, isOpen: true, bufferedBytes: 0, send, ping: send, close() {}, destroy() {} };
   };
   const options = optionsShape.parse({ url: 'ws://127.0.0.1/', ...behavior });
@@ -118,3 +118,40 @@ it.each([1_700_000_000_000, null, 'noon'])('takes %s for no time of the run, and
 });
 
 it('refuses toAll without id', () => expect(() => stage({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
+
+it.each(['', '/live,'])('tells the packets of Socket.IO by their beginning, in the namespace "%s"', async (namespace) => {
+  const on = stage({ protocol: 'socket.io', hello: [{ text: `40${namespace}` }, { json: ['join'] }] });
+  await on.come();
+  on.tell(0, `40${namespace}{"sid":"s"}`);
+  on.tell(0, `42${namespace}["chat","44{"]`);
+  expect([on.lines[0]?.got, on.causes]).toEqual([[`40${namespace}`, `42${namespace}["join"]`], []]);
+  on.tell(0, `41${namespace}`);
+  expect(on.causes).toEqual(['closed-1000']);
+});
+
+it('gives a reply an id, and the time at which it is due', async () => {
+  const on = stage({ replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }] });
+  await on.come();
+  on.tell(0, 'poll');
+  await on.clock.turn(2000);
+  expect(on.lines[0]?.got).toEqual(['p0.0.a0 2000.000']);
+});
+
+it('measures a late pong from its own ping', async () => {
+  const on = stage({ ping: '1s' });
+  await on.come();
+  await on.clock.turn(2200);
+  on.lines[0]?.listener.onPong(on.lines[0].got[0] as Buffer, 2200);
+  expect(on.samples.ws_ping).toEqual([1200]);
+});
+
+it('gives a silent connection up, and comes back with the cookie of its upgrade', async () => {
+  const on = stage({ silenceMax: '5s', reconnect: { wait: '1s' } });
+  await on.come();
+  await on.clock.turn(4000);
+  on.tell(0, 'still here');
+  await on.clock.turn(4999);
+  expect(on.causes).toEqual([]);
+  await on.clock.turn(1001);
+  expect([on.causes, on.lines[1]?.headers]).toEqual([['silent'], ['cookie', 'server=7']]);
+});
