@@ -3,7 +3,12 @@
 // workers by it, and `plan` says it before the run. The limits themselves come from outside.
 
 import type { Shard } from './plan-types.ts';
-import type { ValidScenario } from './scenario-types.ts';
+import type { HeldConnections, ValidScenario } from './scenario-types.ts';
+
+/** Of endpoints whose connections do not all go to their first target. */
+export interface HeldAtPlaces extends HeldConnections {
+  readonly places?: readonly (HeldConnections & { readonly url: string })[];
+}
 
 /** Of a node: a process each, with a hundred megabytes of its own. */
 export const WORKERS_MAX = 256;

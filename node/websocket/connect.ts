@@ -5,6 +5,7 @@ import type { Clock } from '../base/clock.ts';
 import { linuxCalls } from '../media/udp-linux-calls.ts';
 import type { Room } from '../wire/websocket.ts';
 import type { Connect, ConnectionGroup } from './connection.ts';
+import { Dialler } from './dial-linux.ts';
 import type { ConnectionOptions, SessionOptions } from './options.ts';
 import type { Streams } from './stream.ts';
 import { LinuxStreams } from './stream-linux.ts';
@@ -37,7 +38,7 @@ function sharedBy(clock: Clock): Shared {
   let found = shared.get(clock);
   if (found === undefined) {
     const calls = linuxCalls();
-    const secure = new NodeStreams(clock.nowMs);
+    const secure = new NodeStreams(clock.nowMs, calls === null ? null : new Dialler(calls));
     found = { plain: calls === null ? secure : new LinuxStreams(calls, clock), secure, room: { bytes: 0, bytesMax: ROOM_BYTES } };
     shared.set(clock, found);
   }

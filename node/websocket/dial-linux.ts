@@ -33,13 +33,19 @@ export interface Way {
   readonly source: number;
 }
 
+interface Sources {
+  readonly sources: SourceAddresses;
+  /** All addresses are among them. */
+  readonly found: Promise<void>;
+}
+
 const VALUE_AT = SOCKADDR_BYTES;
 
 export class Dialler {
   readonly #calls: LinuxCalls;
   readonly #addresses: AddressTable = createAddressTable();
   readonly #arena: Arena;
-  readonly #sources = new Map<string, SourceAddresses>();
+  readonly #sources = new Map<string, Sources>();
 
   constructor(calls: LinuxCalls) {
     this.#calls = calls;
@@ -48,16 +54,24 @@ export class Dialler {
 
   /** `address` is an IP literal. */
   dial(address: string, port: number, others: readonly string[]): Way | Error {
-    const sources = this.#sourcesToward(address, port);
+    const { sources } = this.#sourcesToward(address, port);
     for (;;) {
       const source = sources.take();
-      if (source < 0) return Object.assign(new Error(`connect EADDRNOTAVAIL ${address}:${port}`), { code: 'EADDRNOTAVAIL' });
+      if (source < 0) {
+        sources.forgetFull();
+        return Object.assign(new Error(`connect EADDRNOTAVAIL ${address}:${port}`), { code: 'EADDRNOTAVAIL' });
+      }
       const fd = this.#connect(address, port, sources.at(source));
       if (typeof fd === 'number') return { fd, address, port, others, sources, source };
       sources.release(source);
       if (fd.code !== 'EADDRNOTAVAIL') return fd;
       sources.noteFull(source);
     }
+  }
+
+  /** For who needs more than the usual address from its first connection on. */
+  findSources(address: string, port: number): Promise<void> {
+    return this.#sourcesToward(address, port).found;
   }
 
   hangUp({ fd, sources, source }: Way): void {
@@ -70,21 +84,21 @@ export class Dialler {
     return this.#calls.getpeername(fd, this.#arena.addressOf(0), this.#arena.addressOf(VALUE_AT)) === 0;
   }
 
-  #sourcesToward(address: string, port: number): SourceAddresses {
+  #sourcesToward(address: string, port: number): Sources {
     const key = `${address} ${port}`;
-    let sources = this.#sources.get(key);
-    if (sources !== undefined) return sources;
-    sources = new SourceAddresses();
-    this.#sources.set(key, sources);
-    const more = sources;
-    if (isLoopback(address)) more.add(address === '::1' ? [] : loopbackAddresses(process.pid));
+    const known = this.#sources.get(key);
+    if (known !== undefined) return known;
+    const sources = new SourceAddresses();
+    let found = Promise.resolve();
+    if (isLoopback(address)) sources.add(address === '::1' ? [] : loopbackAddresses(process.pid));
     // The first is the one that is used anyway; where there is no route, connecting says so.
     else
-      addressesToward(address, port).then(
-        ([, ...others]) => more.add(others),
+      found = addressesToward(address, port).then(
+        ([, ...others]) => sources.add(others),
         () => {},
       );
-    return sources;
+    this.#sources.set(key, { sources, found });
+    return { sources, found };
   }
 
   /** The descriptor, or why there is none. */

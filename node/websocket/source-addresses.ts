@@ -32,7 +32,7 @@ export function portsPerAddress(): number {
 /** The addresses of the interface that leads to an IP literal, the one first that the kernel would take. */
 export async function addressesToward(host: string, port: number): Promise<string[]> {
   const usual = await localAddressToward(host, port);
-  const { family } = { family: isIPv6(host) ? 'IPv6' : 'IPv4' };
+  const family = isIPv6(host) ? 'IPv6' : 'IPv4';
   const own = Object.values(networkInterfaces()).find((each) => each?.some(({ address }) => address === usual)) ?? [];
   const others = own.filter((each) => each.family === family && each.address !== usual && !each.address.startsWith('fe80'));
   return [usual, ...others.map(({ address }) => address)];
@@ -80,6 +80,11 @@ export class SourceAddresses {
   /** The kernel has no port left there. */
   noteFull(place: number): void {
     this.#isFull[place] = true;
+  }
+
+  /** Other processes give ports back too, and nobody tells. */
+  forgetFull(): void {
+    this.#isFull.fill(false);
   }
 
   release(place: number): void {

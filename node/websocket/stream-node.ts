@@ -1,34 +1,64 @@
 // Streams on Node's own sockets: over TLS, and on machines without system calls. All of a process read into one buffer,
-// where each would otherwise have a fresh one for every read.
+// where each would otherwise have a fresh one for every read. When the usual address has no port left, the connection is
+// made by system calls from another one: Node's own `localAddress` would bar its port for all other addresses and targets.
 
-import { connect as connectPlainly, type Socket } from 'node:net';
-import { connect as connectSafely } from 'node:tls';
+import { connect as connectPlainly, Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectSafely } from 'node:tls';
 import { safelyTo } from '../http/dial.ts';
+import type { Dialler } from './dial-linux.ts';
 import type { Stream, StreamInit, StreamListener, Streams } from './stream.ts';
 
 const BUFFER_BYTES = 65_536;
 
+/** Of a name with several addresses, `errors` has one for each. */
+type ConnectError = Error & { readonly code?: string; readonly address?: string; readonly errors?: readonly ConnectError[] };
+
 export class NodeStreams implements Streams {
   readonly #nowMs: () => number;
+  readonly #dialler: Dialler | null;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, dialler: Dialler | null) {
     this.#nowMs = nowMs;
+    this.#dialler = dialler;
   }
 
-  open({ host, port, link, first }: StreamInit, listener: StreamListener): Stream {
+  open(init: StreamInit, listener: StreamListener): Stream {
+    const { host, port, link, first } = init;
     const stream = new NodeStream(listener);
     const callback = (length: number, buffer: Uint8Array): boolean => {
       stream.take(buffer as Buffer, length, this.#nowMs());
       return true;
     };
     const place = { host, port, onread: { buffer: this.#buffer, callback } };
-    stream.begin(
-      link === null ? connectPlainly(place) : connectSafely({ ...place, ...safelyTo(link, host), ALPNProtocols: ['http/1.1'] }),
-      link === null ? 'connect' : 'secureConnect',
-      first,
-    );
+    if (link === null) {
+      stream.begin(connectPlainly(place), 'connect', first);
+      return stream;
+    }
+    const safely = { host, ...safelyTo(link, host), ALPNProtocols: ['http/1.1'] };
+    const socket = connectSafely({ ...place, ...safely });
+    stream.begin(socket, 'secureConnect', first);
+    socket.on('error', (error: ConnectError) => {
+      // A machine without IPv6 says the same of such an address, which comes first.
+      const address = (error.errors ?? [error]).findLast(({ code }) => code === 'EADDRNOTAVAIL')?.address;
+      if (address !== undefined) void this.#openFromAnother(stream, { ...init, host: address }, safely);
+    });
     return stream;
+  }
+
+  /** `host` is an IP literal. */
+  async #openFromAnother(stream: NodeStream, { host, port, first }: StreamInit, safely: ConnectionOptions): Promise<void> {
+    if (this.#dialler === null) return;
+    stream.forgetSocket();
+    await this.#dialler.findSources(host, port);
+    if (stream.isOver) return;
+    const way = this.#dialler.dial(host, port, []);
+    if (way instanceof Error) return stream.end();
+    // The descriptor is Node's from here on, which has no shared buffer for TLS over a socket that it was given.
+    const socket = connectSafely({ ...safely, socket: new Socket({ fd: way.fd }) });
+    socket.once('close', () => way.sources.release(way.source));
+    socket.on('data', (bytes: Buffer) => stream.take(bytes, bytes.length, this.#nowMs()));
+    stream.begin(socket, 'secureConnect', first);
   }
 }
 
@@ -45,6 +75,7 @@ class NodeStream implements Stream {
 
   begin(socket: Socket, ready: 'connect' | 'secureConnect', first: Buffer): void {
     this.#socket = socket;
+    this.#error = null;
     socket.setNoDelay(true);
     socket.once(ready, () => {
       this.isConnected = true;
@@ -53,8 +84,8 @@ class NodeStream implements Stream {
     socket.on('error', (error) => {
       this.#error = error;
     });
-    socket.once('end', () => this.#ended());
-    socket.once('close', () => this.#ended());
+    socket.once('end', () => this.end());
+    socket.once('close', () => this.#socket === socket && this.end());
     // Without it the end is not noticed.
     socket.resume();
   }
@@ -63,13 +94,21 @@ class NodeStream implements Stream {
     if (!this.#isOver) this.#listener.onBytes(buffer.subarray(0, length), atMs);
   }
 
-  #ended(): void {
+  /** Its closing is not the end: another one follows. */
+  forgetSocket(): void {
+    this.#socket = null;
+  }
+
+  end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#socket?.destroy();
     this.#listener.onEnd(this.#error);
   }
 
+  get isOver(): boolean {
+    return this.#isOver;
+  }
   get bufferedBytes(): number {
     return this.#socket?.writableLength ?? 0;
   }

@@ -3,9 +3,12 @@
 
 import { expect, it } from 'vitest';
 import { heldLines, heldPlan } from '../../node/commands/parts/held-view.ts';
+import { endpointType as viewer } from '../../node/endpoints/viewer/index.ts';
+import { optionsShape } from '../../node/endpoints/websocket/options.ts';
 import { workersToHold } from '../../node/plan/held-connections.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import type { ValidLoad } from '../../node/plan/scenario-types.ts';
+import { socketProblems } from '../../node/websocket/needs.ts';
 import { reconnectWaitMs } from '../../node/websocket/reconnect.ts';
 import { loopbackAddresses, SourceAddresses } from '../../node/websocket/source-addresses.ts';
 import { scenarioOf } from '../support/scenarios.ts';
@@ -40,7 +43,14 @@ it('goes out from one address as long as few go out, and passes by those without
   expect(sources.take()).toBe(-1);
   sources.release(2);
   expect(sources.take()).toBe(2);
+  sources.forgetFull();
+  expect(sources.take()).toBe(0);
   expect(new Set([...loopbackAddresses(4711), ...loopbackAddresses(4712)]).size).toBe(16);
+});
+
+it('finds no place for padding in a binary message', () => {
+  const options = optionsShape.parse({ url: 'ws://h/', send: { rate: 1, size: 10, base64: 'AA==' } });
+  expect(socketProblems(options)).toMatchObject([{ key: 'send.size' }]);
 });
 
 it('knows how many workers hold so many connections, each shard as a whole', () => {
@@ -57,8 +67,7 @@ it('says before the run what 100,000 held connections need', async () => {
     arrivals: 'even',
     segments: [{ fromMs: 0, toMs: 10_000, fromLevel: 100_000, toLevel: 100_000 }],
   };
-  const held = async (url: string, openFilesMax: number, isHere = true) => {
-    const connections = { each: 1, areSpread: url.startsWith('ws:') };
+  const held = async (url: string, openFilesMax: number, isHere = true, connections = { each: 1, areSpread: true }) => {
     const scenario = scenarioOf({ load, type: 'websocket', connections, costMillicores: 0.005, targets: [url] });
     const plan = makePlan(scenario);
     const found = await heldPlan({ scenario, plan, owners: plan.shards.map(() => 'node-1'), isHere, openFilesMax });
@@ -68,6 +77,16 @@ it('says before the run what 100,000 held connections need', async () => {
     'connections 100,000 held at the peak, by 6 workers of a node, 19,600 each (ulimit -n 20000)',
     'ports       100,000 needed towards 127.0.0.1:80, as many as needed',
   ]);
+  expect((await held('ws://[::1]/', 20_000))[1]).toContain('NOT ENOUGH');
+  const viewers = async (url: string) => {
+    const options = viewer.options.parse({ stream: { url: 'https://cdn.test/a.m3u8' }, socket: { url } });
+    return (await held(url, 20_000, false, viewer.connections?.(options))).slice(1);
+  };
+  expect(await viewers('wss://events.test/')).toEqual([
+    expect.stringMatching(/200,000 needed towards cdn.test:443.*widen/),
+    expect.stringMatching(/100,000 needed towards events.test:443.*add addresses/),
+  ]);
+  expect((await viewers('wss://cdn.test/'))[1]).toContain('300,000 needed with the listeners');
   expect((await held('wss://192.0.2.1/', 700, false)).map((line) => line.replace(/[\d,]+ of one/, 'some of one'))).toEqual([
     'connections 100,000 held at the peak, by 256 workers of a node, 300 each (ulimit -n 700): NOT ENOUGH, raise ulimit -n or take more nodes',
     'ports       100,000 needed towards 192.0.2.1:443, some of one address: NOT ENOUGH, add addresses to the interface or take more machines',

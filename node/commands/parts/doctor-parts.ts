@@ -13,6 +13,7 @@ import { openFilesMax } from '../../adapters/open-files.ts';
 import { storeComplaint } from '../../adapters/store-probe.ts';
 import { linuxCalls } from '../../media/udp-linux-calls.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
+import { portsPerAddress } from '../../websocket/source-addresses.ts';
 
 export interface Probe {
   isOk: boolean;
@@ -112,7 +113,8 @@ function probeOpenFiles(): Probe {
   const limit = openFilesMax();
   if (limit === Number.POSITIVE_INFINITY) return { isOk: true, detail: 'no limit, or none that is known' };
   const held = connectionsPerWorker(limit).toLocaleString('en');
-  return { isOk: limit >= openFilesMin, detail: `${limit} open files a process: a worker holds ${held} connections` };
+  const ports = `an address has ${portsPerAddress().toLocaleString('en')} ports towards one target`;
+  return { isOk: limit >= openFilesMin, detail: `${limit} open files a process: a worker holds ${held} connections; ${ports}` };
 }
 
 function probeMachine(): Probe {

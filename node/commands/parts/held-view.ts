@@ -4,7 +4,7 @@
 
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { connectionsOf, connectionsPerWorker, WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
+import { connectionsOf, connectionsPerWorker, type HeldAtPlaces, WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { addressesToward, isLoopback, portsPerAddress } from '../../websocket/source-addresses.ts';
@@ -19,6 +19,8 @@ export interface HeldPorts {
   /** Infinity (null in JSON): as many as are wanted. */
   readonly there: number;
   readonly addresses: number;
+  /** More addresses would be used. */
+  readonly isSpread: boolean;
 }
 
 export interface HeldPlan {
@@ -65,33 +67,40 @@ interface Towards {
   count: number;
 }
 
-function towardsOf({ groups }: ValidScenario, held: readonly { readonly shard: Shard; readonly count: number }[]): Map<string, Towards> {
+function towardsOf({ groups }: ValidScenario, held: readonly { readonly shard: Shard }[]): Map<string, Towards> {
   const found = new Map<string, Towards>();
-  for (const { shard, count } of held) {
+  for (const { shard } of held) {
     const group = groups[shard.groupIndex];
-    const target = group?.targets.map(hostPortOf).find((each) => each !== null);
-    if (count === 0 || target === undefined || target === null) continue;
-    const isSpread = group?.connections?.areSpread === true;
-    const key = `${target} ${isSpread}`;
-    const towards = found.get(key) ?? { target, isSpread, count: 0 };
-    towards.count += count;
-    found.set(key, towards);
+    const connections: HeldAtPlaces | null = group?.connections ?? null;
+    if (connections === null) continue;
+    const first = group?.targets.find((url) => hostPortOf(url) !== null) ?? '';
+    for (const { url, each, areSpread } of connections.places ?? [{ ...connections, url: first }]) {
+      const target = hostPortOf(url) ?? hostPortOf(first);
+      if (target === null) continue;
+      const key = `${target} ${areSpread}`;
+      const towards = found.get(key) ?? { target, isSpread: areSpread, count: 0 };
+      towards.count += each * shard.activeMax;
+      found.set(key, towards);
+    }
   }
+  // The usual address is one of all: what is bound to it takes ports from those who could go elsewhere.
+  for (const towards of found.values()) if (towards.isSpread) towards.count += found.get(`${towards.target} false`)?.count ?? 0;
   return found;
 }
 
 async function portsFor({ target, isSpread, count }: Towards, isHere: boolean): Promise<HeldPorts> {
   const host = hostOf(target);
   const each = portsPerAddress();
-  if (isSpread && (host === 'localhost' || isLoopback(host)))
-    return { target, needed: count, there: Number.POSITIVE_INFINITY, addresses: 1 };
-  if (!isSpread || !isHere) return { target, needed: count, there: each, addresses: 1 };
+  // IPv6 has one loopback address only.
+  if (isSpread && host !== '::1' && (host === 'localhost' || isLoopback(host)))
+    return { target, isSpread, needed: count, there: Number.POSITIVE_INFINITY, addresses: 1 };
+  if (!isSpread || !isHere) return { target, isSpread, needed: count, there: each, addresses: 1 };
   // Without a route, or with a name that nobody knows, the run will say so.
   const addresses = await addressesToward(host, Number(target.slice(target.lastIndexOf(':') + 1))).then(
     ({ length }) => length,
     () => 1,
   );
-  return { target, needed: count, there: each * addresses, addresses };
+  return { target, isSpread, needed: count, there: each * addresses, addresses };
 }
 
 const words = (count: number): string => count.toLocaleString('en');
@@ -102,11 +111,13 @@ export function heldLines({ connections, openFilesMax, workers, ports }: HeldPla
   const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or take more nodes';
   const byWorkers = `${words(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} of a node${each}`;
   const lines = [`connections ${words(connections)} held at the peak, by ${byWorkers}${enough}`];
-  for (const { target, needed, there, addresses } of ports) {
+  for (const { target, needed, there, addresses, isSpread } of ports) {
     const from = addresses === 1 ? 'one address' : `${addresses} addresses`;
-    const enough = there >= needed ? '' : ': NOT ENOUGH, add addresses to the interface or take more machines';
+    const remedy = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';
+    const enough = there >= needed ? '' : `: NOT ENOUGH, ${remedy} or take more machines`;
     const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${words(there)} of ${from}`;
-    lines.push(`ports       ${words(needed)} needed towards ${target}, ${has}${enough}`);
+    const isSum = isSpread && ports.some((other) => other.target === target && !other.isSpread);
+    lines.push(`ports       ${words(needed)} needed${isSum ? ' with the listeners' : ''} towards ${target}, ${has}${enough}`);
   }
   return lines;
 }

@@ -10,9 +10,12 @@ import { Audience } from '../../hls/watching.ts';
 import { compileAround } from '../../http/around.ts';
 import { filesOf } from '../../http/bodies.ts';
 import { linkProblems, loadLink, missingFiles } from '../../http/link.ts';
+import type { HeldAtPlaces } from '../../plan/held-connections.ts';
 import type { MetricDeclaration } from '../../report/stats-types.ts';
 import { MESSAGE_NAMES } from '../../websocket/compile.ts';
+import { carrierFor } from '../../websocket/connect.ts';
 import { websocketMetrics } from '../../websocket/metrics.ts';
+import { sendingBps, sendingMillicores, socketProblems } from '../../websocket/needs.ts';
 import { createStayingGroup } from '../../websocket/staying-group.ts';
 import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
 import { optionsShape, type ViewerOptions } from './options.ts';
@@ -31,20 +34,22 @@ function check({ before, after, stream, socket }: ViewerOptions, facts: MachineF
     calls.flatMap((call, index) => filesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
   );
   const problems = [...missingFiles(files, facts), ...under('stream', linkProblems(stream, facts))];
-  const isWritten = (url: string): boolean => !url.includes('${');
-  if (isWritten(stream.url) && !/^https?:\/\//.test(stream.url)) {
+  if (!stream.url.includes('${') && !/^https?:\/\//.test(stream.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${stream.url}`, key: 'stream.url' });
   }
   if (socket === undefined) return problems;
-  if (isWritten(socket.url) && !/^wss?:\/\//.test(socket.url)) {
-    problems.push({ code: 'QUILT_WEBSOCKET_URL', message: `not a ws:// or wss:// URL: ${socket.url}`, key: 'socket.url' });
-  }
-  return [...problems, ...under('socket', linkProblems(socket, facts))];
+  return [...problems, ...under('socket', [...socketProblems(socket), ...linkProblems(socket, facts)])];
 }
 
 function targetsOf({ before, after, stream, socket }: ViewerOptions): string[] {
   const urls = [stream.url, socket?.url, ...[...before, ...after].map((call) => call.url), stream.proxy, socket?.proxy];
   return [...new Set(urls.filter((url) => url !== undefined))];
+}
+
+function connections({ stream, socket }: ViewerOptions): HeldAtPlaces {
+  const places = [{ url: stream.proxy ?? stream.url, each: 2, areSpread: false }];
+  if (socket !== undefined) places.push({ url: socket.proxy ?? socket.url, each: 1, areSpread: carrierFor(socket) === 'thin' });
+  return { each: places.reduce((sum, { each }) => sum + each, 0), areSpread: false, places };
 }
 
 /** Both types know some by the same name. */
@@ -83,8 +88,8 @@ export const endpointType: EndpointType<ViewerOptions> = {
   targets: targetsOf,
   metrics,
   names: MESSAGE_NAMES,
-  costMillicores: ({ socket }) => MILLICORES_STREAM + (socket === undefined ? 0 : MILLICORES_SOCKET),
-  uplinkBps: () => UPLINK_BPS,
-  connections: ({ socket }) => ({ each: socket === undefined ? 2 : 3, areSpread: false }),
+  costMillicores: ({ socket }) => MILLICORES_STREAM + (socket === undefined ? 0 : MILLICORES_SOCKET + sendingMillicores(socket)),
+  uplinkBps: ({ socket }) => UPLINK_BPS + (socket === undefined ? 0 : sendingBps(socket)),
+  connections,
   prepare,
 };

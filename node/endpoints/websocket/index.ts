@@ -13,24 +13,16 @@ import { createTransport } from '../../http/transport.ts';
 import { MESSAGE_NAMES } from '../../websocket/compile.ts';
 import { carrierFor } from '../../websocket/connect.ts';
 import { websocketMetrics } from '../../websocket/metrics.ts';
+import { sendingBps, sendingMillicores, socketProblems } from '../../websocket/needs.ts';
 import { createStayingGroup } from '../../websocket/staying-group.ts';
 import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
 import { optionsShape, type WebsocketOptions } from './options.ts';
 import { Participant, type ParticipantGroup } from './participant.ts';
 
-/**
- * Measured on one core of an AMD EPYC: thousandths of a core for one message a second sent or received, and for a
- * participant that is silent.
- */
-const MILLICORES_PER_MESSAGE = 0.03;
+/** Measured on one core of an AMD EPYC: thousandths of a core for a participant that is silent. */
 const MILLICORES_IDLE = 0.03;
 /** Of one that the thin client holds: a message and a ping every few seconds, and its joining spread over a minute. */
 const MILLICORES_HELD = 0.005;
-/** How many others are taken to hear a message when nobody says: a room of ten. */
-const LISTENERS_ASSUMED = 10;
-/** For what traffic costs: a message without a size of its own, and the headers of TCP/IP, TLS and the frame. */
-const MESSAGE_BYTES = 500;
-const HEADER_BYTES = 100;
 /** To the web service, of a whole worker; many participants share them, as the calls are few. */
 const CONNECTIONS_MAX = 64;
 
@@ -38,26 +30,12 @@ function check(options: WebsocketOptions, facts: MachineFacts): Problem[] {
   const files = (['before', 'after'] as const).flatMap((list) =>
     options[list].flatMap((call, index) => filesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
   );
-  const problems = [...missingFiles(files, facts), ...linkProblems(options, facts)];
-  if (!options.url.includes('${') && !/^wss?:\/\//.test(options.url)) {
-    problems.push({ code: 'QUILT_WEBSOCKET_URL', message: `not a ws:// or wss:// URL: ${options.url}`, key: 'url' });
-  }
-  const { send } = options;
-  if (send?.size !== undefined && !JSON.stringify(send.json ?? send.text).includes('${message.padding}')) {
-    const hint = 'put ${message.padding} into the message, or leave size out';
-    problems.push({ code: 'QUILT_WEBSOCKET_SIZE', message: 'size needs a place for the padding', hint, key: 'send.size' });
-  }
-  return problems;
+  return [...missingFiles(files, facts), ...linkProblems(options, facts), ...socketProblems(options)];
 }
 
 function targetsOf(options: WebsocketOptions): string[] {
   const { url, before, after, proxy } = options;
   return [...new Set([url, ...[...before, ...after].map((call) => call.url), ...(proxy === undefined ? [] : [proxy])])];
-}
-
-function costMillicores({ send, delivery }: WebsocketOptions): number {
-  const rate = send?.rate ?? 0;
-  return MILLICORES_IDLE + rate * MILLICORES_PER_MESSAGE * (delivery === undefined ? 2 : 1 + LISTENERS_ASSUMED);
 }
 
 async function prepare({
@@ -102,11 +80,11 @@ export const endpointType: EndpointType<WebsocketOptions> = {
   targets: targetsOf,
   metrics: websocketMetrics,
   names: MESSAGE_NAMES,
-  costMillicores,
-  uplinkBps: ({ send }) => (send?.rate ?? 0) * ((send?.size ?? MESSAGE_BYTES) + HEADER_BYTES) * 8,
+  costMillicores: (options) => MILLICORES_IDLE + sendingMillicores(options),
+  uplinkBps: sendingBps,
   connections(options) {
     const isThin = carrierFor(options) === 'thin';
-    return { each: 1, areSpread: isThin && !/^wss:/i.test(options.url), ...(isThin ? { millicoresOfMany: MILLICORES_HELD } : {}) };
+    return { each: 1, areSpread: isThin, ...(isThin ? { millicoresOfMany: MILLICORES_HELD } : {}) };
   },
   prepare,
 };
