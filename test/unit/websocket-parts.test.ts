@@ -67,10 +67,11 @@ it('says before the run what 100,000 held connections need', async () => {
     arrivals: 'even',
     segments: [{ fromMs: 0, toMs: 10_000, fromLevel: 100_000, toLevel: 100_000 }],
   };
+  const plan = makePlan(scenarioOf({ load, type: 'websocket', connections: { each: 1, areSpread: true }, costMillicores: 0.005 }));
+  const owners = plan.shards.map(({ id }) => (id % 2 === 0 ? 'node-1' : null));
   const held = async (url: string, openFilesMax: number, isHere = true, connections = { each: 1, areSpread: true }) => {
     const scenario = scenarioOf({ load, type: 'websocket', connections, costMillicores: 0.005, targets: [url] });
-    const plan = makePlan(scenario);
-    const found = await heldPlan({ scenario, plan, owners: plan.shards.map(() => 'node-1'), isHere, openFilesMax });
+    const found = await heldPlan({ scenario, plan, owners, isHere, openFilesMax });
     return found === null ? [] : heldLines(found);
   };
   expect(await held('ws://127.0.0.1:80/', 20_000)).toEqual([

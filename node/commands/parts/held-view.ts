@@ -42,7 +42,13 @@ export interface HeldInit {
 
 /** Null when there is nothing worth saying. */
 export async function heldPlan({ scenario, plan, owners, isHere, openFilesMax }: HeldInit): Promise<HeldPlan | null> {
-  const held = plan.shards.map((shard) => ({ shard, node: owners[shard.id] ?? null, count: connectionsOf(scenario, shard) }));
+  const nodes = [...new Set(owners)].filter((node) => node !== null);
+  // What found no place is shared out: it is not one more node's.
+  const held = plan.shards.map((shard) => ({
+    shard,
+    node: owners[shard.id] ?? nodes[shard.id % nodes.length],
+    count: connectionsOf(scenario, shard),
+  }));
   const connections = held.reduce((sum, { count }) => sum + count, 0);
   if (connections < WORTH_SAYING) return null;
   const machines = [...new Set(held.map(({ node }) => node))].map((node) => held.filter((each) => each.node === node));

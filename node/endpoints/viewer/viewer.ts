@@ -50,6 +50,8 @@ export class Viewer implements Endpoint {
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
       if (dueMs === null || context.leaving !== null) return;
+      // Workers are started for the files of stream and socket; a server may keep this one open for minutes.
+      caller.release();
       const staying = this.#stay(dueMs);
       this.#watching = new Watching(audience, { context, captured: caller.captured, cookies: this.#cookies });
       const end = await this.#watching.run(dueMs, context.joined);
