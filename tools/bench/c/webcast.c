@@ -168,7 +168,7 @@ static void serve(int listener, int own_pipe, long connections_max, double messa
   epoll_ctl(poller, EPOLL_CTL_ADD, own_pipe, &wanted);
   uint8_t bytes[65536], message[256], record[RECORD_BYTES];
   char text[201];
-  double last = now_ms(), message_due = 0, ping_due = 0;
+  double began = now_ms(), last = began, message_due = 0, ping_due = 0;
   int message_next = 0, ping_next = 0, is_listening = 1;
   for (long number = 0;; number++) {
     int count = epoll_wait(poller, ready, EVENTS, 10);
@@ -206,7 +206,8 @@ static void serve(int listener, int own_pipe, long connections_max, double messa
       epoll_ctl(poller, is_listening ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, listener, &wanted);
     }
     double now = now_ms();
-    int head = snprintf(text, sizeof text, "{\"id\":\"server-%d.%ld\",\"at\":0,\"body\":\"", getpid(), number);
+    // A little ahead of the run's time: what was sent before a listener came is history, and costs it less.
+    int head = snprintf(text, sizeof text, "{\"id\":\"server-%d.%ld\",\"at\":%.0f,\"body\":\"", getpid(), number, now - began);
     memset(text + head, 'x', 200 - head);
     memcpy(text + 198, "\"}", 2);
     spread(&message_due, &message_next, message_ms, now - last, message, text_frame(message, text, 200), &counts->sent);
