@@ -6,6 +6,8 @@
 #
 #   quilt-swarm target --port 8080 --sip off --webcast-poll-ms 20000
 #   quilt-swarm run scenarios/webcast.yaml -e viewers=2000
+#
+# Size it by that variable: --viewers scales all groups alike, and leaves no host or many.
 
 name: webcast
 description: An audience that comes, watches, answers polls and goes
