@@ -1,4 +1,4 @@
-// `npm test`: checks types and lint, runs vitest, and ends with one plain count line. Each step beside vitest counts as
+// `npm test`: checks types and lint, runs vitest, boots machines, and ends with a count line. Each step beside vitest is
 // one test, so the line and the exit code always agree, and a failed step does not hide what the others find. Who names
 // test files gets these and nothing else.
 //
@@ -18,6 +18,7 @@ import { createVitest, type TestSpecification } from 'vitest/node';
 import { isCi } from '../node/adapters/environment.ts';
 import { err, errLines, out } from '../node/adapters/terminal.ts';
 import { type Counts, countLine, countReporter, slowestFiles } from './count-reporter.ts';
+import { missingForBoots } from './lab/boot/base.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const binary = (name: string): string => join(rootPath, 'node_modules', '.bin', name);
@@ -39,6 +40,7 @@ const doctor: Step = {
   command: process.execPath,
   args: ['node/quilt-swarm.mjs', 'doctor', '--for-tests', '--json', ...(options.install ? ['--install'] : [])],
 };
+const boots: Step = { name: 'boots', command: process.execPath, args: ['tools/lab/boot/run.ts', '--required'] };
 
 const total: Counts = { passed: 0, failed: 0, skipped: 0 };
 
@@ -60,6 +62,14 @@ async function take({ name, command, args }: Step): Promise<string> {
   if (status !== 0) errLines(all);
   out(status === 0 ? `passed: ${name}` : `FAILED: ${name} (${status})`);
   return stdout;
+}
+
+/** Only who has agreed to installing gets a Debian fetched for it. */
+async function maybeBoot(): Promise<void> {
+  const missing = options.install ? missingForBoots() : 'npm run test:boot, or npm test -- --install';
+  if (missing === '') return void (await take(boots));
+  total.skipped++;
+  out(`skipped: ${boots.name} (${missing})`);
 }
 
 interface MissingPart {
@@ -89,12 +99,12 @@ const run = async (specifications: readonly TestSpecification[]): Promise<void> 
 const isWhole = filters.length === 0;
 const parts = isWhole || options.install ? take(doctor) : Promise.resolve('');
 const checks = isWhole ? take(types).then(() => take(lint)) : undefined;
+const of = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
 // These compute and ask the machine for nothing; the others start what doctor may still be installing.
-const isQuick = ({ project }: TestSpecification): boolean => project.name === 'quick';
-await run(files.filter(isQuick));
+await run(of('quick'));
 const findings = await parts;
-await run(files.filter((file) => !isQuick(file)));
-await checks;
+await Promise.all([run(of('real')), checks, isWhole && maybeBoot()]);
+await run(of('alone'));
 await vitest.close();
 
 for (const state of ['passed', 'failed', 'skipped'] as const) total[state] += reporter.counts[state];

@@ -1,7 +1,7 @@
 // Machines as a launch rents them, booted for real: the user data of each vendor, as it arrived there, on Debian's own
 // systemd and cloud-init. The kill timer is set before the boot goes on, and fires; the program comes, the node joins,
 // load runs; and the machine powers off at the end of the run, when its node crashes and when the launcher is gone.
-// `npm run test:boot` runs these; `npm test` has no machines, and skips them.
+// They need a network of their own, which `npm run test:boot` gives them; `npm test` runs that beside the other tests.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -24,9 +24,9 @@ import { CARRIED_OUT, PASSED } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
-const need = needFor(base === '' ? 'npm run test:boot boots machines for real' : '');
+const need = needFor(base === '' ? 'they run apart, in the step `boots`' : '');
 /** Boots take ten seconds on an idle machine, and minutes on a busy one. */
-const PATIENCE_MS = 600_000;
+const PATIENCE_MS = 300_000;
 const SUMMARY = 'report/summary.json';
 const BOOT_LOG = `${BOOT_FOLDER}/boot.log`;
 
@@ -161,7 +161,8 @@ groups:
 
   it('powers off when its node crashes, and the others when their launcher is gone', async () => {
     const { child, text } = launch(scenario(1800), 2);
-    await until('the run', () => text.err.includes('running 00:'), PATIENCE_MS);
+    await until('the run', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
+    expect(child.exitCode, text.err).toBeNull();
     const [first, second] = lab.machines as [Machine, Machine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);

@@ -305,6 +305,22 @@ export const parts: readonly Part[] = [
     probe: () => probeFile('/usr/sbin/sshd'),
   },
   {
+    name: 'debootstrap',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that boot machines are skipped',
+    debianPackage: 'debootstrap',
+    probe: () => probeProgram('debootstrap', '--version'),
+  },
+  {
+    name: 'systemd-nspawn',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that boot machines are skipped',
+    debianPackage: 'systemd-container',
+    probe: () => probeFile('/usr/bin/systemd-nspawn'),
+  },
+  {
     name: 'ip',
     isRequired: false,
     isForTests: true,

@@ -24,6 +24,7 @@ export interface BootedEc2 {
 
 export async function startBootedEc2(lab: BootLab): Promise<BootedEc2> {
   const fake = await startFakeEc2();
+  fake.dateBy(Date.now);
   const account = fake.region(BOOTED_REGION);
   const machines = new Map<string, Machine>();
   account.host = {

@@ -23,7 +23,8 @@ const PROGRAMS = ['debootstrap', 'systemd-nspawn', 'unshare', 'nsenter', 'setpri
 export function missingForBoots(): string {
   if (process.getuid?.() !== 0) return 'machines boot in containers, which need root';
   const missing = PROGRAMS.filter((program) => findExecutable(program) === undefined);
-  return missing.length === 0 ? '' : `${missing.join(', ')} not found: apt-get install debootstrap systemd-container iproute2`;
+  if (missing.length > 0) return `${missing.join(', ')} not found: apt-get install debootstrap systemd-container iproute2`;
+  return spawnSync('unshare', ['--net', '--mount', 'true']).status === 0 ? '' : 'root may not make namespaces here, as in most containers';
 }
 
 /** The mirror that this computer's own apt uses, when it is a Debian. */
