@@ -78,6 +78,7 @@ const ANSWERED_WORDS: readonly (readonly [RegExp, Words])[] = [
     /^closed-1006$/,
     { text: 'the connection was lost', remedy: 'the log of the target may say why; endpoints come back when they have `reconnect`' },
   ],
+  [/^closed-1009$/, { text: 'a message was too large for one side', remedy: 'what endpoints take is `messageBytesMax`' }],
   [/^closed-(\d+)$/, { text: 'closed by the target with $1', remedy: 'endpoints come back when they have `reconnect`' }],
 ];
 

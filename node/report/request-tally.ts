@@ -19,15 +19,13 @@ export type RequestRules = ReadonlyMap<string, readonly RequestRule[]>;
 export function requestRules(types: readonly TypeMetrics[]): RequestRules {
   const rules = new Map<string, RequestRule[]>();
   const add = (metric: string | undefined, rule: RequestRule): void => {
-    if (metric === undefined) return;
-    const known = rules.get(metric) ?? [];
-    // Two groups may declare the same metric of their programs.
-    if (!known.some(({ type, part }) => type === rule.type && part === 'latency' && rule.part === 'latency')) known.push(rule);
-    rules.set(metric, known);
+    if (metric !== undefined) rules.set(metric, [...(rules.get(metric) ?? []), rule]);
   };
   for (const { type, metrics } of types) {
     const latencies = new Map(metrics.flatMap(({ name, requests }) => (requests === undefined ? [] : [[name, requests] as const])));
     for (const [metric, rows] of latencies) {
+      // Groups and types may share a metric, as `viewer` has those of `hls`: its requests are counted once, as the first one's.
+      if (rules.get(metric)?.some(({ part }) => part === 'latency')) continue;
       const isEachJudged = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
       const all = { type, rows, isEachJudged };
       add(metric, { ...all, part: 'latency' });

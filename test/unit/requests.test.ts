@@ -34,6 +34,13 @@ function requests(recorder: Recorder, name: string, count: number, ms: number, f
   }
 }
 
+it('counts requests once where two types share their metrics', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  second(aggregate, 1, (recorder) => requests(recorder, 'search', 5, 20, 1));
+  const both = [...types, { type: 'other', metrics: httpMetrics }];
+  expect(requestsOf(aggregate, both, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
+});
+
 describe('the live board by request', () => {
   const facts = sampleBoardFacts({ types, elapsedMs: 30_000 });
 
