@@ -17,7 +17,7 @@ export interface Total {
 
 type Unit = ValidGroup['load']['unit'];
 
-/** Whole endpoints whose sum is the total: those whose share was cut most get one more. */
+/** Whole endpoints whose sum is the total: those whose share was cut most get one more, and the largest give to who has none. */
 function sharesOf(peaks: readonly number[], total: number, isWhole: boolean): number[] {
   const sum = peaks.reduce((all, peak) => all + peak, 0);
   const exact = peaks.map((peak) => (peak * total) / sum);
@@ -26,6 +26,12 @@ function sharesOf(peaks: readonly number[], total: number, isWhole: boolean): nu
   const left = Math.round(total - whole.reduce((all, count) => all + count, 0));
   const byCut = [...exact.keys()].sort((a, b) => exact[b]! - whole[b]! - (exact[a]! - whole[a]!));
   for (const at of byCut.slice(0, left)) whole[at]! += 1;
+  for (const at of whole.keys()) {
+    const most = Math.max(...whole);
+    if (whole[at] !== 0 || most < 2) continue;
+    whole[whole.indexOf(most)]! -= 1;
+    whole[at] = 1;
+  }
   return whole;
 }
 

@@ -34,6 +34,11 @@ describe('a total', () => {
     expect(makePlan(valid(writeTotal(two, { endpoints: 330 }))).activeMax).toBe(330);
   });
 
+  it('leaves a small group one endpoint, as the speaker of a large audience', () => {
+    const { groups } = valid(writeTotal(two.replace('endpoints: 23', 'endpoints: 2000'), { endpoints: 20 }));
+    expect(groups.map(({ load }) => Math.round(peakOf(load.segments)))).toEqual([1, 19]);
+  });
+
   it('stretches all times together', () => {
     const { groups } = valid(writeTotal(two, { for: 80_000 }));
     expect(groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([40_000, 80_000]);
