@@ -147,7 +147,7 @@ class Host implements WorkerHost {
       clock: this.#timers,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
       onGeneratorFault: (cause) => {
-        if (cause === 'sockets-exhausted') this.#health.noteSocketDrops(1);
+        if (cause === 'sockets-exhausted') this.#health.taint('no socket or port left on this machine');
       },
     });
     if (!result.ok) {
