@@ -13,6 +13,9 @@ const computing = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.te
 /** What a run, and a viewer on a slow line, say of a machine that they have to themselves. */
 const alone = ['test/integration/run.test.ts', 'test/integration/hls-oracle.test.ts'];
 
+/** Minutes with real browsers and media servers, for `npm run test:long`. */
+const long = ['test/long/*.test.ts'];
+
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
@@ -37,14 +40,19 @@ export default defineConfig({
         test: {
           name: 'real',
           include: ['test/**/*.test.ts'],
-          exclude: [...computing, ...alone],
+          exclude: [...computing, ...alone, ...long],
           maxWorkers: 6,
           sequence: { groupOrder: 1 },
         },
       },
       {
         extends: true,
-        test: { name: 'alone', include: alone, maxWorkers: 1, sequence: { groupOrder: 2 } },
+        test: {
+          name: 'alone',
+          include: process.env.QUILT_TEST_LONG === undefined ? alone : [...alone, ...long],
+          maxWorkers: 1,
+          sequence: { groupOrder: 2 },
+        },
       },
     ],
   },

@@ -11,6 +11,7 @@ import type { ArtifactStore } from '../../node/artifacts/store.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { given, never } from '../compliance/artifact-store.ts';
 import { startFaultProxy } from '../support/fault-proxy.ts';
+import { long } from '../support/parts.ts';
 import { openFauxqsLab, type S3Lab } from '../support/store-labs.ts';
 import { CARRIED_OUT, createSwarmKit, nodeFolder, PASSED, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
@@ -125,49 +126,55 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     return { seed, joined, store, data, status, joinAs };
   }
 
-  it('goes on where a node was killed that comes back with its folder: then nothing is missing', async () => {
-    const { seed, joined, store, data, status, joinAs } = await separate('back', 25);
-    const victim = status.nodes.find(({ name }) => name === 'n2')?.node ?? '';
-    joined[1]?.child.kill('SIGKILL');
-    await kit.untilStatus(data('n1'), 'it is counted out', ({ nodes }) => nodes.some(({ state }) => state === 'lost'), true);
-    const again = joinAs('n2');
-    expect(await seed.ended).toEqual(CARRIED_OUT);
-    expect([await joined[0]?.ended, await again.ended]).toEqual([CARRIED_OUT, CARRIED_OUT]);
-    const summary = JSON.parse(seed.out().split('\n').slice(1).join('\n')) as Summary;
-    expect(summary.artifacts).toMatchObject({ gaps: [], problem: null });
-    // Of both lives, in one piece.
-    const log = textOf(store, victim, 'node.log');
-    expect(log.match(/"leaving"/g)).toHaveLength(1);
-    expect(
-      new Set(
-        log
-          .trim()
-          .split('\n')
-          .map((line) => (JSON.parse(line) as { pid: number }).pid),
-      ).size,
-    ).toBe(2);
-    expect(log).toBe(readFileSync(join(data('n2'), 'node.log'), 'utf8').slice(0, log.length));
-  });
+  it.skipIf(long.isMissing)(
+    long.title('goes on where a node was killed that comes back with its folder: then nothing is missing'),
+    async () => {
+      const { seed, joined, store, data, status, joinAs } = await separate('back', 25);
+      const victim = status.nodes.find(({ name }) => name === 'n2')?.node ?? '';
+      joined[1]?.child.kill('SIGKILL');
+      await kit.untilStatus(data('n1'), 'it is counted out', ({ nodes }) => nodes.some(({ state }) => state === 'lost'), true);
+      const again = joinAs('n2');
+      expect(await seed.ended).toEqual(CARRIED_OUT);
+      expect([await joined[0]?.ended, await again.ended]).toEqual([CARRIED_OUT, CARRIED_OUT]);
+      const summary = JSON.parse(seed.out().split('\n').slice(1).join('\n')) as Summary;
+      expect(summary.artifacts).toMatchObject({ gaps: [], problem: null });
+      // Of both lives, in one piece.
+      const log = textOf(store, victim, 'node.log');
+      expect(log.match(/"leaving"/g)).toHaveLength(1);
+      expect(
+        new Set(
+          log
+            .trim()
+            .split('\n')
+            .map((line) => (JSON.parse(line) as { pid: number }).pid),
+        ).size,
+      ).toBe(2);
+      expect(log).toBe(readFileSync(join(data('n2'), 'node.log'), 'utf8').slice(0, log.length));
+    },
+  );
 
-  it('has a manifest also when the coordinator was killed: whoever writes the report writes it', async () => {
-    const { seed, joined, store, status, data } = await separate('heir', 60);
-    const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
-    const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
-    started.find(([name]) => name === coordinator)?.[1]?.child.kill('SIGKILL');
-    const left = started.filter(([name]) => name !== coordinator);
-    expect(await Promise.all(left.map(([, ran]) => ran?.ended))).toEqual([112, 112]);
-    // The successor's last act: a swarm that ends itself still says what it measured.
-    const places = left.flatMap(([name]) => [join(data(name), 'report', 'summary.json'), join(data(name), 'summary.json')]);
-    const reports = places.filter((path) => existsSync(path)).map((path) => JSON.parse(readFileSync(path, 'utf8')) as Summary);
-    expect(reports.length).toBeGreaterThan(0);
-    for (const summary of reports) expect(summary).toMatchObject({ verdict: { exitCode: 112 }, run: { end: 'coordinator-lost' } });
-    const { gaps } = manifestOf(store);
-    expect(gaps.map(({ kind, node }) => [kind, node])).toEqual([['not-final', status.coordinator]]);
-    const far = summaryOf(await kit.run('report', `dir:${store}`, '--json'));
-    expect(far.integrity.windows).toBeGreaterThan(0);
-    expect(far.run.end).toBe('coordinator-lost');
-    expect(far.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
-  });
+  it.skipIf(long.isMissing)(
+    long.title('has a manifest also when the coordinator was killed: whoever writes the report writes it'),
+    async () => {
+      const { seed, joined, store, status, data } = await separate('heir', 60);
+      const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
+      const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
+      started.find(([name]) => name === coordinator)?.[1]?.child.kill('SIGKILL');
+      const left = started.filter(([name]) => name !== coordinator);
+      expect(await Promise.all(left.map(([, ran]) => ran?.ended))).toEqual([112, 112]);
+      // The successor's last act: a swarm that ends itself still says what it measured.
+      const places = left.flatMap(([name]) => [join(data(name), 'report', 'summary.json'), join(data(name), 'summary.json')]);
+      const reports = places.filter((path) => existsSync(path)).map((path) => JSON.parse(readFileSync(path, 'utf8')) as Summary);
+      expect(reports.length).toBeGreaterThan(0);
+      for (const summary of reports) expect(summary).toMatchObject({ verdict: { exitCode: 112 }, run: { end: 'coordinator-lost' } });
+      const { gaps } = manifestOf(store);
+      expect(gaps.map(({ kind, node }) => [kind, node])).toEqual([['not-final', status.coordinator]]);
+      const far = summaryOf(await kit.run('report', `dir:${store}`, '--json'));
+      expect(far.integrity.windows).toBeGreaterThan(0);
+      expect(far.run.end).toBe('coordinator-lost');
+      expect(far.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
+    },
+  );
 
   it('is reported from the store alone, and from what its nodes kept of themselves when the coordinator left nothing', async () => {
     const store = join(kit.folder, 'whole-store');
@@ -207,24 +214,35 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(far.load).toEqual(summary.load);
   });
 
-  it('is left by Ctrl-C twice when the store hangs at the end, with verdict and what is known', async () => {
-    const proxy = await startFaultProxy(lab.url);
-    // The check at the start gets through: it is the only one with such a name.
-    proxy.choose = ({ method, url }) => (method === 'PUT' && !url.includes('quilt-probe') ? { kind: 'silence' } : null);
-    kit.environment.AWS_ENDPOINT_URL_S3 = proxy.url;
-    const ran = kit.start('run', kit.scenario('hangs', { holdS: 1 }), '--nodes', '1', '--json', '--artifacts', `s3://${lab.bucket}/hangs`);
-    await until('it says what it waits for', () => ran.err().includes('Ctrl-C twice leaves the rest'), PATIENCE_MS);
-    expect(ran.err()).toContain('this node still sends');
-    ran.child.kill('SIGINT');
-    await until('the first is heard', () => ran.err().includes('once more leaves the rest'));
-    ran.child.kill('SIGINT');
-    expect(await ran.ended).toEqual(CARRIED_OUT);
-    await proxy.close();
-    const summary = summaryOf(ran);
-    expect(summary.verdict.verdict).toEqual(PASSED);
-    expect(summary.verdict.reasons.map(({ code }) => code)).toContain('artifacts-missing');
-    expect(kit.processes()).toEqual([]);
-  });
+  it.skipIf(long.isMissing)(
+    long.title('is left by Ctrl-C twice when the store hangs at the end, with verdict and what is known'),
+    async () => {
+      const proxy = await startFaultProxy(lab.url);
+      // The check at the start gets through: it is the only one with such a name.
+      proxy.choose = ({ method, url }) => (method === 'PUT' && !url.includes('quilt-probe') ? { kind: 'silence' } : null);
+      kit.environment.AWS_ENDPOINT_URL_S3 = proxy.url;
+      const ran = kit.start(
+        'run',
+        kit.scenario('hangs', { holdS: 1 }),
+        '--nodes',
+        '1',
+        '--json',
+        '--artifacts',
+        `s3://${lab.bucket}/hangs`,
+      );
+      await until('it says what it waits for', () => ran.err().includes('Ctrl-C twice leaves the rest'), PATIENCE_MS);
+      expect(ran.err()).toContain('this node still sends');
+      ran.child.kill('SIGINT');
+      await until('the first is heard', () => ran.err().includes('once more leaves the rest'));
+      ran.child.kill('SIGINT');
+      expect(await ran.ended).toEqual(CARRIED_OUT);
+      await proxy.close();
+      const summary = summaryOf(ran);
+      expect(summary.verdict.verdict).toEqual(PASSED);
+      expect(summary.verdict.reasons.map(({ code }) => code)).toContain('artifacts-missing');
+      expect(kit.processes()).toEqual([]);
+    },
+  );
 
   it.each([
     ['a bucket that is not there', ['run', 'kept.yaml', '--artifacts', 's3://nobody-made-this'], 'make the bucket'],
@@ -242,7 +260,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(kit.processes()).toEqual([]);
   });
 
-  it('reads the S3 client only for a bucket', async () => {
+  it.skipIf(long.isMissing)(long.title('reads the S3 client only for a bucket'), async () => {
     const { dist } = kit;
     expect(readFileSync(join(dist, 'quilt-swarm.mjs'), 'utf8')).not.toContain('ListObjectsV2Command');
     expect(readFileSync(join(dist, 'adapters', 's3-store.mjs'), 'utf8')).toContain('ListObjectsV2Command');

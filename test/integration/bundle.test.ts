@@ -12,6 +12,7 @@ import { serveBundle } from '../../bootstrap/bundle-server.ts';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/program-bundle.ts';
 import { builtProgram } from '../../node/commands/bundle.ts';
 import { letOthersGoFirst } from '../support/courtesy.ts';
+import { long } from '../support/parts.ts';
 
 let folder: string;
 const at = (...names: string[]): string => join(folder, ...names);
@@ -57,25 +58,29 @@ describe('the program bundle', () => {
     expect((await packed('three.tar.gz')).sha256).not.toBe(one.sha256);
   });
 
-  it('holds the page of the console, and is the same bytes when it is built again', { timeout: 180_000 }, async () => {
-    const bundles = [];
-    for (const name of ['first', 'second']) {
-      const built = builtProgram(at(name));
-      if (!built.ok) throw new Error(JSON.stringify(built.problems));
-      expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
-      // With it a node that was started from the bundle can launch machines itself.
-      expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
-      const packing = await packProgram({
-        distFolder: built.value,
-        runtimePath: at('runtime'),
-        extras: [],
-        outPath: at(`${name}.tar.gz`),
-      });
-      if (!packing.ok) throw new Error(JSON.stringify(packing.problems));
-      bundles.push(packing.value.sha256);
-    }
-    expect(bundles[1]).toBe(bundles[0]);
-  });
+  it.skipIf(long.isMissing)(
+    long.title('holds the page of the console, and is the same bytes when it is built again'),
+    { timeout: 180_000 },
+    async () => {
+      const bundles = [];
+      for (const name of ['first', 'second']) {
+        const built = builtProgram(at(name));
+        if (!built.ok) throw new Error(JSON.stringify(built.problems));
+        expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
+        // With it a node that was started from the bundle can launch machines itself.
+        expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
+        const packing = await packProgram({
+          distFolder: built.value,
+          runtimePath: at('runtime'),
+          extras: [],
+          outPath: at(`${name}.tar.gz`),
+        });
+        if (!packing.ok) throw new Error(JSON.stringify(packing.problems));
+        bundles.push(packing.value.sha256);
+      }
+      expect(bundles[1]).toBe(bundles[0]);
+    },
+  );
 
   it('unpacks to a runtime that runs, and extras by name', async () => {
     mkdirSync(at('sim'));

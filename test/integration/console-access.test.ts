@@ -8,7 +8,7 @@ import type { AxeResults } from 'axe-core';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { DESKTOP, goToView, openLogin, overflow, type PageKit, PHONE, usePageKit, views } from '../support/page-kit.ts';
-import { needs } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
@@ -81,22 +81,26 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
     }
   });
 
-  it('fits, and is hit with a finger, on phones and at twice and four times its size', { timeout: ALL_VIEWS_MS_MAX }, async () => {
-    const { demo, page } = await kit.open({}, { viewport: PHONE, hasTouch: true });
-    const measure = async (name: string): Promise<void> => {
-      for (const viewport of narrow) {
-        await page.setViewportSize(viewport);
-        expect.soft(await lasting(page, tooWide), `${name} ${viewport.width}`).toEqual([]);
-        expect.soft(await lasting(page, tooSmall), `${name} ${viewport.width}`).toEqual([]);
+  it.skipIf(long.isMissing)(
+    long.title('fits, and is hit with a finger, on phones and at twice and four times its size'),
+    { timeout: ALL_VIEWS_MS_MAX },
+    async () => {
+      const { demo, page } = await kit.open({}, { viewport: PHONE, hasTouch: true });
+      const measure = async (name: string): Promise<void> => {
+        for (const viewport of narrow) {
+          await page.setViewportSize(viewport);
+          expect.soft(await lasting(page, tooWide), `${name} ${viewport.width}`).toEqual([]);
+          expect.soft(await lasting(page, tooSmall), `${name} ${viewport.width}`).toEqual([]);
+        }
+      };
+      for (const view of views) {
+        await goToView(page, demo, view);
+        await measure(view.name);
       }
-    };
-    for (const view of views) {
-      await goToView(page, demo, view);
-      await measure(view.name);
-    }
-    await openLogin(page, demo);
-    await measure('login');
-  });
+      await openLogin(page, demo);
+      await measure('login');
+    },
+  );
 
   it('can be read under the mouse, too', async () => {
     const { demo, page } = await kit.open({ groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchChromium } from '../support/chromium.ts';
-import { needs } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
@@ -123,40 +123,44 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await later.ran.ended;
   });
 
-  it('shows two people the death of a node, and comes back to a console that was restarted', { timeout: PATIENCE_MS * 2 }, async () => {
-    kit.scenario('mine', { holdS: 90 });
-    const evil = kit.scenario('evil', { holdS: 1 });
-    writeFileSync(evil, readFileSync(evil, 'utf8').replace('name: evil', 'name: "<img src=x onerror=document.title=1>"'));
-    const first = await console_();
-    const port = new URL(first.links[0] ?? '').port;
-    const { page } = await visitor(first.links[0]);
-    const { page: other } = await visitor(first.links[1]);
-    await page.getByRole('tab', { name: 'Catapult' }).click();
-    await page.getByText('<img src=x').first().waitFor();
-    expect(await page.locator('#app img').count(), 'names are text').toBe(0);
-    await page.getByRole('button', { name: /mine/ }).click();
-    await page.getByRole('button', { name: 'Start the run' }).click();
-    await expect.poll(() => other.title(), { message: 'nobody chose a part here', timeout: PATIENCE_MS }).toBe('forming · quilt-swarm');
-    expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');
-    for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
-    expect(await other.getByRole('button', { name: 'Pause' }).count(), 'who only reads cannot steer').toBe(0);
-    process.kill(kit.pidOf(nodeFolder(kit.runFolder(), 1)), 'SIGKILL');
-    for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
+  it.skipIf(long.isMissing)(
+    long.title('shows two people the death of a node, and comes back to a console that was restarted'),
+    { timeout: PATIENCE_MS * 2 },
+    async () => {
+      kit.scenario('mine', { holdS: 90 });
+      const evil = kit.scenario('evil', { holdS: 1 });
+      writeFileSync(evil, readFileSync(evil, 'utf8').replace('name: evil', 'name: "<img src=x onerror=document.title=1>"'));
+      const first = await console_();
+      const port = new URL(first.links[0] ?? '').port;
+      const { page } = await visitor(first.links[0]);
+      const { page: other } = await visitor(first.links[1]);
+      await page.getByRole('tab', { name: 'Catapult' }).click();
+      await page.getByText('<img src=x').first().waitFor();
+      expect(await page.locator('#app img').count(), 'names are text').toBe(0);
+      await page.getByRole('button', { name: /mine/ }).click();
+      await page.getByRole('button', { name: 'Start the run' }).click();
+      await expect.poll(() => other.title(), { message: 'nobody chose a part here', timeout: PATIENCE_MS }).toBe('forming · quilt-swarm');
+      expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');
+      for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
+      expect(await other.getByRole('button', { name: 'Pause' }).count(), 'who only reads cannot steer').toBe(0);
+      process.kill(kit.pidOf(nodeFolder(kit.runFolder(), 1)), 'SIGKILL');
+      for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
 
-    await page.evaluate('window.isSame = true');
-    first.ran.child.kill('SIGINT');
-    await first.ran.ended;
-    await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
-    expect(await page.getByRole('timer').count(), 'what was known stays').toBe(1);
-    const run = kit.runFolder();
-    const second = kit.start('console', run, '--listen', port);
-    await until('it listens again', () => second.out().includes('\n'), PATIENCE_MS);
-    await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
-    expect(await page.evaluate('window.isSame'), 'without a reload').toBe(true);
-    await page.getByRole('button', { name: 'Drain and stop…' }).click();
-    await page.getByRole('button', { name: 'Drain and stop', exact: true }).click();
-    for (const watcher of [page, other]) await watcher.getByText('The run is over').waitFor();
-    second.child.kill('SIGINT');
-    await second.ended;
-  });
+      await page.evaluate('window.isSame = true');
+      first.ran.child.kill('SIGINT');
+      await first.ran.ended;
+      await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
+      expect(await page.getByRole('timer').count(), 'what was known stays').toBe(1);
+      const run = kit.runFolder();
+      const second = kit.start('console', run, '--listen', port);
+      await until('it listens again', () => second.out().includes('\n'), PATIENCE_MS);
+      await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
+      expect(await page.evaluate('window.isSame'), 'without a reload').toBe(true);
+      await page.getByRole('button', { name: 'Drain and stop…' }).click();
+      await page.getByRole('button', { name: 'Drain and stop', exact: true }).click();
+      for (const watcher of [page, other]) await watcher.getByText('The run is over').waitFor();
+      second.child.kill('SIGINT');
+      await second.ended;
+    },
+  );
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchChromium } from '../support/chromium.ts';
-import { needs } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
@@ -39,46 +39,50 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
     expect(complaints).toEqual([]);
   });
 
-  it('is agreed to, told, watched, over, and made again with one press, and stopped', { timeout: PATIENCE_MS * 2 }, async () => {
-    kit.scenario('mine', { holdS: 2 });
-    const console_ = kit.start('console', '--listen', '0');
-    await until('there is a link', () => console_.out().includes('\n'), PATIENCE_MS);
-    const page = await visit(console_.out().split('\n')[0] ?? '');
-    await page.getByRole('button', { name: 'Clouds' }).click();
-    const rows = page.locator('.placement');
-    await rows.first().getByLabel('Region').fill('eu');
-    await page.getByRole('button', { name: 'More machines' }).click();
-    await rows.nth(1).getByLabel('Region').fill('us');
-    await page.locator('#plan').getByText('local us 1').waitFor();
-    await page.getByRole('button', { name: 'Launch…' }).click();
-    const dialog = page.getByRole('dialog');
-    await dialog.getByText('Nobody is paid for these machines.').waitFor();
-    await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
+  it.skipIf(long.isMissing)(
+    long.title('is agreed to, told, watched, over, and made again with one press, and stopped'),
+    { timeout: PATIENCE_MS * 2 },
+    async () => {
+      kit.scenario('mine', { holdS: 2 });
+      const console_ = kit.start('console', '--listen', '0');
+      await until('there is a link', () => console_.out().includes('\n'), PATIENCE_MS);
+      const page = await visit(console_.out().split('\n')[0] ?? '');
+      await page.getByRole('button', { name: 'Clouds' }).click();
+      const rows = page.locator('.placement');
+      await rows.first().getByLabel('Region').fill('eu');
+      await page.getByRole('button', { name: 'More machines' }).click();
+      await rows.nth(1).getByLabel('Region').fill('us');
+      await page.locator('#plan').getByText('local us 1').waitFor();
+      await page.getByRole('button', { name: 'Launch…' }).click();
+      const dialog = page.getByRole('dialog');
+      await dialog.getByText('Nobody is paid for these machines.').waitFor();
+      await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
 
-    const card = page.getByRole('region', { name: 'Launch' });
-    const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
-    await card.getByText(command, { exact: true }).waitFor();
-    await card.getByText('launching 2 machines: local eu 1, local us 1').waitFor();
-    await page.getByRole('timer').waitFor();
-    await page.getByText('The run is over').waitFor();
-    await card.getByText('all 2 machines have ended').waitFor();
-    expect(await card.locator('.chip').textContent()).toBe('over');
+      const card = page.getByRole('region', { name: 'Launch' });
+      const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
+      await card.getByText(command, { exact: true }).waitFor();
+      await card.getByText('launching 2 machines: local eu 1, local us 1').waitFor();
+      await page.getByRole('timer').waitFor();
+      await page.getByText('The run is over').waitFor();
+      await card.getByText('all 2 machines have ended').waitFor();
+      expect(await card.locator('.chip').textContent()).toBe('over');
 
-    await page.getByRole('tab', { name: 'Runs' }).click();
-    await page.getByRole('button', { name: /^Run .* again$/ }).click();
-    await dialog.getByText(command, { exact: true }).waitFor();
-    await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
-    await card.getByText('at work').waitFor();
-    await card.getByText('launching 2 machines: local eu 1, local us 1').waitFor();
-    // Either the card's own, or that of the run which is forming.
-    await page
-      .getByRole('button', { name: /^(Stop…|Drain and stop…)$/ })
-      .first()
-      .click();
-    await dialog.getByRole('button', { name: /^(Stop|Drain and stop)$/ }).click();
-    await card.getByText(/^(stopped|over)$/).waitFor();
-    await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0);
-    console_.child.kill('SIGINT');
-    expect(await console_.ended).toBe(0);
-  });
+      await page.getByRole('tab', { name: 'Runs' }).click();
+      await page.getByRole('button', { name: /^Run .* again$/ }).click();
+      await dialog.getByText(command, { exact: true }).waitFor();
+      await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
+      await card.getByText('at work').waitFor();
+      await card.getByText('launching 2 machines: local eu 1, local us 1').waitFor();
+      // Either the card's own, or that of the run which is forming.
+      await page
+        .getByRole('button', { name: /^(Stop…|Drain and stop…)$/ })
+        .first()
+        .click();
+      await dialog.getByRole('button', { name: /^(Stop|Drain and stop)$/ }).click();
+      await card.getByText(/^(stopped|over)$/).waitFor();
+      await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0);
+      console_.child.kill('SIGINT');
+      expect(await console_.ended).toBe(0);
+    },
+  );
 });

@@ -17,6 +17,7 @@ import type {
   ShareView,
   StartedView,
 } from '../../tools/console/protocol.ts';
+import { long } from '../support/parts.ts';
 import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
@@ -292,7 +293,7 @@ it('hands out links that only read', async () => {
   expect(await ask('share', {}, reader)).toMatchObject({ status: 403 });
 });
 
-it('a launch goes on when its console is killed', { timeout: PATIENCE_MS }, async () => {
+it.skipIf(long.isMissing)(long.title('a launch goes on when its console is killed'), { timeout: PATIENCE_MS }, async () => {
   kit.scenario('mine', { holdS: 1 });
   await until('nothing runs', () => started()?.isRunning !== true, PATIENCE_MS);
   const before = existsSync(join(kit.folder, 'runs')) ? kit.runFolder() : '';

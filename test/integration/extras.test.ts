@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
+import { long } from '../support/parts.ts';
 import { CARRIED_OUT, createSwarmKit, PASSED, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 
 const probe = fileURLToPath(new URL('../../node/endpoints/examples/probe.sh', import.meta.url));
@@ -56,7 +57,7 @@ describe('a build that is named', { timeout: PATIENCE_MS * 2 }, () => {
     passed(ran.out());
   });
 
-  it('is used as it was at a revision, by machines of a launch', async () => {
+  it.skipIf(long.isMissing)(long.title('is used as it was at a revision, by machines of a launch'), async () => {
     writeFileSync(join(build, 'bin', 'probe.sh'), '#!/bin/sh\nexit 1\n');
     const ran = await kit.run('launch', 'probes.yaml', '--on', 'local:eu:c1=1', '--with', `sim=${build}#HEAD`, '--json');
     expect({ code: ran.code, err: ran.err() }).toMatchObject({ code: CARRIED_OUT });

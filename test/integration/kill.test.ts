@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
+import { long } from '../support/parts.ts';
 import { CARRIED_OUT, createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
@@ -160,21 +161,25 @@ describe('kill -9', () => {
 });
 
 describe('a seed that is told to go', () => {
-  it('by SIGTERM leaves the run to the others, also under `terminate`', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { seed, joined, folders } = await separate('terminate', 'handed-over');
-    const first = folders[0] as string;
-    process.kill(seed.pid, 'SIGTERM');
-    expect(await seed.ended).toBe(105);
-    expect(seed.err()).toContain('the run goes on without this node');
-    await kit.untilStatus(
-      first,
-      'a load node coordinates the run',
-      ({ phase, coordinator, nodes }) => phase === 'running' && nodes.some(({ node, load }) => node === coordinator && load),
-    );
-    const key = join(kit.folder, 'handed-over-seed', 'operator.key');
-    await kit.start('stop', first, '--key', key).ended;
-    for (const ran of joined) expect(await ran.ended).toBe(105);
-  });
+  it.skipIf(long.isMissing)(
+    long.title('by SIGTERM leaves the run to the others, also under `terminate`'),
+    { timeout: PATIENCE_MS * 2 },
+    async () => {
+      const { seed, joined, folders } = await separate('terminate', 'handed-over');
+      const first = folders[0] as string;
+      process.kill(seed.pid, 'SIGTERM');
+      expect(await seed.ended).toBe(105);
+      expect(seed.err()).toContain('the run goes on without this node');
+      await kit.untilStatus(
+        first,
+        'a load node coordinates the run',
+        ({ phase, coordinator, nodes }) => phase === 'running' && nodes.some(({ node, load }) => node === coordinator && load),
+      );
+      const key = join(kit.folder, 'handed-over-seed', 'operator.key');
+      await kit.start('stop', first, '--key', key).ended;
+      for (const ran of joined) expect(await ran.ended).toBe(105);
+    },
+  );
 
   it('by Ctrl-C drains the run and prints its summary', { timeout: PATIENCE_MS * 2 }, async () => {
     const { seed, joined } = await separate('reelect', 'drained');

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { HOSTS, type SshLab, sshd, startSshLab } from '../support/clouds/sshd.ts';
+import { long } from '../support/parts.ts';
 import { freePort } from '../support/peers/ports.ts';
 import { builtProgram } from '../support/shared-build.ts';
 import { CARRIED_OUT } from '../support/swarm-kit.ts';
@@ -33,7 +34,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeo
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('makes one swarm of both', async () => {
+  it.skipIf(long.isMissing)(long.title('makes one swarm of both'), async () => {
     const hosts = HOSTS.slice(0, 2).map((host) => ({
       host,
       user: userInfo().username,

@@ -14,6 +14,7 @@ import type { Cloud } from '../../bootstrap/cloud.ts';
 import { bootScript } from '../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../bootstrap/clouds/local/index.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
+import { long } from '../support/parts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
 import { openFauxqsLab } from '../support/store-labs.ts';
 import { CARRIED_OUT, PASSED } from '../support/swarm-kit.ts';
@@ -118,7 +119,7 @@ afterEach(async () => {
 
 // Several programs start, form and end, one after another.
 describe('launch', { timeout: 120_000 }, () => {
-  it('makes one swarm of machines in two regions, runs, and leaves nothing', async () => {
+  it.skipIf(long.isMissing)(long.title('makes one swarm of machines in two regions, runs, and leaves nothing'), async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const { code, stderr, stdout } = await start(
       'launch',
@@ -170,31 +171,34 @@ describe('launch', { timeout: 120_000 }, () => {
     expect(JSON.parse(stdout)).toMatchObject({ artifacts: { store: `dir:${join(folder, 'store')}`, gaps: [], problem: null } });
   });
 
-  it('runs on when its machines have no credentials for the bucket, and reports what is missing', async () => {
-    const lab = await openFauxqsLab();
-    const secret = 's3cr3t-of-the-operator';
-    environment = { AWS_ENDPOINT_URL_S3: lab.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
-    writeFileSync(join(folder, 'short.yaml'), scenario(2));
-    const address = `s3://${lab.bucket}`;
-    const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
-    await lab.close();
-    expect({ code, stderr }).toMatchObject({ code: CARRIED_OUT, stderr: expect.stringContaining('all 2 machines have ended') });
-    const summary = JSON.parse(stdout) as Summary;
-    expect(summary.verdict.verdict).toEqual(PASSED);
-    expect(summary.artifacts?.files).toBeGreaterThan(0);
-    const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
-    expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
-    for (const machine of readdirSync(join(folder, 'machines'))) {
-      const said = readFileSync(join(folder, 'machines', machine, 'machine', 'boot.log'), 'utf8');
-      expect(said).toContain('artifacts stay on this machine');
-      expect(said).toContain('AWS_ACCESS_KEY_ID');
-      expect(said).toContain('exit 0: power off');
-    }
-    // The address is told to the machines, the secret is not.
-    const holders = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
-    expect(holders(address)).toContain('.sh');
-    expect(holders(secret)).toBe('');
-  });
+  it.skipIf(long.isMissing)(
+    long.title('runs on when its machines have no credentials for the bucket, and reports what is missing'),
+    async () => {
+      const lab = await openFauxqsLab();
+      const secret = 's3cr3t-of-the-operator';
+      environment = { AWS_ENDPOINT_URL_S3: lab.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
+      writeFileSync(join(folder, 'short.yaml'), scenario(2));
+      const address = `s3://${lab.bucket}`;
+      const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
+      await lab.close();
+      expect({ code, stderr }).toMatchObject({ code: CARRIED_OUT, stderr: expect.stringContaining('all 2 machines have ended') });
+      const summary = JSON.parse(stdout) as Summary;
+      expect(summary.verdict.verdict).toEqual(PASSED);
+      expect(summary.artifacts?.files).toBeGreaterThan(0);
+      const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
+      expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
+      for (const machine of readdirSync(join(folder, 'machines'))) {
+        const said = readFileSync(join(folder, 'machines', machine, 'machine', 'boot.log'), 'utf8');
+        expect(said).toContain('artifacts stay on this machine');
+        expect(said).toContain('AWS_ACCESS_KEY_ID');
+        expect(said).toContain('exit 0: power off');
+      }
+      // The address is told to the machines, the secret is not.
+      const holders = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
+      expect(holders(address)).toContain('.sh');
+      expect(holders(secret)).toBe('');
+    },
+  );
 
   it('that is killed leaves machines that end by themselves, and a record that reap clears from any folder', async () => {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { readExposition } from '../support/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../support/metrics-receiver.ts';
+import { long } from '../support/parts.ts';
 import { readWriteRequest } from '../support/remote-write-reader.ts';
 import { CARRIED_OUT, createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
@@ -169,25 +170,29 @@ describe('a run with outputs', () => {
     expect(kit.processes()).toEqual([]);
   });
 
-  it('is not harmed by receivers that refuse, are overloaded, never answer or are not there, nor by a full disk', {
-    timeout: PATIENCE_MS,
-  }, async () => {
-    const statuses = [403, 503, 0];
-    const bad = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
-    const urls = [...bad, `http://127.0.0.1:${await closedPort()}`];
-    const outs = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
-    const scenario = kit.scenario('harmless', { holdS: 6 });
-    const { code, out } = await kit.run('run', scenario, '--nodes', '1', '--json', ...outs, '--out', 'csv=/dev/full');
-    expect(code).toEqual(CARRIED_OUT);
-    const summary = JSON.parse(out()) as Summary;
-    expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
-    const log = readFileSync(join(nodeFolder(kit.runFolder(), 1), 'node.log'), 'utf8');
-    for (const said of ['refuses with 403: no room for this', 'answers 503', 'were not delivered', 'cannot be reached: ECONNREFUSED'])
-      expect(log).toContain(said);
-    const seedLog = readFileSync(join(seedFolder(kit.runFolder()), 'node.log'), 'utf8');
-    expect(seedLog).toContain('--out csv=/dev/full ends here: ENOSPC');
-    expect(kit.processes()).toEqual([]);
-  });
+  it.skipIf(long.isMissing)(
+    long.title('is not harmed by receivers that refuse, are overloaded, never answer or are not there, nor by a full disk'),
+    {
+      timeout: PATIENCE_MS,
+    },
+    async () => {
+      const statuses = [403, 503, 0];
+      const bad = await Promise.all(statuses.map(async (status) => (await receiver(status)).url));
+      const urls = [...bad, `http://127.0.0.1:${await closedPort()}`];
+      const outs = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
+      const scenario = kit.scenario('harmless', { holdS: 6 });
+      const { code, out } = await kit.run('run', scenario, '--nodes', '1', '--json', ...outs, '--out', 'csv=/dev/full');
+      expect(code).toEqual(CARRIED_OUT);
+      const summary = JSON.parse(out()) as Summary;
+      expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
+      const log = readFileSync(join(nodeFolder(kit.runFolder(), 1), 'node.log'), 'utf8');
+      for (const said of ['refuses with 403: no room for this', 'answers 503', 'were not delivered', 'cannot be reached: ECONNREFUSED'])
+        expect(log).toContain(said);
+      const seedLog = readFileSync(join(seedFolder(kit.runFolder()), 'node.log'), 'utf8');
+      expect(seedLog).toContain('--out csv=/dev/full ends here: ENOSPC');
+      expect(kit.processes()).toEqual([]);
+    },
+  );
 
   it.each([
     ['an output that nobody knows', ['--out', 'oltp=http://127.0.0.1:1'], 'did you mean otlp?'],

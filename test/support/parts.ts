@@ -54,3 +54,6 @@ export function needs(...parts: SystemPart[]): Need {
     isCi(),
   );
 }
+
+/** For a further case of something that `npm test` has a test of, where it costs a swarm, a browser or a build more. */
+export const long: Need = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:long runs it' : '');
