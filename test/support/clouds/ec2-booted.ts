@@ -3,6 +3,7 @@
 // that is terminated loses its power. Its clock runs by itself here, faster than ours: EC2 takes half a minute to forget
 // an instance, and nobody learns anything from waiting for it.
 
+import { wallNowMs } from '../../../node/adapters/clock.ts';
 import type { BootLab, Machine } from '../../../tools/lab/boot/machines.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from './ec2.ts';
 import { type FakeInstance, MACHINE_TYPES, type Region } from './ec2-region.ts';
@@ -24,7 +25,7 @@ export interface BootedEc2 {
 
 export async function startBootedEc2(lab: BootLab): Promise<BootedEc2> {
   const fake = await startFakeEc2();
-  fake.dateBy(Date.now);
+  fake.dateBy(wallNowMs);
   const account = fake.region(BOOTED_REGION);
   const machines = new Map<string, Machine>();
   account.host = {
