@@ -16,9 +16,23 @@ type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => 
 /** Of what is unpacked: a small answer may hold gigabytes of zeros. */
 const TEXT_BYTES_MAX = 32 * 1024 * 1024;
 
+/** Thousands of viewers get the same few playlists, and setting zlib up costs more than comparing them. */
+const recent: { readonly packed: Buffer; readonly plain: Buffer }[] = [];
+const RECENT_MAX = 8;
+const RECENT_BYTES_MAX = 256 * 1024;
+
+const gunzip: Unpack = (packed, options) => {
+  const known = recent.find((each) => each.packed.equals(packed));
+  if (known !== undefined) return known.plain;
+  const plain = gunzipSync(packed, options);
+  if (packed.length + plain.length <= RECENT_BYTES_MAX) recent.unshift({ packed, plain });
+  if (recent.length > RECENT_MAX) recent.pop();
+  return plain;
+};
+
 const codings: Readonly<Record<string, Unpack>> = {
-  gzip: gunzipSync,
-  'x-gzip': gunzipSync,
+  gzip: gunzip,
+  'x-gzip': gunzip,
   // Half of all servers leave the zlib header out.
   deflate: (bytes, options) => ((bytes[0] ?? 0) % 16 === 8 ? inflateSync(bytes, options) : inflateRawSync(bytes, options)),
   br: brotliDecompressSync,

@@ -50,7 +50,7 @@ export class HttpClient implements ExchangeOwner {
     });
   }
 
-  #start(request: HttpRequest, dueMs: number, redirects: number, { timeoutMs, body, memory }: HttpTerms): void {
+  #start(request: HttpRequest, dueMs: number, redirects: number, { timeoutMs, firstByteMsMax, body, memory }: HttpTerms): void {
     const { transport, cookies } = this.#init;
     const { origin } = request;
     this.#request = request;
@@ -59,6 +59,7 @@ export class HttpClient implements ExchangeOwner {
     const timeoutAtMs = dueMs + timeoutMs;
     const deadlineMs = Math.min(timeoutAtMs, this.#leaveByMs);
     exchange.isLeaving = deadlineMs < timeoutAtMs;
+    exchange.beginByMs = dueMs + (firstByteMsMax ?? Number.POSITIVE_INFINITY);
     const terms = { nowMs: transport.clock.nowMs(), dueMs, deadlineMs, redirects, body, memory: memory ?? null };
     if (!transport.isAdmitted(origin)) return exchange.refuse(request, terms);
     transport.sweeper.add(exchange);

@@ -49,6 +49,7 @@ export class Exchange implements HttpAnswer {
   status = 0;
   error: Error | null = null;
   bodyBytes = 0;
+  leadByte: number | undefined;
   dueMs = Number.NaN;
   dispatchedMs = Number.NaN;
   sentMs = Number.NaN;
@@ -56,6 +57,8 @@ export class Exchange implements HttpAnswer {
   endMs = Number.NaN;
   /** Swept: passes -> timeout, or interrupted when the life is ending. */
   deadlineMs = Number.POSITIVE_INFINITY;
+  /** Swept too: passes before the answer has begun -> timeout. */
+  beginByMs = Number.POSITIVE_INFINITY;
   isLeaving = false;
   /**
    * True from a timeout or interruption on: a connection may still tell of it, and an exchange that is over must not
@@ -112,6 +115,7 @@ export class Exchange implements HttpAnswer {
     this.status = 0;
     this.error = null;
     this.bodyBytes = 0;
+    this.leadByte = undefined;
     this.dueMs = dueMs;
     this.dispatchedMs = nowMs;
     this.sentMs = Number.NaN;
@@ -185,6 +189,7 @@ export class Exchange implements HttpAnswer {
   }
   take(bytes: Buffer): void {
     if (this.isSpent) return;
+    this.leadByte ??= bytes[0];
     this.bodyBytes += bytes.length;
     if (this.#body === 'count') return;
     const room = (this.#body === 'text' ? BODY_BYTES_MAX : QUOTED_BYTES_MAX) - (this.bodyBytes - bytes.length);

@@ -27,6 +27,7 @@ export function createSweeper(clock: Clock): Sweeper {
     const nowMs = clock.nowMs();
     for (const exchange of inFlight) {
       if (exchange.deadlineMs <= nowMs) exchange.cut(exchange.isLeaving ? 'interrupted' : 'timeout');
+      else if (exchange.status === 0 && exchange.beginByMs <= nowMs) exchange.cut('timeout');
     }
     idlePeriods = inFlight.size === 0 ? idlePeriods + 1 : 0;
     if (idlePeriods > IDLE_PERIODS_MAX) stop();

@@ -25,6 +25,8 @@ export interface HttpRequest extends Place {
 export interface HttpTerms {
   /** Of each request, from when it is due to the end of its answer. */
   readonly timeoutMs: number;
+  /** The same, to the beginning of its answer. */
+  readonly firstByteMsMax?: number | undefined;
   /** Redirects followed. With 0 a redirect is an answer like others. */
   readonly redirectsMax: number;
   /** What is kept of the answer's body: all of it for text(), enough to quote it in a message, or nothing. */
@@ -64,6 +66,8 @@ export interface HttpAnswer {
   /** Why the text is not the whole body, for messages; null when it is. */
   readonly bodyProblem: string | null;
   readonly bodyBytes: number;
+  /** The first byte of the body, also of one that is only counted. */
+  readonly leadByte: number | undefined;
   /** Why it failed. */
   readonly error: Error | null;
   /** When it was due, was given to a connection, went out, its answer began, and it was over; NaN for what did not happen. */
