@@ -44,7 +44,7 @@ it.concurrent.each([
   ['short', /^check-failed:segment is media: short\.ts: no time stamps$/],
 ])('a stream that is %s', async (name, example) => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${name}.m3u8`;
-  const { failures, stallsMs } = await watchHls({ url, verify: true }, 0.5);
+  const { failures, stallsMs } = await watchHls({ url, verify: true }, 10, (seen) => seen.failures.length > 0);
   expect(
     failures.find((failure) => example.test(failure)),
     failures.join('\n'),

@@ -24,7 +24,11 @@ export interface Seen {
 
 const optionsShape = z.strictObject(streamFields);
 
-export async function watchHls(options: z.input<typeof optionsShape>, seconds: number): Promise<Seen> {
+export async function watchHls(
+  options: z.input<typeof optionsShape>,
+  seconds: number,
+  isEnough = (_: Seen): boolean => false,
+): Promise<Seen> {
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => void seen.failures.push(String(error)) });
   const seen: Seen = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
   const series = (name: string, tags?: Tags) => {
@@ -48,12 +52,13 @@ export async function watchHls(options: z.input<typeof optionsShape>, seconds: n
   const base = { values: {}, rng: createRng(1), signal, fail, broken: fail };
   const context = Object.defineProperty(base, 'leaving', { get: () => reason }) as unknown as EndpointContext;
   const watching = new Watching(audience, { context, captured: {}, cookies: null });
-  const looking = setInterval(() => audience.count(), 200);
-  const leaving = setTimeout(() => {
+  const leave = (): void => {
     reason = 'leave';
     controller.abort('leave');
     watching.leave();
-  }, seconds * 1000);
+  };
+  const looking = setInterval(() => (isEnough(seen) ? leave() : audience.count()), 200);
+  const leaving = setTimeout(leave, seconds * 1000);
   try {
     await watching.run(clock.nowMs(), () => {});
   } finally {
