@@ -16,6 +16,10 @@ export interface Wish {
   readonly isRead: boolean;
   readonly dueMs: number;
   readonly timeoutMs: number;
+  /** Until the answer begins, when that is less. */
+  readonly firstByteMsMax?: number;
+  /** Sound or pictures that are not encrypted: a text in their place can be told. */
+  readonly isClear?: boolean;
 }
 
 export interface Loaded {

@@ -4,9 +4,11 @@
 import { HttpClient } from '../http/client.ts';
 import { complaintOf } from '../http/complaint.ts';
 import type { CookieJar } from '../http/cookies.ts';
+import { REDIRECTS } from '../http/redirect.ts';
 import type { SlowLine } from '../http/slow-line.ts';
 import type { Transport } from '../http/transport.ts';
 import type { HttpAnswer, SharedMemory } from '../http/types.ts';
+import { withoutQuery } from './addresses.ts';
 import type { Channel, Loaded, Wish } from './channel.ts';
 import { Doze } from './doze.ts';
 import type { HlsSeries } from './metrics.ts';
@@ -16,6 +18,8 @@ export interface Viewer {
   readonly cookies: CookieJar;
   /** Names and values alternately. */
   readonly fields: readonly string[];
+  /** The stream's own origin gets these instead: a login in the address is for nobody else. */
+  readonly home: { readonly origin: string; readonly fields: readonly string[] };
   readonly series: HlsSeries;
   readonly line: SlowLine | null;
   readonly delayMs: number;
@@ -41,27 +45,33 @@ export class HttpChannel implements Channel {
     this.#doze = new Doze(viewer.transport.clock);
   }
 
-  async get({ name, place, range, isRead, dueMs, timeoutMs }: Wish): Promise<Loaded> {
-    const { fields, series, transport, delayMs, memory } = this.#viewer;
+  async get(wish: Wish): Promise<Loaded> {
+    const { name, place, range, isRead, dueMs, timeoutMs, firstByteMsMax } = wish;
+    const { series, transport, delayMs, memory } = this.#viewer;
     const startedMs = transport.clock.nowMs();
     this.#isGivenUp = false;
     if (delayMs > 0) await this.#doze.until(startedMs + delayMs);
     if (this.#isGivenUp) return { ...CUT, place, endMs: startedMs };
     const isPlaylist = name.startsWith('playlist');
-    const headers = range === null ? fields : [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
+    const headers = this.#headersOf(wish, isPlaylist);
     const request = { ...place, method: 'GET', headers, body: undefined };
     const answer = await this.#client.send(request, dueMs, {
       timeoutMs,
+      firstByteMsMax,
       redirectsMax: REDIRECTS_MAX,
       body: isRead ? 'text' : 'count',
       ...(isPlaylist && { memory }),
     });
-    const { status, bodyBytes, firstByteMs, endMs, bodyProblem } = answer;
-    const isWhole = !isRead || bodyProblem === null;
-    const isOk = answer.ended === 'answered' && (status === 200 || status === 206) && isWhole;
+    const { status, bodyBytes, firstByteMs, endMs } = answer;
+    const flaw = flawOf(wish, answer, isPlaylist);
+    const isOk = answer.ended === 'answered' && isContent(status) && flaw === null;
     const ended = isOk ? 'ok' : answer.ended === 'interrupted' ? 'cut' : 'failed';
-    if (ended !== 'cut') series.request(name, answer, isOk);
-    if (ended === 'failed') this.#complain(name, answer, isWhole ? null : bodyProblem);
+    // Players get by with it, at many times the bytes.
+    const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
+    if (ended !== 'cut') series.request(name, answer, isOk && !isRangeIgnored);
+    if (ended === 'failed') this.#complain(name, answer, flaw);
+    if (isRangeIgnored)
+      this.#complain(name, answer, { cause: 'range-ignored', why: `${range.length} bytes were asked for, and all ${bodyBytes} came` });
     return {
       ended,
       status,
@@ -74,6 +84,14 @@ export class HttpChannel implements Channel {
       text: () => this.#read(answer),
       content: () => answer.content(),
     };
+  }
+
+  #headersOf({ place, range, isRead }: Wish, isPlaylist: boolean): readonly string[] {
+    const { home } = this.#viewer;
+    const { fields } = place.origin === home.origin ? home : this.#viewer;
+    if (range !== null) return [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
+    // Media are looked into as they come.
+    return (isRead && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
   }
 
   /** A recording's playlist may have megabytes, and its viewer stays for hours. */
@@ -98,23 +116,46 @@ export class HttpChannel implements Channel {
     this.#client.release();
   }
 
-  #complain(name: string, answer: HttpAnswer, bodyProblem: string | null): void {
+  #complain(name: string, answer: HttpAnswer, flaw: Flaw | null): void {
     const { series, fail, broken } = this.#viewer;
     if (answer.ended === 'refused') {
       const { origin } = answer.request;
       series.error('target-refused');
       return fail('target-refused', `${name}: the stream leads to ${origin}, which is not among the run's targets: list it there`);
     }
-    // Behind the path stand tokens.
-    const what = `${name} ${answer.request.path.replace(/\?.*/s, '').slice(0, PATH_CHARACTERS)}`;
-    const { side, cause, example } = bodyProblem === null ? complaintOf(what, answer) : unreadable(what, bodyProblem);
+    const what = `${name} ${withoutQuery(answer.request.path).slice(0, PATH_CHARACTERS)}`;
+    const { side, cause, example } =
+      flaw === null ? complaintOf(what, answer) : { side: 'target', cause: flaw.cause, example: `${what}: ${flaw.why}` };
     series.error(cause);
     if (side === 'target') fail(cause, example);
     else broken(cause, example);
   }
 }
 
-const unreadable = (name: string, problem: string) =>
-  ({ side: 'target', cause: 'body-unreadable', example: `${name}: ${problem}` }) as const;
+interface Flaw {
+  readonly cause: string;
+  readonly why: string;
+}
+
+const isContent = (status: number): boolean => status === 200 || status === 206;
+
+/** What is wrong with an answer beyond what its status says. */
+function flawOf({ name, isRead, isClear }: Wish, answer: HttpAnswer, isPlaylist: boolean): Flaw | null {
+  const { ended, status, redirects, bodyBytes } = answer;
+  if (ended === 'timeout' && status !== 0) {
+    return { cause: 'timeout', why: `${bodyBytes} bytes, and no end within ${Math.round(answer.endMs - answer.dueMs)} ms` };
+  }
+  if (ended !== 'answered') return null;
+  if (REDIRECTS.has(status) && redirects >= REDIRECTS_MAX) return { cause: 'redirect-limit', why: `more than ${REDIRECTS_MAX} redirects` };
+  if (!isContent(status)) return null;
+  if (isRead && answer.bodyProblem !== null) return { cause: 'body-unreadable', why: answer.bodyProblem };
+  // Subtitles are empty while nobody speaks.
+  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty answer' };
+  return isClear === true && isPage(answer) ? { cause: 'not-media', why: `a page of ${bodyBytes} bytes` } : null;
+}
+
+/** By its beginning where that can be seen: servers give media all sorts of types. */
+const isPage = ({ leadByte, headers }: HttpAnswer): boolean =>
+  headers['content-encoding'] === undefined ? leadByte === '<'.charCodeAt(0) : /^text\/html/i.test(headers['content-type'] ?? '');
 
 const ageOf = ({ headers }: HttpAnswer): number => Math.max(0, Number(headers.age) || 0);

@@ -2,7 +2,8 @@
 // where the one before ended. Encrypted ones stay closed.
 
 import type { Recorder } from '../report/stats-types.ts';
-import { mediaTimes, scalesIn } from '../wire/media-times.ts';
+import { isPackedAudio, mediaTimes, scalesIn } from '../wire/media-times.ts';
+import { withoutQuery } from './addresses.ts';
 import type { Piece } from './timeline.ts';
 
 /** Of its length, and in seconds: what players do not notice. */
@@ -30,8 +31,10 @@ export class Inspector {
     this.#scales = scalesIn(content);
   }
 
-  piece({ uri, keyUri, startS, durationS, isBreak }: Piece, content: Uint8Array): void {
-    if (keyUri !== null) return;
+  piece({ uri: written, isEncrypted, startS, durationS, isBreak }: Piece, content: Uint8Array): void {
+    if (isEncrypted) return;
+    const uri = withoutQuery(written);
+    if (isPackedAudio(content)) return this.#check('segment is media', true, () => uri);
     const times = mediaTimes(content, this.#scales);
     this.#check('segment is media', typeof times !== 'string', () => `${uri}: ${times}`);
     if (typeof times === 'string') return;

@@ -36,7 +36,10 @@ export const streamFields = {
     .default(false)
     .describe('One viewer in a hundred looks into its segments: are they media, as long as said, without gaps.'),
   seek: thinkShape.optional().describe('So often the viewer jumps to anywhere in the stream.'),
-  timeout: durationShape.default(20_000).describe('For playlists and keys; segments may take six times as long.'),
+  repeat: z.boolean().default(false).describe('A recording that is over is watched again; a live stream that ends is an error.'),
+  timeout: durationShape
+    .default(20_000)
+    .describe('For playlists and keys; segments may take six times as long, and must begin in half of it.'),
   restart: thinkShape.optional().describe('How long a viewer whose player gave up waits before it begins anew. Default: 3s.'),
 };
 

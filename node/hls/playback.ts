@@ -10,6 +10,8 @@ export interface PlaybackSink {
 
 /** As browsers do, go on with little. */
 const ENOUGH_S = 0.1;
+/** Every picture stands for so long. */
+const FRAME_MS = 40;
 
 export class Playback {
   readonly #sink: PlaybackSink;
@@ -44,6 +46,19 @@ export class Playback {
     this.#isOver = false;
   }
 
+  /** So much of the stream is missing, and is jumped over: it adds nothing to what there is to play. */
+  skip(lengthS: number, nowMs: number): void {
+    this.#go(nowMs);
+    this.#positionS += lengthS;
+    this.#readyS += lengthS;
+  }
+
+  /** Now, when the picture moves. */
+  stillSinceMs(nowMs: number): number {
+    this.#go(nowMs);
+    return this.isStill ? this.#stillMs : nowMs;
+  }
+
   positionS(nowMs: number): number {
     this.#go(nowMs);
     return this.#positionS;
@@ -70,7 +85,7 @@ export class Playback {
 
   /** Everything there was has been seen. */
   isAtEnd(nowMs: number): boolean {
-    return this.#isOver && this.hasBegun && this.aheadS(nowMs) <= 0;
+    return this.#isOver && this.hasBegun && this.aheadS(nowMs) < ENOUGH_S;
   }
 
   /** How long the picture moved and stood since the last call. */
@@ -89,7 +104,7 @@ export class Playback {
   }
 
   #goOn(nowMs: number): void {
-    this.#sink.stalled(nowMs - this.#stillMs);
+    if (nowMs - this.#stillMs >= FRAME_MS) this.#sink.stalled(nowMs - this.#stillMs);
     this.#stillMs = Number.NaN;
   }
 

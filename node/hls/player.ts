@@ -3,7 +3,7 @@
 // or when the viewer leaves. What it learns goes to its sink; nothing here knows HTTP or metrics.
 
 import type { Place } from '../http/types.ts';
-import { resolveLocation } from '../http/url.ts';
+import { type Base, baseOf, shown } from './addresses.ts';
 import { Bandwidth } from './bandwidth.ts';
 import type { Channel, Loaded, RequestName } from './channel.ts';
 import { Doze } from './doze.ts';
@@ -11,7 +11,8 @@ import type { Inspector } from './inspector.ts';
 import { Playback, type PlaybackSink } from './playback.ts';
 import type { Alternate, MediaPlaylist, Variant } from './playlist-types.ts';
 import { chooseQuality, isTooSlow, type QualityFacts, type QualityRule } from './quality.ts';
-import type { Piece, Timeline, Update } from './timeline.ts';
+import { alternate, Renditions, soundUri } from './renditions.ts';
+import { LAG_TARGETS, type Piece, type Timeline, type Update } from './timeline.ts';
 import { Track, type TrackOwner, type TrackTerms } from './track.ts';
 
 export type PlayerEnd = 'over' | 'failed' | 'left';
@@ -65,9 +66,12 @@ export class Player {
   readonly #others: Track[] = [];
   /** Of the tracks without which there is no picture; null while one has nothing. */
   readonly #ready = new Map<Track, Readiness | null>();
-  #from: Place;
-  #variants: readonly Variant[] = [];
-  #rates: (number | null)[] = [];
+  #base: Base;
+  #renditions = new Renditions([]);
+  /** Where the main playlist wants viewers to begin. */
+  #startS: number | null = null;
+  /** A playlist that stands is complained of once, until it goes on. */
+  #isStanding = false;
   #bandwidth = new Bandwidth(ASSUMED_BPS_MAX);
   #last: number | null = null;
   #end: PlayerEnd | null = null;
@@ -75,7 +79,7 @@ export class Player {
 
   constructor(terms: PlayerTerms, place: Place, sink: PlayerSink) {
     this.#terms = terms;
-    this.#from = place;
+    this.#base = baseOf(place, [], null);
     this.#sink = sink;
     this.#playback = new Playback(sink);
     this.#media = terms.openChannel();
@@ -93,7 +97,8 @@ export class Player {
     const main = this.#main.run();
     if (this.#main.timeline === null) await learnt;
     await Promise.all([main, ...this.#others.map((track) => track.run())]);
-    this.#playback.end(this.#terms.clock.nowMs());
+    // After a failure the picture goes on standing: see stillSinceMs().
+    if (this.#end !== 'failed') this.#playback.end(this.#terms.clock.nowMs());
     return this.#end ?? 'left';
   }
 
@@ -117,6 +122,14 @@ export class Player {
     return Math.max(0, 1000 * (timeline.liveS(nowMs) - this.#playback.positionS(nowMs)));
   }
 
+  stillSinceMs(nowMs: number): number {
+    return this.#playback.stillSinceMs(nowMs);
+  }
+
+  get isRecording(): boolean {
+    return this.#main.timeline?.isRecording === true;
+  }
+
   takeTimes(nowMs: number): ReturnType<Playback['takeTimes']> {
     return this.#playback.takeTimes(nowMs);
   }
@@ -134,16 +147,17 @@ export class Player {
   async #begin(dueMs: number): Promise<boolean> {
     const { clock, timeoutMs, read } = this.#terms;
     for (const tryMs of [dueMs, null]) {
-      const wish = { name: 'playlist', place: this.#from, range: null, isRead: true, timeoutMs } as const;
+      const wish = { name: 'playlist', place: this.#base.place, range: null, isRead: true, timeoutMs } as const;
       const loaded = await this.#media.get({ ...wish, dueMs: tryMs ?? clock.nowMs() });
       if (this.#end !== null) return false;
       if (loaded.ended === 'ok') {
         const playlist = read(loaded.text());
         if (typeof playlist === 'string') {
-          this.#sink.complain('playlist-malformed', `${loaded.place.origin}${loaded.place.path}: ${playlist}`);
+          this.#sink.complain('playlist-malformed', `${shown(loaded.place)}: ${playlist}`);
           return false;
         }
-        this.#from = loaded.place;
+        this.#base = baseOf(loaded.place, playlist.variables, null);
+        this.#startS = playlist.startS;
         if (playlist.kind === 'main') this.#choose(playlist.variants, playlist.firstIndex);
         else this.#playOne(playlist, loaded);
         return true;
@@ -155,87 +169,106 @@ export class Player {
   }
 
   #playOne(playlist: MediaPlaylist, loaded: Loaded): void {
-    const { origin, path } = this.#from;
-    this.#choose([{ uri: origin + path, isSpare: false, bps: 0, name: '', audio: [], subtitles: [] }], 0);
+    const { origin, path } = loaded.place;
+    this.#choose([{ uri: origin + path, isSpare: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
     this.#main.begin(0, { playlist, loaded });
   }
 
   #choose(variants: readonly Variant[], first: number): void {
     const { quality, audio, subtitles } = this.#terms;
-    this.#variants = variants;
-    this.#rates = variants.map(({ bps, isSpare }) => (isSpare ? null : bps));
+    this.#renditions = new Renditions(variants);
     this.#bandwidth = new Bandwidth(Math.min(ASSUMED_BPS_MAX, variants[first]?.bps ?? ASSUMED_BPS_MAX));
     const isFixed = quality === 'highest' || quality === 'lowest';
     const index = isFixed ? chooseQuality(quality, this.#facts(0)) : first;
     this.#main.begin(index, null);
-    const sound = alternate(variants[index]?.audio ?? [], audio) ?? variants[index]?.audio.find(({ isDefault }) => isDefault);
-    const text = subtitles === null ? undefined : alternate(variants[index]?.subtitles ?? [], subtitles);
-    this.#add(sound, 'audio segment', true);
-    this.#add(text, 'subtitles', false);
+    const variant = variants[index] as Variant;
+    this.#expect('audio', audio, variant.audio);
+    this.#expect('subtitles', subtitles, variant.subtitles);
+    this.#add(variant, (each) => soundUri(each, audio), 'audio segment');
+    this.#add(variant, (each) => alternate(each.subtitles, subtitles)?.uri ?? null, 'subtitles');
   }
 
-  #add(wanted: Alternate | undefined, pieceName: RequestName, isNeeded: boolean): void {
-    const uri = wanted?.uri ?? null;
+  #expect(option: string, wanted: string | null, tracks: readonly Alternate[]): void {
+    if (wanted === null || alternate(tracks, wanted) !== undefined) return;
+    const known = tracks.map(({ language, name }) => language || name).join(', ');
+    this.#sink.complain('track-unknown', `${option}: ${wanted} is wanted, and the stream has ${known || 'none to choose from'}`);
+  }
+
+  #add(first: Variant, uriWith: (variant: Variant) => string | null, pieceName: RequestName): void {
+    const uri = uriWith(first);
     if (uri === null) return;
     const { openChannel } = this.#terms;
-    const track = new Track(this.#terms, this.#besides(uri, pieceName, isNeeded), openChannel(), openChannel());
-    track.begin(0, null);
+    const isNeeded = pieceName !== 'subtitles';
+    const owner = this.#besides((variant) => uriWith(variant) ?? uri, pieceName, isNeeded);
+    const track = new Track(this.#terms, owner, openChannel(), openChannel());
+    track.begin(
+      this.#renditions.variants.findIndex((variant) => (uriWith(variant) ?? uri) === uri),
+      null,
+    );
     this.#others.push(track);
     if (isNeeded) this.#ready.set(track, null);
   }
 
   /** What all tracks have in common. */
-  #common(pieceName: RequestName): Pick<TrackOwner, 'pieceName' | 'bufferS' | 'aheadS' | 'complain' | 'gaveUp'> {
+  #common(pieceName: RequestName): Pick<TrackOwner, 'pieceName' | 'bufferS' | 'aheadS' | 'complain' | 'base'> {
     return {
       pieceName,
       bufferS: (index) => this.#bufferS(pieceName === 'segment' ? index : (this.#last ?? 0)),
       aheadS: (untilS) => untilS - this.#playback.positionS(this.#terms.clock.nowMs()),
       complain: this.#sink.complain,
-      gaveUp: () => this.#stop('failed'),
+      base: () => this.#base,
     };
   }
 
   #pictures(): TrackOwner {
     return {
       ...this.#common('segment'),
-      placeOf: (index) => this.#placeOf(this.#variants[index]?.uri ?? ''),
+      uriOf: (index) => this.#renditions.variants[index]?.uri ?? '',
       beside: () => null,
       beginS: (track, hasFallenOut) => this.#beginS(track, hasFallenOut),
       choose: (_, pieceS) => chooseQuality(this.#terms.quality, this.#facts(pieceS)),
       ready: (track, untilS, isAll) => this.#isReady(track, { untilS, isAll }),
+      skipped: (lengthS) => this.#playback.skip(lengthS, this.#terms.clock.nowMs()),
       updated: (update, timeline) => this.#updated(update, timeline),
       described: (section) => this.#sink.inspector?.section(section.content()),
       loaded: (piece, index, loaded) => this.#loaded(piece, index, loaded),
       mayFall: (index) => this.#terms.quality === 'auto' && this.#below(index) !== undefined,
       isTooSlow: (piece, index, forMs) => this.#isTooSlow(piece, index, forMs),
-      discard: (index) => this.#discard(index),
+      discard: (index) => this.#renditions.maybeDiscard((variant) => variant === this.#renditions.variants[index]),
+      gaveUp: () => this.#stop('failed'),
     };
   }
 
-  #besides(uri: string, pieceName: RequestName, isNeeded: boolean): TrackOwner {
+  /** Follows the pictures from group to group. Its renditions go by the index of the first variant that has them. */
+  #besides(uriWith: (variant: Variant) => string, pieceName: RequestName, isNeeded: boolean): TrackOwner {
+    const uris = this.#renditions.variants.map(uriWith);
+    const played = (pieceS: number): number => {
+      const { index } = this.#main;
+      return typeof this.#renditions.rates[index] === 'number' ? index : chooseQuality(this.#terms.quality, this.#facts(pieceS));
+    };
     return {
       ...this.#common(pieceName),
-      placeOf: () => this.#placeOf(uri),
+      uriOf: (index) => uris[index] ?? '',
       beside: () => this.#main.timeline,
       beginS: () => this.#playback.positionS(this.#terms.clock.nowMs()),
-      choose: () => 0,
+      choose: (_, pieceS) => uris.indexOf(uris[played(pieceS)] ?? ''),
       ready: (track, untilS, isAll) => (isNeeded ? this.#isReady(track, { untilS, isAll }) : undefined),
+      skipped: () => {},
       updated: () => {},
       described: () => {},
       loaded: () => {},
       mayFall: () => false,
       isTooSlow: () => false,
-      discard: () => false,
+      discard: (index) => isNeeded && this.#renditions.maybeDiscard((variant) => uriWith(variant) === uris[index]),
+      gaveUp: (track) => (isNeeded ? this.#stop('failed') : track.stop()),
     };
   }
 
-  #placeOf(uri: string): Place {
-    return resolveLocation(this.#from, uri) ?? this.#from;
-  }
-
-  #beginS({ timeline }: Track, hasFallenOut: boolean): number {
+  #beginS(track: Track, hasFallenOut: boolean): number {
     const nowMs = this.#terms.clock.nowMs();
-    const positionS = (timeline as Timeline).syncS(nowMs, this.#terms.isLowLatency);
+    const timeline = track.timeline as Timeline;
+    const startS = hasFallenOut ? null : (this.#startS ?? timeline.playlist.startS);
+    const positionS = startS === null ? timeline.syncS(nowMs, this.#terms.isLowLatency) : timeline.offsetS(startS);
     if (hasFallenOut) this.#sink.fellOut();
     this.#goTo(positionS, nowMs);
     return positionS;
@@ -264,16 +297,26 @@ export class Player {
 
   #endWhenSeen(): void {
     if (this.#playback.isAtEnd(this.#terms.clock.nowMs())) this.#stop('over');
+    if (this.#playback.hasBegun || this.#end !== null) return;
+    this.#sink.complain('playlist-malformed', `${shown(this.#base.place)}: it ends before there is a picture`);
+    this.#stop('failed');
   }
 
   #updated(update: Update, { advancedMs, playlist, isOver }: Timeline): void {
     this.#hasLearnt();
     const agoMs = this.#terms.clock.nowMs() - advancedMs;
     if (update === 'stale' && !isOver && agoMs > 1000 * STALE_TARGETS * playlist.targetS) this.#sink.stale();
+    const complain = (cause: string, what: string): void => this.#sink.complain(cause, `${shown(this.#base.place)}: ${what}`);
+    const isStanding = agoMs > 1000 * LAG_TARGETS * playlist.targetS;
+    if (isStanding && !this.#isStanding) {
+      complain('playlist-stale', `no new segment for ${Math.round(agoMs / 1000)} s: the encoder stands, or a cache keeps the playlist`);
+    }
+    this.#isStanding = isStanding;
+    if (update === 'reset') complain('playlist-reset', `its media sequence went back to ${playlist.first}, as when an encoder begins anew`);
   }
 
   #bufferS(index: number): number {
-    const bps = this.#variants[index]?.bps ?? 0;
+    const bps = this.#renditions.variants[index]?.bps ?? 0;
     return this.#terms.bufferS ?? Math.min(BUFFER_S_MAX, bps === 0 ? BUFFER_S : Math.max(BUFFER_S, BUFFER_BITS / bps));
   }
 
@@ -282,11 +325,13 @@ export class Player {
     const { clock, isLowLatency } = this.#terms;
     const isLive = timeline?.isOver === false;
     const last = this.#last;
+    const aheadS = this.#playback.hasBegun ? this.#playback.aheadS(clock.nowMs()) : 0;
     return {
-      rates: this.#rates,
+      // With two pieces in hand, a peak does no harm.
+      rates: aheadS >= 2 * pieceS ? this.#renditions.averageRates : this.#renditions.rates,
       last,
       bandwidth: this.#bandwidth,
-      aheadS: this.#playback.hasBegun ? this.#playback.aheadS(clock.nowMs()) : 0,
+      aheadS,
       aheadSMax: isLive ? timeline.holdBackS(isLowLatency) : this.#bufferS(last ?? 0),
       pieceS,
       isLive,
@@ -299,39 +344,27 @@ export class Player {
     // Until a held piece begins, nothing is said of the line.
     if (isHeld) this.#bandwidth.add(bytes, 0, totalMs - firstByteMs);
     else this.#bandwidth.add(bytes, firstByteMs, totalMs);
-    if (this.#last !== null && this.#last !== index) this.#sink.switched(index > this.#last);
+    const { variants } = this.#renditions;
+    // A spare is neither better nor worse.
+    if (this.#last !== null && variants[this.#last]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#last);
     this.#last = index;
-    this.#sink.pieceLoaded(this.#variants[index]?.bps ?? 0, isHeld ? null : totalMs / (1000 * durationS));
+    this.#sink.pieceLoaded(variants[index]?.bps ?? 0, isHeld ? null : totalMs / (1000 * durationS));
     this.#sink.inspector?.piece(piece, loaded.content());
   }
 
   #below(index: number): number | undefined {
-    return this.#rates.slice(0, index).findLast((rate) => rate !== null) ?? undefined;
+    return this.#renditions.rates.slice(0, index).findLast((rate) => rate !== null) ?? undefined;
   }
 
   #isTooSlow({ durationS }: Piece, index: number, forMs: number): boolean {
     const lowerBps = this.#below(index);
     if (lowerBps === undefined || !this.#playback.hasBegun) return false;
     const { bytes, firstByteMs } = this.#media.progress();
-    const load = { bytes, firstByteMs, forMs, bps: this.#variants[index]?.bps ?? 0, lowerBps };
+    const load = { bytes, firstByteMs, forMs, bps: this.#renditions.variants[index]?.bps ?? 0, lowerBps };
     if (!isTooSlow(load, this.#facts(durationS))) return false;
     this.#bandwidth.add(bytes, firstByteMs, forMs);
     // What was loaded well before must not lead to the same choice again.
     if (this.#bandwidth.bps > lowerBps) this.#bandwidth.restart(lowerBps);
     return true;
   }
-
-  #discard(index: number): boolean {
-    const failed = this.#variants[index];
-    this.#rates[index] = null;
-    const spare = this.#variants.findIndex((variant, at) => at > index && variant.isSpare && variant.bps === failed?.bps);
-    if (spare >= 0) this.#rates[spare] = failed?.bps ?? 0;
-    if (this.#rates.some((rate) => rate !== null)) return true;
-    // The only one is tried again: it may have been the place, or the moment.
-    this.#rates[index] = failed?.bps ?? 0;
-    return false;
-  }
 }
-
-const alternate = (tracks: readonly Alternate[], wanted: string | null): Alternate | undefined =>
-  wanted === null ? undefined : tracks.find(({ language, name }) => language === wanted || name === wanted);

@@ -14,7 +14,15 @@ export interface Resource {
 
 export interface Part extends Resource {
   readonly durationS: number;
+  /** A picture can begin with it. */
+  readonly isIndependent: boolean;
+  readonly isGap: boolean;
 }
+
+/** What `{$name}` in an address stands for: said here, in the playlist's own query, or by the main playlist. */
+export type Variable =
+  | { readonly name: string; readonly from: 'value'; readonly value: string }
+  | { readonly name: string; readonly from: 'query' | 'main' };
 
 export interface Segment extends Resource {
   /** Media sequence number. */
@@ -23,6 +31,7 @@ export interface Segment extends Resource {
   readonly map: Resource | null;
   /** Null when it is not encrypted, or its key is no web address. */
   readonly keyUri: string | null;
+  readonly isEncrypted: boolean;
   /** Time stamps begin anew with it. */
   readonly isBreak: boolean;
   /** Says that there is nothing at its address. */
@@ -43,8 +52,10 @@ export interface MediaPlaylist {
   readonly first: number;
   /** How many segments a delta update left out at its beginning. */
   readonly skipped: number;
-  /** Of the segment behind the last: what of it is there already. */
-  readonly parts: readonly Part[];
+  /** The segment behind the last, with the parts that are there already. It has no address and no length yet. */
+  readonly open: Segment;
+  /** When the last segment ends, by the encoder's calendar; null when it does not say. */
+  readonly endDateMs: number | null;
   /** Will be there next, and may be asked for now. */
   readonly hint: Resource | null;
   /** 0 when there are no parts. */
@@ -57,6 +68,7 @@ export interface MediaPlaylist {
   readonly partHoldBackS: number;
   /** Where to begin, from the beginning or, when negative, from the end; null when it does not say. */
   readonly startS: number | null;
+  readonly variables: readonly Variable[];
 }
 
 export interface Variant {
@@ -64,6 +76,7 @@ export interface Variant {
   /** The same pictures as the one before, from elsewhere: for when that fails. */
   readonly isSpare: boolean;
   readonly bps: number;
+  readonly averageBps: number;
   /** For people: 1280x720, or its rate. */
   readonly name: string;
   readonly audio: readonly Alternate[];
@@ -84,6 +97,9 @@ export interface MainPlaylist {
   readonly variants: readonly Variant[];
   /** Which of them was written first: players begin with it. */
   readonly firstIndex: number;
+  /** As that of a media playlist, and before it. */
+  readonly startS: number | null;
+  readonly variables: readonly Variable[];
 }
 
 export type Playlist = MainPlaylist | MediaPlaylist;

@@ -2,10 +2,24 @@
 // player makes of it: renditions in order, times added up, and nothing that would lead it to wait for ever.
 
 import { parse, setOptions, type types } from 'hls-parser';
-import type { Alternate, ByteRange, MainPlaylist, MediaPlaylist, Part, Playlist, Resource, Segment, Variant } from './playlist-types.ts';
+import { asWritten, OPEN_URI, plainPlaylist } from './plain-playlist.ts';
+import type {
+  Alternate,
+  ByteRange,
+  MainPlaylist,
+  MediaPlaylist,
+  Part,
+  Playlist,
+  Resource,
+  Segment,
+  Variable,
+  Variant,
+} from './playlist-types.ts';
 
 /** A day of segments of two seconds; reading more would hold up all the other viewers of the process. */
 const CHARACTERS_MAX = 8 * 1024 * 1024;
+/** Thirty years; in sums far beyond it a segment's length is lost, and a player would not get on. */
+const LENGTH_S_MAX = 1e9;
 const EXAMPLE_CHARACTERS = 60;
 
 // Its complaints about things that players live with would go to the console.
@@ -15,32 +29,54 @@ export function readPlaylist(text: string): Playlist | string {
   if (text.length > CHARACTERS_MAX) return `a playlist of more than ${CHARACTERS_MAX >> 20} MiB`;
   const source = text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
   if (!source.trimStart().startsWith('#EXTM3U')) {
+    if (/<MPD\s/.test(source)) return 'a DASH manifest, and only HLS is played';
     return source.trim() === '' ? 'an empty answer' : `not a playlist: ${JSON.stringify(source.slice(0, EXAMPLE_CHARACTERS))}`;
   }
   try {
-    const parsed = parse(source.trimStart());
-    return parsed.isMasterPlaylist ? readMain(parsed as types.MasterPlaylist) : readMedia(parsed as types.MediaPlaylist);
+    const { text: plain, variables } = plainPlaylist(source);
+    const parsed = parse(plain);
+    return parsed.isMasterPlaylist
+      ? readMain(parsed as types.MasterPlaylist, variables)
+      : readMedia(parsed as types.MediaPlaylist, variables);
   } catch (error) {
     return `a malformed playlist: ${(error as Error).message}`;
   }
 }
 
-function readMain({ variants: written }: types.MasterPlaylist): MainPlaylist | string {
-  const all = written.filter(({ isIFrameOnly, uri }) => isIFrameOnly !== true && typeof uri === 'string' && uri !== '');
+function readMain({ variants: written, start }: types.MasterPlaylist, variables: readonly Variable[]): MainPlaylist | string {
+  const all = written.filter(({ uri }) => typeof uri === 'string' && uri !== '');
   const withPictures = all.filter(hasPictures);
   const played = withPictures.length > 0 ? withPictures : all;
   const [first] = played;
   if (first === undefined) return 'a playlist without any rendition';
   const seen = new Set<string>();
-  const variants = played.map((variant) => variantOf(variant, seen)).sort((one, other) => one.bps - other.bps);
-  return { kind: 'main', variants, firstIndex: variants.findIndex(({ uri }) => uri === first.uri) };
+  const variants = played
+    .filter((variant) => isSameFamily(variant, first))
+    .map((variant) => variantOf(variant, seen))
+    .sort((one, other) => one.bps - other.bps);
+  return {
+    kind: 'main',
+    variants,
+    firstIndex: variants.findIndex(({ uri }) => uri === first.uri),
+    startS: start?.offset ?? null,
+    variables,
+  };
 }
 
 /** Beside renditions with pictures, one of sound alone is for players in the background. */
 const hasPictures = ({ codecs, resolution }: types.Variant): boolean =>
   resolution !== undefined || codecs === undefined || /avc|hvc|hev|av01|vp0?[89]|dvh/i.test(codecs);
 
-function variantOf({ uri, bandwidth, resolution, audio, subtitles }: types.Variant, seen: Set<string>): Variant {
+const codecOf = ({ codecs = '' }: types.Variant): string | undefined => /avc|hvc|av01|vp0?[89]|dvh/.exec(codecs.replace('hev', 'hvc'))?.[0];
+
+/** Players do not change the decoder while they play. */
+function isSameFamily(one: types.Variant, other: types.Variant): boolean {
+  const [codec, otherCodec] = [codecOf(one), codecOf(other)];
+  const isSameCodec = codec === undefined || otherCodec === undefined || codec === otherCodec;
+  return isSameCodec && (one.videoRange ?? 'SDR') === (other.videoRange ?? 'SDR');
+}
+
+function variantOf({ uri, bandwidth, averageBandwidth, resolution, audio, subtitles }: types.Variant, seen: Set<string>): Variant {
   const quality = `${bandwidth}/${resolution?.width}x${resolution?.height}`;
   const isSpare = seen.has(quality);
   seen.add(quality);
@@ -48,6 +84,7 @@ function variantOf({ uri, bandwidth, resolution, audio, subtitles }: types.Varia
     uri,
     isSpare,
     bps: Number(bandwidth) || 0,
+    averageBps: Number(averageBandwidth) || Number(bandwidth) || 0,
     name: resolution === undefined ? `${Math.round(bandwidth / 1000)} kbit/s` : `${resolution.width}x${resolution.height}`,
     audio: audio.map(alternateOf),
     subtitles: subtitles.map(alternateOf),
@@ -55,28 +92,30 @@ function variantOf({ uri, bandwidth, resolution, audio, subtitles }: types.Varia
 }
 
 const alternateOf = ({ uri, name, language, isDefault }: types.Rendition): Alternate => ({
-  uri: uri ?? null,
-  name,
+  uri: uri === undefined ? null : asWritten(uri),
+  name: asWritten(name ?? ''),
   language: language ?? '',
   isDefault: isDefault === true,
 });
 
-function readMedia(parsed: types.MediaPlaylist): MediaPlaylist | string {
+function readMedia(parsed: types.MediaPlaylist, variables: readonly Variable[]): MediaPlaylist | string {
   const { targetDuration, segments: written, skip = 0, lowLatencyCompatibility: control, start } = parsed;
   const segments: Segment[] = [];
   const endsS: number[] = [];
   let endS = 0;
-  // What has no address yet is the segment that its parts are of.
+  let beginDateMs = Number.NaN;
   for (const segment of written) {
-    if (segment.uri === '') continue;
+    const dateMs = segment.programDateTime?.getTime();
+    if (dateMs !== undefined) beginDateMs = dateMs - 1000 * endS;
+    if (segment.uri === OPEN_URI) break;
     segments.push(segmentOf(segment));
     endS += segment.duration;
     endsS.push(endS);
   }
-  if (segments.length > 0 && !(endS > 0)) return 'segments without a length';
-  const open = written.at(-1);
-  const parts = open?.uri === '' ? open.parts : [];
-  const hint = parts.find((part) => part.hint);
+  if (segments.length > 0 && !(endS > 0 && endS < LENGTH_S_MAX)) return 'segments without a length';
+  const last = written.at(-1) as types.Segment;
+  const open = segmentOf(last);
+  if (segments.length + open.parts.length + skip === 0) return 'a playlist without any segment';
   const longestS = Math.max(0, ...segments.slice(0, 10).map(({ durationS }) => durationS));
   return {
     kind: 'media',
@@ -86,14 +125,16 @@ function readMedia(parsed: types.MediaPlaylist): MediaPlaylist | string {
     endsS,
     first: (parsed.mediaSequenceBase ?? 0) + skip,
     skipped: skip,
-    parts: parts.filter((part) => !part.hint).map(partOf),
-    hint: hint === undefined ? null : resourceOf(hint),
+    open,
+    endDateMs: Number.isNaN(beginDateMs) ? null : beginDateMs + 1000 * endS,
+    hint: hintOf(last, open.parts.at(-1) ?? segments.at(-1)?.parts.at(-1)),
     partTargetS: parsed.partTargetDuration ?? 0,
     canBlock: control?.canBlockReload === true,
     skipUntilS: control?.canSkipUntil ?? 0,
     holdBackS: control?.holdBack ?? 0,
     partHoldBackS: control?.partHoldBack ?? 0,
     startS: start?.offset ?? null,
+    variables,
   };
 }
 
@@ -103,23 +144,47 @@ const segmentOf = (segment: types.Segment): Segment => ({
   durationS: segment.duration,
   map: segment.map?.uri === undefined ? null : resourceOf(segment.map),
   keyUri: keyUriOf(segment.key),
+  isEncrypted: (segment.key?.method ?? 'NONE') !== 'NONE',
   isBreak: segment.discontinuity === true,
   isGap: segment.gap === true,
-  parts: segment.parts.length === 0 ? NO_PARTS : segment.parts.map(partOf),
+  parts: segment.parts.length === 0 ? NO_PARTS : partsOf(segment),
 });
 
 const NO_PARTS: readonly Part[] = [];
 
-const partOf = (part: types.PartialSegment): Part => ({ ...resourceOf(part), durationS: part.duration ?? 0 });
+/** A range that does not say where it begins follows the one before. */
+function partsOf({ parts }: types.Segment): Part[] {
+  let end = 0;
+  return parts
+    .filter(({ hint }) => !hint)
+    .map(({ uri, byterange, duration = 0, independent, gap }) => {
+      const range = rangeOf(byterange !== undefined && byterange.offset < 0 ? { ...byterange, offset: end } : byterange);
+      end = range === null ? 0 : range.offset + range.length;
+      return {
+        uri: asWritten(uri),
+        range,
+        durationS: duration > 0 ? duration : 0,
+        isIndependent: independent === true,
+        isGap: gap === true,
+      };
+    });
+}
+
+/** Where parts are ranges, a hint without a length means all the rest of a segment: the parts are waited for instead. */
+function hintOf({ parts }: types.Segment, before: Part | undefined): Resource | null {
+  const written = parts.find(({ hint }) => hint);
+  if (written === undefined) return null;
+  const hint = resourceOf(written);
+  return hint.range === null && before !== undefined && before.range !== null ? null : hint;
+}
 
 const resourceOf = ({ uri, byterange }: { readonly uri: string; readonly byterange?: types.Byterange | undefined }): Resource => ({
-  uri,
+  uri: asWritten(uri),
   range: rangeOf(byterange),
 });
 
-/** A part of unknown length is asked for as a whole. */
 const rangeOf = (range: types.Byterange | undefined): ByteRange | null =>
   range === undefined || !(range.length > 0) ? null : { offset: Math.max(0, range.offset), length: range.length };
 
 const keyUriOf = (key: types.Key | undefined | null): string | null =>
-  key?.uri === undefined || key.method === 'NONE' || /^(?!https?:)[a-z][\w+.-]*:/i.test(key.uri) ? null : key.uri;
+  key?.uri === undefined || key.method === 'NONE' || /^(?!https?:)[a-z][\w+.-]*:/i.test(key.uri) ? null : asWritten(key.uri);

@@ -15,16 +15,21 @@ export interface Piece extends Resource {
   readonly durationS: number;
   readonly map: Resource | null;
   readonly keyUri: string | null;
+  readonly isEncrypted: boolean;
   readonly isBreak: boolean;
   readonly isGap: boolean;
 }
 
-/** `stale`: nothing new; `torn`: a delta update to something that is not here any more. */
-export type Update = 'new' | 'stale' | 'torn';
+/** `stale`: nothing new; `torn`: a delta update to something that is not here any more; `reset`: the numbers began anew. */
+export type Update = 'new' | 'stale' | 'torn' | 'reset';
 
 /** Players that follow the end stay so many target durations behind it, when the playlist does not say. */
 const HOLD_BACK_TARGETS = 3;
 const RELOAD_MS_MIN = 200;
+/** Target durations by which caches and encoders may lag; beyond them something else is the matter. */
+export const LAG_TARGETS = 3;
+/** Renditions are not cut at the very same moments: so little of a piece's end is not worth loading it (as hls.js). */
+const toleranceS = (durationS: number): number => Math.min(0.25, durationS / 4);
 
 export class Timeline {
   playlist: MediaPlaylist;
@@ -32,32 +37,60 @@ export class Timeline {
   advancedMs: number;
   /** Start of the playlist's first segment. */
   #originS: number;
+  /** It was whole when the viewer came. */
+  readonly isRecording: boolean;
+  /** Of the last reload, when that was older than what is known. */
+  #olderEnd = Number.POSITIVE_INFINITY;
 
-  /** `originS`: where its first segment begins; that of another rendition puts this one beside it. */
+  /** `beside`: another rendition, whose time scale this one takes. */
   constructor(playlist: MediaPlaylist, loadedMs: number, beside: Timeline | null) {
     this.playlist = playlist;
     this.advancedMs = loadedMs;
-    this.#originS = beside === null ? 0 : beside.#whereBegins(playlist, loadedMs);
+    this.isRecording = !playlist.isLive && (beside?.isRecording ?? true);
+    this.#originS = beside === null || this.isRecording ? 0 : beside.#whereBegins(playlist, loadedMs);
   }
 
-  /** Media sequence numbers of renditions agree in nearly every stream; where they do not meet, their ends do. */
-  #whereBegins(next: MediaPlaylist, loadedMs: number): number {
-    const { first, segments } = this.playlist;
-    if (next.first >= first && next.first <= first + segments.length) return this.startOf(next.first);
-    const isBehind = next.first < first && next.first + next.segments.length >= first;
-    return isBehind ? this.#originS - (next.endsS[first - next.first - 1] ?? 0) : this.liveS(loadedMs) - (next.endsS.at(-1) ?? 0);
+  /** Numbers of renditions need not agree (RFC 8216, 6.3.2). Where dates bear them out, they are the more exact. */
+  #whereBegins(other: MediaPlaylist, loadedMs: number): number {
+    const { targetS } = this.playlist;
+    const [byNumberS, byDateS, byEndS] = [this.#byNumber(other), this.#byDate(other), this.#byEnd(other, loadedMs)];
+    const lagS = LAG_TARGETS * targetS;
+    const isLikely = (originS: number | null): originS is number =>
+      originS !== null && originS + lengthOf(other) >= this.edgeS - lagS && originS <= byEndS + lagS;
+    if (isLikely(byDateS)) return byNumberS !== null && Math.abs(byNumberS - byDateS) < targetS / 2 ? byNumberS : byDateS;
+    return isLikely(byNumberS) ? byNumberS : byEndS;
+  }
+
+  #byNumber(next: MediaPlaylist): number | null {
+    const { first } = this.playlist;
+    if (next.first > endOf(this.playlist) || endOf(next) < first) return null;
+    return next.first >= first ? this.startOf(next.first) : this.#originS - (next.endsS[first - next.first - 1] ?? 0);
+  }
+
+  #byDate(next: MediaPlaylist): number | null {
+    const { endDateMs } = this.playlist;
+    return endDateMs === null || next.endDateMs === null ? null : this.#wholeS + (next.endDateMs - endDateMs) / 1000 - lengthOf(next);
+  }
+
+  #byEnd(next: MediaPlaylist, loadedMs: number): number {
+    return this.liveS(loadedMs) - lengthOf(next);
   }
 
   update(next: MediaPlaylist, loadedMs: number): Update {
     const { playlist } = this;
     const whole = next.skipped > 0 ? restored(playlist, next) : next;
     if (whole === null) return 'torn';
-    const isNew = endOf(whole) !== endOf(playlist) || whole.parts.length !== playlist.parts.length || whole.isLive !== playlist.isLive;
-    this.#originS = this.#whereBegins(whole, loadedMs);
+    const lead = endOf(whole) - endOf(playlist) || whole.open.parts.length - playlist.open.parts.length;
+    const isOlder = lead < 0 && whole.isLive;
+    // An older one is some cache's copy, unless such keep coming and go on by themselves.
+    const isReset = isOlder && endOf(whole) > this.#olderEnd && loadedMs - this.advancedMs > 1000 * LAG_TARGETS * playlist.targetS;
+    this.#olderEnd = isOlder && !isReset ? endOf(whole) : Number.POSITIVE_INFINITY;
+    if (isOlder && !isReset) return 'stale';
+    this.#originS = (isReset ? null : this.#byNumber(whole)) ?? this.#byEnd(whole, loadedMs);
     this.playlist = whole;
-    if (!isNew) return 'stale';
+    if (lead === 0 && whole.isLive === playlist.isLive) return 'stale';
     this.advancedMs = loadedMs;
-    return 'new';
+    return isReset ? 'reset' : 'new';
   }
 
   /** Start of the segment of this number; of the one behind the last, the end of all. */
@@ -77,7 +110,7 @@ export class Timeline {
 
   /** End of what can be loaded. */
   get edgeS(): number {
-    return this.#wholeS + this.playlist.parts.reduce((sum, { durationS }) => sum + durationS, 0);
+    return this.#wholeS + sumS(this.playlist.open.parts);
   }
 
   /** Where the stream is by now, though the playlist does not say so yet. */
@@ -91,11 +124,15 @@ export class Timeline {
     return (isLowLatency ? partHoldBackS : 0) || holdBackS || HOLD_BACK_TARGETS * targetS;
   }
 
-  /** Where a player begins, or goes on when it had fallen out of a live stream. */
+  /** Where a stream that says so wants its viewers to begin: at its last segment at the latest. */
+  offsetS(startS: number): number {
+    return clamp((startS >= 0 ? this.#originS : this.edgeS) + startS, this.#originS, this.startOf(endOf(this.playlist) - 1));
+  }
+
+  /** Where a player begins otherwise, or goes on when it had fallen out of a live stream. */
   syncS(nowMs: number, isLowLatency: boolean): number {
-    const { isLive, startS, targetS, partTargetS } = this.playlist;
+    const { isLive, targetS, partTargetS } = this.playlist;
     const edgeS = this.edgeS;
-    if (startS !== null) return clamp(startS >= 0 ? this.#originS + startS : edgeS + startS, this.#originS, edgeS);
     if (!isLive) return this.#originS;
     const nearestS = edgeS - ((isLowLatency && partTargetS) || targetS);
     return Math.max(this.#originS, Math.min(this.liveS(nowMs) - this.holdBackS(isLowLatency), nearestS));
@@ -112,19 +149,43 @@ export class Timeline {
       const whole = { ...segment, segment: segment.number, part: null, isHeld: false, startS };
       // Who has the first parts of it goes on with the others.
       const isWithin = isLowLatency && positionS > startS + EPSILON_S;
-      return isWithin ? (partAt(positionS, segment.parts, { ...whole, part: 0 }) ?? whole) : whole;
+      const part = isWithin ? partAt(positionS, segment.parts, whole) : null;
+      const endS = startS + segment.durationS;
+      return part ?? (endS - positionS < toleranceS(segment.durationS) ? this.pieceAt(endS, isLowLatency) : whole);
     }
     return isLowLatency ? this.#openPartAt(positionS) : null;
   }
 
   #openPartAt(positionS: number): Piece | null {
-    const { parts, hint, partTargetS, first, segments } = this.playlist;
-    const { map = null, keyUri = null } = segments.at(-1) ?? {};
-    const of = { segment: first + segments.length, part: 0, startS: this.#wholeS, durationS: 0, map, keyUri };
-    const open: Piece = { ...of, uri: '', range: null, isHeld: false, isBreak: false, isGap: false };
-    const known = partAt(positionS, parts, open);
-    if (known !== null || hint === null || positionS > this.edgeS + partTargetS - EPSILON_S) return known;
-    return { ...open, ...hint, isHeld: true, part: parts.length, startS: this.edgeS, durationS: partTargetS };
+    const { open, hint, partTargetS } = this.playlist;
+    const { parts } = open;
+    if (parts.length === 0 && hint === null) return null;
+    const whole: Piece = { ...open, segment: endOf(this.playlist), part: null, isHeld: false, startS: this.#wholeS };
+    const known = partAt(positionS, parts, whole);
+    if (known !== null || hint === null || positionS >= this.edgeS + partTargetS / 2) return known;
+    return { ...whole, ...hint, isHeld: true, part: parts.length, startS: this.edgeS, durationS: partTargetS };
+  }
+
+  /** Where a part ends by what is known now: a hint's length was a guess. Null for what is not listed as a part. */
+  behindS({ segment, part }: Piece): number | null {
+    const parts = this.#partsOf(segment);
+    if (part === null || part >= parts.length) return null;
+    const isLast = part === parts.length - 1 && segment < endOf(this.playlist);
+    return isLast ? this.startOf(segment + 1) : this.startOf(segment) + sumS(parts.slice(0, part + 1));
+  }
+
+  /** From where there must be something for a picture at this position: not every part can be begun with. */
+  entryS(positionS: number, isLowLatency: boolean): number {
+    const piece = this.pieceAt(positionS, isLowLatency);
+    if (piece === null || piece.part === null) return positionS;
+    const parts = this.#partsOf(piece.segment).slice(0, piece.part + 1);
+    const entry = parts.findLastIndex(({ isIndependent }) => isIndependent);
+    return entry < 0 ? positionS : this.startOf(piece.segment) + sumS(parts.slice(0, entry));
+  }
+
+  #partsOf(number: number): readonly Part[] {
+    const { first, segments, open } = this.playlist;
+    return (number === endOf(this.playlist) ? open : segments[number - first])?.parts ?? [];
   }
 
   get isOver(): boolean {
@@ -141,11 +202,11 @@ export class Timeline {
 
   /** What a server that can wait is asked to wait for, and to leave out; '' for one that can do neither. */
   directives(update: Update, isLowLatency: boolean): string {
-    const { canBlock, skipUntilS, parts, partTargetS, first, segments } = this.playlist;
+    const { canBlock, skipUntilS, open, partTargetS, first, segments } = this.playlist;
     const wishes: string[] = [];
     if (canBlock && update !== 'stale') {
       wishes.push(`_HLS_msn=${first + segments.length}`);
-      if (partTargetS > 0 && isLowLatency) wishes.push(`_HLS_part=${parts.length}`);
+      if (partTargetS > 0 && isLowLatency) wishes.push(`_HLS_part=${open.parts.length}`);
     }
     if (skipUntilS > 0 && update !== 'torn') wishes.push('_HLS_skip=YES');
     return wishes.join('&');
@@ -159,11 +220,15 @@ const clamp = (value: number, low: number, high: number): number => Math.min(hig
 
 const endOf = ({ first, segments }: MediaPlaylist): number => first + segments.length;
 
+const lengthOf = ({ endsS }: MediaPlaylist): number => endsS.at(-1) ?? 0;
+
+const sumS = (parts: readonly Part[]): number => parts.reduce((sum, { durationS }) => sum + durationS, 0);
+
 /** `segment`: what they are of. */
 function partAt(positionS: number, parts: readonly Part[], segment: Piece): Piece | null {
   let { startS } = segment;
-  for (const [part, { uri, range, durationS }] of parts.entries()) {
-    if (positionS < startS + durationS - EPSILON_S) return { ...segment, uri, range, part, startS, durationS };
+  for (const [part, { uri, range, durationS, isGap }] of parts.entries()) {
+    if (positionS < startS + durationS - toleranceS(durationS)) return { ...segment, uri, range, part, startS, durationS, isGap };
     startS += durationS;
   }
   return null;

@@ -4,8 +4,7 @@
 // it, is the player's (player.ts).
 
 import type { Clock } from '../base/clock.ts';
-import type { Place } from '../http/types.ts';
-import { resolveLocation } from '../http/url.ts';
+import { type Base, baseOf, locate, shown, withoutQuery, withQuery } from './addresses.ts';
 import type { Channel, Loaded, RequestName } from './channel.ts';
 import { Doze } from './doze.ts';
 import type { MediaPlaylist, Playlist, Resource } from './playlist-types.ts';
@@ -24,7 +23,9 @@ export interface TrackTerms {
 
 /** What a track asks of its player, and tells it. */
 export interface TrackOwner {
-  readonly placeOf: (index: number) => Place;
+  /** Of the main playlist, and what that says of a rendition. */
+  readonly base: () => Base;
+  readonly uriOf: (index: number) => string;
   readonly pieceName: RequestName;
   /** The one whose times this one shares; null for the first. */
   readonly beside: () => Timeline | null;
@@ -35,6 +36,8 @@ export interface TrackOwner {
   readonly bufferS: (index: number) => number;
   readonly aheadS: (untilS: number) => number;
   readonly ready: (track: Track, untilS: number, isAll: boolean) => void;
+  /** So much is missing, and was passed over. */
+  readonly skipped: (lengthS: number) => void;
   readonly updated: (update: Update, timeline: Timeline) => void;
   /** An initialization section came. */
   readonly described: (loaded: Loaded) => void;
@@ -47,18 +50,24 @@ export interface TrackOwner {
   /** A rendition has failed. Answers whether there is another one to go on with. */
   readonly discard: (index: number) => boolean;
   /** Nothing is left to try. */
-  readonly gaveUp: () => void;
+  readonly gaveUp: (track: Track) => void;
 }
 
-/** Tries of the same thing, and how much longer each waits. */
-const TRIES_MAX = 4;
+/** Failures in a row that end a rendition; each is waited after twice as long as the one before. */
+const PLAYLIST_TRIES_MAX = 4;
+const PIECE_TRIES_MAX = 7;
 const RETRY_MS = 1000;
 const RETRY_MS_MAX = 8000;
-/** Segments take longer than what describes them. */
+/** Segments take longer than what describes them, but begin sooner: 120 s and 10 s beside 20 s in hls.js. */
 const SEGMENT_TIMEOUT_FACTOR = 6;
+const FIRST_BYTE_TIMEOUT_FACTOR = 0.5;
 const WATCH_MS = 250;
 /** Rounded lengths add up to this. */
 const SLIP_S = 0.05;
+
+const pauseMs = (failures: number): number => Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** (failures - 1));
+/** What is not there, or is refused, will not come by asking again at once; what broke off may. */
+const isRefusal = (status: number): boolean => status >= 400 && status < 500 && status !== 408 && status !== 429;
 
 export class Track {
   readonly #terms: TrackTerms;
@@ -70,15 +79,22 @@ export class Track {
   timeline: Timeline | null = null;
   /** The rendition whose playlist is here, where it came from, and the one that is wanted. */
   index = -1;
-  #from: Place | null = null;
+  #base: Base | null = null;
   #wanted = 0;
+  /** The one whose playlist is being seen to. */
+  #asked = -1;
+  /** What ends where the next begins; null after a jump or a switch. */
+  #last: Piece | null = null;
   #nextS = Number.NaN;
   /** A choice is made once for each piece. */
   #chosenS = Number.NaN;
   #reloadMs = Number.NEGATIVE_INFINITY;
   #tries = 0;
-  #map: Resource | null = null;
-  #keyUri: string | null = null;
+  #retryMs = Number.NEGATIVE_INFINITY;
+  /** Until the server fails to hold one. */
+  #isTakingHints = true;
+  /** The key and the initialization section that are here: as written in this rendition, and where that led. */
+  readonly #had = { key: { written: '', located: '' }, init: { written: '', located: '' } };
   #isStopped = false;
 
   constructor(terms: TrackTerms, owner: TrackOwner, playlists: Channel, media: Channel) {
@@ -111,9 +127,14 @@ export class Track {
 
   /** Goes on from elsewhere. */
   seek(positionS: number): void {
-    this.#nextS = positionS;
+    this.#goTo(positionS);
     this.#media.giveUp();
     this.#loading.wake();
+  }
+
+  #goTo(positionS: number): void {
+    this.#nextS = this.timeline?.entryS(positionS, this.#terms.isLowLatency) ?? positionS;
+    this.#last = null;
   }
 
   async #keepFresh(): Promise<void> {
@@ -121,68 +142,84 @@ export class Track {
     let update: Update = 'new';
     let failures = 0;
     while (!this.#isStopped) {
+      const index = this.#wanted;
+      const hasChanged = index !== this.#asked;
+      if (hasChanged) failures = 0;
+      this.#asked = index;
       const isKnown = this.timeline !== null && this.#wanted === this.index;
       if (isKnown && clock.nowMs() < this.#reloadMs) {
         await this.#refreshing.until(this.#reloadMs);
         continue;
       }
-      const index = this.#wanted;
-      const dueMs = isKnown ? this.#reloadMs : clock.nowMs();
-      const loaded = await this.#loadPlaylist(
-        index,
-        dueMs,
-        isKnown ? (this.timeline?.directives(update, this.#terms.isLowLatency) ?? '') : '',
-      );
+      const isReload = isKnown && failures === 0;
+      const dueMs = isReload && !hasChanged ? this.#reloadMs : clock.nowMs();
+      // After a failure it is asked for plainly: the directives may be what was refused.
+      const directives = isReload ? (this.timeline?.directives(update, this.#terms.isLowLatency) ?? '') : '';
+      const loaded = await this.#loadPlaylist(index, dueMs, directives);
       if (this.#isStopped) return;
       if (loaded.ended === 'cut') continue;
-      const playlist = loaded.ended === 'ok' ? this.#terms.read(loaded.text()) : null;
-      if (playlist !== null && typeof playlist !== 'string' && playlist.kind === 'media') {
+      const playlist = loaded.ended === 'ok' ? this.#read(loaded, directives) : null;
+      if (playlist !== null) {
         failures = 0;
         update = this.#take(index, playlist, loaded, dueMs);
         this.#loading.wake();
         continue;
       }
       failures += 1;
-      if (playlist !== null) {
-        const why = typeof playlist === 'string' ? playlist : 'it lists renditions again, and no segments';
-        this.#owner.complain('playlist-malformed', `${loaded.place.origin}${loaded.place.path}: ${why}`);
-      }
-      if (failures >= TRIES_MAX && !this.#giveUpOn(index, 'playlist-gone', `no playlist at ${loaded.place.origin}${loaded.place.path}`))
-        return;
-      await this.#refreshing.until(clock.nowMs() + Math.min(RETRY_MS_MAX, RETRY_MS * failures));
+      const isSpent = failures >= PLAYLIST_TRIES_MAX;
+      const isHopeless = (isRefusal(loaded.status) && directives === '') || (loaded.ended === 'ok' && !isKnown);
+      if ((isSpent || isHopeless) && this.#maybeLeave(index)) continue;
+      if (isSpent) return this.#giveUp('playlist-gone', `no playlist at ${shown(loaded.place)}`);
+      await this.#refreshing.until(clock.nowMs() + pauseMs(failures));
     }
   }
 
-  /** Another rendition is tried; false when there is none, and the track is over. */
-  #giveUpOn(index: number, cause: string, example: string): boolean {
-    if (this.#owner.discard(index)) {
-      this.#wanted = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
-      this.#loading.wake();
-      return true;
-    }
+  /** Null, and a complaint, when it is not what was asked for. */
+  #read(loaded: Loaded, directives: string): MediaPlaylist | null {
+    const refuse = (why: string): null => {
+      this.#owner.complain('playlist-malformed', `${shown(loaded.place)}: ${why}`);
+      return null;
+    };
+    const playlist = this.#terms.read(loaded.text());
+    if (typeof playlist === 'string') return refuse(playlist);
+    if (playlist.kind === 'main') return refuse('it lists renditions again, and no segments');
+    return playlist.skipped > 0 && !directives.includes('_HLS_skip') ? refuse('a delta update that was not asked for') : playlist;
+  }
+
+  /** For another rendition, if there is one. */
+  #maybeLeave(index: number): boolean {
+    if (!this.#owner.discard(index)) return false;
+    this.#wanted = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
+    this.#tries = 0;
+    this.#loading.wake();
+    return true;
+  }
+
+  #giveUp(cause: string, example: string): void {
     this.#owner.complain(cause, example);
-    this.#owner.gaveUp();
-    return false;
+    this.#owner.gaveUp(this);
   }
 
   #loadPlaylist(index: number, dueMs: number, directives: string): Promise<Loaded> {
     const { timeoutMs, query } = this.#terms;
     const isHeld = directives.includes('_HLS_msn');
-    const place = withQuery(withQuery(this.#owner.placeOf(index), query), directives);
+    const base = this.#owner.base();
+    const place = withQuery(withQuery(locate(base, this.#owner.uriOf(index)) ?? base.place, query), directives);
     return this.#playlists.get({ name: isHeld ? 'playlist, held' : 'playlist', place, range: null, isRead: true, dueMs, timeoutMs });
   }
 
   #take(index: number, playlist: MediaPlaylist, loaded: Loaded, askedMs: number): Update {
-    const atMs = loaded.endMs - loaded.ageS * 1000;
+    // Caches that revalidate tell any age; a copy that is really older shows as stale.
+    const atMs = loaded.endMs - Math.min(loaded.ageS, playlist.targetS) * 1000;
     const isSame = this.timeline !== null && index === this.index;
     if (!isSame) {
-      // A delta update makes no beginning.
       this.timeline = new Timeline(playlist, atMs, this.timeline ?? this.#owner.beside());
       this.index = index;
     }
     const timeline = this.timeline as Timeline;
     const update = isSame ? timeline.update(playlist, atMs) : 'new';
-    this.#from = loaded.place;
+    if (!isSame || update === 'reset') this.#last = null;
+    this.#base = baseOf(loaded.place, playlist.variables, this.#owner.base());
     // A server that holds the answer back until there is something new is asked at once.
     const isHeld = timeline.playlist.canBlock && update === 'new';
     this.#reloadMs = timeline.isOver
@@ -195,7 +232,7 @@ export class Track {
   }
 
   async #load(): Promise<void> {
-    const { clock, isLowLatency } = this.#terms;
+    const { clock } = this.#terms;
     const owner = this.#owner;
     while (!this.#isStopped) {
       const { timeline } = this;
@@ -204,16 +241,16 @@ export class Track {
         continue;
       }
       const hasFallenOut = this.#nextS < timeline.beginS - SLIP_S && !timeline.isOver;
-      if (Number.isNaN(this.#nextS) || hasFallenOut) this.#nextS = owner.beginS(this, hasFallenOut);
-      const piece = timeline.pieceAt(this.#nextS, isLowLatency);
+      if (Number.isNaN(this.#nextS) || hasFallenOut) this.#goTo(owner.beginS(this, hasFallenOut));
+      const piece = this.#nextPiece(timeline);
       if (piece === null) {
         if (timeline.isOver) owner.ready(this, this.#nextS, true);
         await this.#loading.until(Number.POSITIVE_INFINITY);
         continue;
       }
-      const beyondS = owner.aheadS(this.#nextS) - owner.bufferS(this.index);
-      if (beyondS > 0) {
-        await this.#loading.until(clock.nowMs() + Math.max(10, beyondS * 1000));
+      const waitMs = Math.max(1000 * (owner.aheadS(this.#nextS) - owner.bufferS(this.index)), this.#retryMs - clock.nowMs());
+      if (waitMs > 0) {
+        await this.#loading.until(clock.nowMs() + Math.max(10, waitMs));
         continue;
       }
       if (this.#chosenS !== this.#nextS) {
@@ -221,34 +258,47 @@ export class Track {
         this.#wanted = owner.choose(this, piece.durationS);
       }
       if (this.#wanted !== this.index) {
-        this.#playlists.giveUp();
-        this.#refreshing.wake();
+        this.#askForWanted();
         await this.#loading.until(Number.POSITIVE_INFINITY);
         continue;
       }
       const nextS = this.#nextS;
-      if (!piece.isGap && !(await this.#fetch(piece))) continue;
+      if (piece.isGap) this.#skip(piece);
       // Somebody may have gone elsewhere meanwhile.
-      if (this.#nextS !== nextS) continue;
-      this.#nextS = piece.startS + piece.durationS;
-      owner.ready(this, this.#nextS, false);
+      else if ((await this.#fetch(piece)) && this.#nextS === nextS) this.#goBehind(piece);
     }
+  }
+
+  #nextPiece(timeline: Timeline): Piece | null {
+    const behindS = this.#last === null ? null : timeline.behindS(this.#last);
+    const piece = timeline.pieceAt(behindS ?? this.#nextS, this.#terms.isLowLatency);
+    return piece?.isHeld === true && !this.#isTakingHints ? null : piece;
+  }
+
+  #askForWanted(): void {
+    if (this.#asked === this.#wanted) return;
+    this.#playlists.giveUp();
+    this.#refreshing.wake();
+  }
+
+  #skip(piece: Piece): void {
+    this.#owner.skipped(piece.startS + piece.durationS - this.#nextS);
+    this.#goBehind(piece);
+  }
+
+  #goBehind(piece: Piece): void {
+    this.#last = piece;
+    this.#nextS = piece.startS + piece.durationS;
+    this.#owner.ready(this, this.#nextS, false);
   }
 
   /** False: it is to be looked at anew. */
   async #fetch(piece: Piece): Promise<boolean> {
     const { keyUri, map } = piece;
-    if (keyUri !== null && keyUri !== this.#keyUri) {
-      if ((await this.#get('key', { uri: keyUri, range: null })) === null) return false;
-      this.#keyUri = keyUri;
-    }
-    if (map !== null && (map.uri !== this.#map?.uri || map.range?.offset !== this.#map.range?.offset)) {
-      const section = await this.#get('init', map);
-      if (section === null) return false;
-      this.#owner.described(section);
-      this.#map = map;
-    }
     const { index } = this;
+    if (keyUri !== null && !(await this.#have('key', { uri: keyUri, range: null }))) return false;
+    if (map !== null && !(await this.#have('init', map))) return false;
+    if (this.#isStopped || index !== this.index) return false;
     const { pieceName } = this.#owner;
     const loaded = await this.#get(piece.part !== null && pieceName === 'segment' ? 'part' : pieceName, piece, piece);
     if (loaded === null) return false;
@@ -256,38 +306,66 @@ export class Track {
     return true;
   }
 
-  async #get(name: RequestName, { uri, range }: Resource, watched?: Piece): Promise<Loaded | null> {
+  /** Loads it unless it is here. Renditions use one name for different things, and different names for one. */
+  async #have(name: 'key' | 'init', resource: Resource): Promise<boolean> {
+    const { uri, range } = resource;
+    const written = `${this.index} ${uri} ${range?.offset}`;
+    if (written === this.#had[name].written) return true;
+    const place = locate(this.#base as Base, uri);
+    const located = `${place?.origin}${place?.path} ${range?.offset}`;
+    if (located !== this.#had[name].located) {
+      const loaded = await this.#get(name, resource, null);
+      if (loaded === null) return false;
+      if (name === 'init') this.#owner.described(loaded);
+    }
+    this.#had[name] = { written, located };
+    return true;
+  }
+
+  async #get(name: RequestName, { uri, range }: Resource, piece: Piece | null): Promise<Loaded | null> {
     const { clock, timeoutMs, query, isInspected: isRead } = this.#terms;
     const { index } = this;
-    const place = resolveLocation(this.#from as Place, uri);
-    if (place === undefined) return this.#missed(index, 0, `not an address: ${uri}`);
+    const place = locate(this.#base as Base, uri);
+    if (place === undefined) {
+      if (!this.#maybeLeave(index)) this.#giveUp('playlist-malformed', `${name}: not a web address: ${withoutQuery(uri)}`);
+      return null;
+    }
     const dueMs = clock.nowMs();
-    const wish = { name, place: withQuery(place, query), range, isRead, dueMs, timeoutMs: timeoutMs * SEGMENT_TIMEOUT_FACTOR };
-    const coming = this.#media.get(wish);
-    const watch = watched === undefined || !this.#owner.mayFall(index) ? null : this.#watch(watched, index, dueMs);
+    const coming = this.#media.get({
+      name,
+      place: withQuery(place, query),
+      range,
+      isRead,
+      isClear: piece !== null && !piece.isEncrypted && name !== 'subtitles',
+      dueMs,
+      timeoutMs: name === 'key' ? timeoutMs : timeoutMs * SEGMENT_TIMEOUT_FACTOR,
+      firstByteMsMax: timeoutMs * FIRST_BYTE_TIMEOUT_FACTOR,
+    });
+    const watch = piece === null || !this.#owner.mayFall(index) ? null : this.#watch(piece, index, dueMs);
     const loaded = await coming;
     watch?.stop();
     if (this.#isStopped || loaded.ended === 'cut') {
       this.#chosenS = Number.NaN;
       return null;
     }
-    if (loaded.ended === 'failed') return this.#missed(index, loaded.status, `${name} at ${place.origin}${place.path}`);
-    this.#tries = 0;
-    return loaded;
+    if (loaded.ended === 'ok') {
+      this.#tries = 0;
+      return loaded;
+    }
+    if (piece?.isHeld === true) this.#isTakingHints = false;
+    else this.#missed(index, isRefusal(loaded.status), piece, `${name} at ${shown(place)}`);
+    return null;
   }
 
-  /** What is not there, or is refused, will not come by asking again at once; what broke off may. */
-  async #missed(index: number, status: number, what: string): Promise<null> {
-    const { clock } = this.#terms;
+  #missed(index: number, isRefused: boolean, piece: Piece | null, what: string): void {
     this.#tries += 1;
-    const isRefused = status >= 400 && status < 500;
-    const hasOther = isRefused && this.#owner.discard(index);
-    if (hasOther) this.#chosenS = Number.NaN;
-    else if (this.#tries >= TRIES_MAX) {
-      this.#tries = 0;
-      if (!this.#giveUpOn(index, 'segment-gone', `${what} could not be had`)) return null;
-    } else await this.#loading.until(clock.nowMs() + Math.min(RETRY_MS_MAX, RETRY_MS * this.#tries));
-    return null;
+    const isSpent = this.#tries >= PIECE_TRIES_MAX;
+    if ((isRefused || isSpent) && this.#maybeLeave(index)) return;
+    if (isSpent) return this.#giveUp('segment-gone', `${what} could not be had`);
+    // The newest of a live stream may yet come; one that others have come after is lost.
+    const { isOver, edgeS } = this.timeline as Timeline;
+    if (isRefused && piece !== null && !isOver && piece.startS + piece.durationS < edgeS - SLIP_S) this.#skip(piece);
+    else this.#retryMs = this.#terms.clock.nowMs() + pauseMs(this.#tries);
   }
 
   /** Looks at a slow load from half its length on. */
@@ -300,8 +378,4 @@ export class Track {
     let entry = clock.at(fromMs + piece.durationS * 500, look);
     return { stop: () => clock.cancel(entry) };
   }
-}
-
-function withQuery({ origin, path }: Place, query: string): Place {
-  return { origin, path: query === '' ? path : `${path}${path.includes('?') ? '&' : '?'}${query}` };
 }

@@ -8,11 +8,12 @@ import type { Link } from '../http/link.ts';
 import { renderFields } from '../http/render.ts';
 import { SlowLine } from '../http/slow-line.ts';
 import { createTransport, type Transport } from '../http/transport.ts';
-import { splitUrl } from '../http/url.ts';
+import { splitUrl, withLogin } from '../http/url.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
 import { compileTemplate, type Template, type Values } from '../plan/template.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
 import type { Recorder } from '../report/stats-types.ts';
+import { queryOf } from './addresses.ts';
 import { Doze } from './doze.ts';
 import { HttpChannel } from './http-channel.ts';
 import { Inspector, type InspectorInit } from './inspector.ts';
@@ -48,7 +49,7 @@ export class Audience {
   readonly transport: Transport;
   readonly url: Template;
   readonly headers: readonly (readonly [string, Template])[];
-  readonly players = new Set<Player>();
+  readonly watchers = new Set<Watching>();
   readonly memory = { bytes: 0, bytesMax: PLAYLIST_BYTES_AT_ONCE, bodyBytesMax: PLAYLIST_BYTES_MAX };
   readonly #playlists = new Playlists();
   readonly read = (text: string): ReturnType<Playlists['read']> => this.#playlists.read(text);
@@ -69,8 +70,8 @@ export class Audience {
       figures: series.sockets,
     });
     this.url = compileTemplate(options.url);
-    const agent = ['user-agent', 'quilt-swarm'] as const;
-    this.headers = [agent, ...Object.entries(options.headers)].map(([name, value]) => [name.toLowerCase(), compileTemplate(value)]);
+    const own = Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
+    this.headers = [...new Map([['user-agent', 'quilt-swarm'], ...own])].map(([name, value]) => [name, compileTemplate(value)]);
   }
 
   /** For a viewer that looks into what it loads; null for the others. */
@@ -85,20 +86,14 @@ export class Audience {
     const nowMs = clock.nowMs();
     const look = this.#looks++;
     let at = 0;
-    for (const player of this.players) {
-      countTimes(player, series, nowMs);
+    for (const watching of this.watchers) {
+      watching.countTimes(nowMs);
       if ((at++ + look) % LATENCY_EVERY !== 0) continue;
-      const latencyMs = player.latencyMs(nowMs);
+      const latencyMs = watching.latencyMs(nowMs);
       if (latencyMs !== null) series.latency.record(latencyMs);
     }
     this.transport.countBytes();
   }
-}
-
-function countTimes(player: Player, { stalled }: HlsSeries, nowMs: number): void {
-  const { movedMs, stoodMs } = player.takeTimes(nowMs);
-  if (movedMs >= 1) stalled.add(false, Math.round(movedMs));
-  if (stoodMs >= 1) stalled.add(true, Math.round(stoodMs));
 }
 
 export interface WatchingInit {
@@ -115,6 +110,9 @@ export class Watching {
   #player: Player | null = null;
   #dueMs = 0;
   #hasPicture = false;
+  #hasFailed = false;
+  /** From a player that gave up to the picture of a later one: since when it stands, and up to when that is counted. */
+  #outage: { readonly sinceMs: number; countedMs: number } | null = null;
   readonly #line: SlowLine | null;
   readonly #delayMs: number;
   readonly #inspector: Inspector | null;
@@ -133,17 +131,68 @@ export class Watching {
 
   /** Until the stream is over or the viewer leaves; `onPicture` when there is one for the first time. */
   async run(dueMs: number, onPicture: () => void): Promise<'over' | 'left'> {
+    const { watchers, init } = this.#audience;
+    this.#dueMs = dueMs;
+    watchers.add(this);
+    const end = await this.#keepWatching(onPicture);
+    watchers.delete(this);
+    this.#endOutage(init.clock.nowMs());
+    this.#complainOfNoPicture();
+    return end;
+  }
+
+  async #keepWatching(onPicture: () => void): Promise<'over' | 'left'> {
     const { clock, options, series } = this.#audience.init;
     const { context } = this.#init;
-    this.#dueMs = dueMs;
-    for (let failures = 0; context.leaving === null; failures++) {
-      const end = await this.#watch(failures === 0 ? dueMs : clock.nowMs(), onPicture);
+    let failures = 0;
+    for (let dueMs = this.#dueMs; context.leaving === null; dueMs = clock.nowMs()) {
+      const end = await this.#watch(dueMs, onPicture);
+      if (end === 'over' && options.repeat) {
+        if (this.#player?.isRecording === true) continue;
+        this.#complain('stream-ended', 'the live stream said that it is over (EXT-X-ENDLIST), and the viewer left');
+      }
       if (end !== 'failed') return end;
+      this.#player = null;
       series.restarts.add(1);
-      const waitMs = drawThinkMs(options.restart ?? RESTART, context.rng.float) * 2 ** Math.min(10, failures);
-      await this.#restarting.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
+      // Who has watched for a while since has forgotten the last time.
+      if ((this.#outage?.sinceMs ?? dueMs) - dueMs > RESTART_MS_MAX) failures = 0;
+      const waitMs = drawThinkMs(options.restart ?? RESTART, context.rng.float) * 2 ** Math.min(10, failures++);
+      if (context.leaving === null) await this.#restarting.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
     }
     return 'left';
+  }
+
+  /** How long the picture moved and stood since the last call. */
+  countTimes(nowMs: number): void {
+    const { stalled } = this.#audience.init.series;
+    let { movedMs = 0, stoodMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
+    if (this.#outage !== null) {
+      stoodMs += nowMs - this.#outage.countedMs;
+      this.#outage.countedMs = nowMs;
+    }
+    if (movedMs >= 1) stalled.add(false, Math.round(movedMs));
+    if (stoodMs >= 1) stalled.add(true, Math.round(stoodMs));
+  }
+
+  latencyMs(nowMs: number): number | null {
+    return this.#player?.latencyMs(nowMs) ?? null;
+  }
+
+  #endOutage(nowMs: number): void {
+    if (this.#outage === null) return;
+    this.countTimes(nowMs);
+    this.#audience.init.series.stallDuration.record(nowMs - this.#outage.sinceMs);
+    this.#outage = null;
+  }
+
+  readonly #fail = (cause: string, example: string): void => {
+    this.#hasFailed = true;
+    this.#init.context.fail(cause, example);
+  };
+
+  #complain(cause: string, example: string): void {
+    this.#audience.init.series.error(cause);
+    this.#fail(cause, example);
   }
 
   /** To be called when the endpoint is asked to leave. */
@@ -153,7 +202,7 @@ export class Watching {
   }
 
   async #watch(dueMs: number, onPicture: () => void): Promise<PlayerEnd> {
-    const { url, headers, read, init, players, transport, memory } = this.#audience;
+    const { url, headers, read, init, transport, memory } = this.#audience;
     const { context, captured, cookies } = this.#init;
     const { options, series, clock } = init;
     const written = url.render(context.values, captured);
@@ -164,8 +213,20 @@ export class Watching {
       return 'left';
     }
     const jar = cookies ?? createCookieJar();
-    const { fail, broken } = context;
-    const viewer = { transport, cookies: jar, fields, series, fail, broken, line: this.#line, delayMs: this.#delayMs, memory };
+    const { broken } = context;
+    const home = { origin: place.origin, fields: withLogin(fields, written) ?? fields };
+    const viewer = {
+      transport,
+      cookies: jar,
+      fields,
+      home,
+      series,
+      fail: this.#fail,
+      broken,
+      line: this.#line,
+      delayMs: this.#delayMs,
+      memory,
+    };
     const openChannel = (): HttpChannel => {
       const channel = new HttpChannel(viewer);
       this.#channels.push(channel);
@@ -178,7 +239,7 @@ export class Watching {
       isLowLatency: options.lowLatency,
       isInspected: this.#inspector !== null,
       timeoutMs: options.timeout,
-      query: options.keepQuery ? (place.path.split('?')[1] ?? '') : '',
+      query: options.keepQuery ? queryOf(place) : '',
       quality: options.quality,
       bufferS: options.buffer === undefined ? null : options.buffer / 1000,
       audio: options.audio ?? null,
@@ -186,25 +247,24 @@ export class Watching {
     };
     const player = new Player(terms, place, this.#sink(dueMs, onPicture));
     this.#player = player;
-    players.add(player);
     const seeking = options.seek === undefined ? null : this.#seekNow(player);
     const end = await player.run(dueMs);
     if (seeking !== null) seeking.isOver = true;
-    players.delete(player);
-    countTimes(player, series, clock.nowMs());
-    this.#complainOfNoPicture(end);
+    const endMs = clock.nowMs();
+    this.countTimes(endMs);
+    if (end === 'failed' && this.#hasPicture) this.#outage ??= { sinceMs: player.stillSinceMs(endMs), countedMs: endMs };
     for (const channel of this.#channels.splice(0)) channel.release();
     return end;
   }
 
   #sink(dueMs: number, onPicture: () => void): PlayerSink {
     const { series } = this.#audience.init;
-    const { context } = this.#init;
     return {
       inspector: this.#inspector,
       firstFrame: (atMs) => {
         series.firstFrame.record(atMs - (this.#hasPicture ? dueMs : this.#dueMs));
         this.#hasPicture = true;
+        this.#endOutage(atMs);
         onPicture();
       },
       stalled: (forMs) => series.stallDuration.record(forMs),
@@ -215,21 +275,17 @@ export class Watching {
       switched: (isUp) => (isUp ? series.switchedUp : series.switchedDown).add(1),
       stale: () => series.stale.add(1),
       fellOut: () => series.fellOut.add(1),
-      complain(cause, example) {
-        series.error(cause);
-        context.fail(cause, example);
-      },
+      complain: (cause, example) => this.#complain(cause, example),
     };
   }
 
   /** A stream that never showed anything was waited for, and that counts. */
-  #complainOfNoPicture(end: PlayerEnd): void {
+  #complainOfNoPicture(): void {
     const { clock, series } = this.#audience.init;
     const waitedMs = clock.nowMs() - this.#dueMs;
-    if (end !== 'left' || this.#hasPicture || waitedMs < PICTURE_MS_ENOUGH) return;
+    if (this.#hasPicture || waitedMs < PICTURE_MS_ENOUGH) return;
     series.firstFrame.record(waitedMs);
-    series.error(UNANSWERED);
-    this.#init.context.fail(UNANSWERED, `no picture for ${Math.round(waitedMs)} ms, then the viewer left`);
+    if (!this.#hasFailed) this.#complain(UNANSWERED, `no picture for ${Math.round(waitedMs)} ms, then the viewer left`);
   }
 
   #seekNow(player: Player): { isOver: boolean } {

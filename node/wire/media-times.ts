@@ -18,6 +18,9 @@ export function mediaTimes(bytes: Uint8Array, scales: ReadonlyMap<number, number
   return bytes[0] === SYNC ? transportTimes(bytes) : fragmentTimes(bytes, scales);
 }
 
+/** Sound without a container begins with an ID3 tag (RFC 8216, 3.4). Its times are not read. */
+export const isPackedAudio = (bytes: Uint8Array): boolean => String.fromCharCode(...bytes.subarray(0, 3)) === 'ID3';
+
 function transportTimes(bytes: Uint8Array): MediaTimes | string {
   const stamps = new Map<number, number[]>();
   for (let at = 0; at + PACKET_BYTES <= bytes.length; at += PACKET_BYTES) {

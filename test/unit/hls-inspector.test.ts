@@ -87,6 +87,7 @@ it('an inspector holds segments to their playlist', () => {
     durationS: 2,
     map: null,
     keyUri: null,
+    isEncrypted: false,
     isBreak: false,
     isGap: false,
     ...more,
@@ -95,9 +96,10 @@ it('an inspector holds segments to their playlist', () => {
   inspector.piece(piece(1), pictures(12, 50));
   inspector.piece(piece(2), pictures(17, 20));
   inspector.piece(piece(3, { isBreak: true }), pictures(0, 50));
-  inspector.piece(piece(4, { keyUri: 'key' }), Buffer.from('encrypted'));
+  inspector.piece(piece(4, { isEncrypted: true }), Buffer.from('encrypted'));
   inspector.piece(piece(5), Buffer.from('<html>'));
-  expect(checks.filter((check) => check.endsWith('true'))).toHaveLength(8);
+  inspector.piece(piece(6), Buffer.from('ID3 and sound'));
+  expect(checks.filter((check) => check.endsWith('true'))).toHaveLength(9);
   expect(failed).toEqual([
     'check-failed:segment length | 2.ts plays 0.80 s, and its playlist says 2',
     'check-failed:segment goes on | 2.ts begins 3.00 s after the end of the one before',

@@ -90,7 +90,7 @@ describe('a live stream', () => {
     await clock.turn(10_000);
     stream.line.answer = () => undefined;
     await clock.turn(30_000);
-    expect(seen).toEqual(['0.1 picture', '0.8 better', '30.4 worse', '30.4 stood for 6.3']);
+    expect(seen).toEqual(['0.1 picture', '0.8 better', '30.5 worse', '30.5 stood for 6.4']);
   });
 
   it('is stale when its playlist says the same for ever', async () => {
@@ -99,7 +99,7 @@ describe('a live stream', () => {
     const stuck = '#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:30\n#EXTINF:2,\nhigh/30.ts\n';
     stream.line.answer = (path) => (path.endsWith('.m3u8') ? stuck : undefined);
     await clock.turn(20_000);
-    expect(seen.filter((each) => each.endsWith('stale')).length).toBe(16);
+    expect(seen.filter((each) => each.endsWith(' stale')).length).toBe(18);
     expect(latencyS()).toBeGreaterThan(15);
   });
 
@@ -149,7 +149,7 @@ describe('what cannot be played', () => {
     ['a page', () => '<html>', ['0.0 playlist-malformed', '0.0 failed']],
     ['an empty answer', () => '', ['0.0 playlist-malformed', '0.0 failed']],
     ['nothing', () => 404, ['1.0 failed']],
-    ['segments that are not there', (path) => (path.endsWith('.ts') ? 404 : undefined), ['2.1 segment-gone', '2.1 failed']],
+    ['segments that are not there', (path) => (path.endsWith('.ts') ? 404 : undefined), ['12.3 segment-gone', '12.3 failed']],
   ])('is %s', async (_, answer, expected) => {
     const { clock, seen } = view({}, { answer });
     await clock.turn(60_000);
@@ -160,7 +160,7 @@ describe('what cannot be played', () => {
     const answer = (): string => '#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nmain.m3u8\n';
     const { clock, seen, askedFor } = view({}, { answer });
     await clock.turn(60_000);
-    expect(seen.slice(-2)).toEqual(['6.1 playlist-gone', '6.1 failed']);
+    expect(seen.slice(-2)).toEqual(['7.1 playlist-gone', '7.1 failed']);
     expect(askedFor(/./)).toBe(5);
   });
 
@@ -169,7 +169,7 @@ describe('what cannot be played', () => {
     const broken = '#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\nx.ts\n';
     const { clock, seen, rates } = view({}, { answer: (path) => (isBroken(path) ? broken : undefined) });
     await clock.turn(30_000);
-    expect(seen.at(-2)).toBe('10.3 picture');
+    expect(seen.at(-2)).toBe('0.3 picture');
     expect(rates[0]).toBe(1000);
   });
 });

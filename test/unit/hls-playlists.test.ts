@@ -5,6 +5,7 @@ import { fromCache } from '../../node/hls/metrics.ts';
 import type { MainPlaylist, MediaPlaylist } from '../../node/hls/playlist-types.ts';
 import { readPlaylist } from '../../node/hls/read-playlist.ts';
 import { Timeline } from '../../node/hls/timeline.ts';
+import { playlist } from '../support/hls-origin.ts';
 
 const head = (first: number): string => `#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-MEDIA-SEQUENCE:${first}\n`;
 const segments = (first: number, count: number): string =>
@@ -19,12 +20,29 @@ describe('a playlist', () => {
 
   it.each([
     ['', 'an empty answer'],
+    ['#EXTM3U\n', 'a playlist without any segment'],
+    ['<?xml version="1.0"?>\n<MPD type="static">', 'a DASH manifest, and only HLS is played'],
     ['<!doctype html>', 'not a playlist: "<!doctype html>"'],
     ['#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\na.ts\n', 'segments without a length'],
     [`#EXTM3U\n${'#'.repeat(9 << 20)}`, 'a playlist of more than 8 MiB'],
     ['#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n', 'a playlist without any rendition'],
   ])('that is none says why (%#)', (text, why) => {
     expect(readPlaylist(text)).toBe(why);
+  });
+
+  it.each([
+    ['#EXTINF:2,Beyoncé\ra.ts\rstray|~RENDITION-REPORT:LAST-MSN=1', { segments: [{ uri: 'a.ts' }] }],
+    [`~MAP:URI="l'eau",BYTERANGE="9@0"|#EXTINF:2,|a`, { segments: [{ map: { uri: "l'eau", range: { length: 9 } } }] }],
+    ['~KEY:METHOD=AES-128,URI="k"|~KEY:METHOD=SAMPLE-AES,URI="skd://x",KEYFORMAT="x"|#EXTINF:2,|a', { segments: [{ keyUri: 'k' }] }],
+    ['~KEY:METHOD=AES-128,URI="data:,k"|#EXTINF:2,|a', { segments: [{ keyUri: null, isEncrypted: true }] }],
+    ['~PLAYLIST-TYPE:VOD|~STREAM-INF:BANDWIDTH=1|v', { variants: [{ uri: 'v' }] }],
+    ['#EXTINF:2,|a|~MAP:URI="ad"|~PART:DURATION=1,URI="b",GAP=YES', { open: { map: { uri: 'ad' }, parts: [{ isGap: true }] } }],
+    [
+      '~PART:DURATION=1,URI="a",BYTERANGE="9@0"|~PART:DURATION=1,URI="a",BYTERANGE="9"|~PRELOAD-HINT:TYPE=PART,URI="a",BYTERANGE-START=18',
+      { open: { parts: [{ range: { offset: 0 } }, { range: { offset: 9 } }] }, hint: null },
+    ],
+  ])('is read as players read it: %j', (text, expected) => {
+    expect(readPlaylist(playlist(text))).toMatchObject(expected);
   });
 
   it('knows ranges, keys, sections and gaps', () => {
@@ -88,9 +106,10 @@ describe('the time line of a live stream', () => {
   it('goes by the clock when nothing of the last playlist is left, or the numbers begin anew', () => {
     const [slept, restarted] = [begun(), begun()];
     slept.update(media(head(40) + segments(40, 5)), 120_000);
-    restarted.update(media(head(0) + segments(0, 3)), 4000);
+    expect(restarted.update(media(head(0) + segments(0, 2)), 12_000)).toBe('stale');
+    expect(restarted.update(media(head(0) + segments(0, 3)), 16_000)).toBe('reset');
     expect([slept.beginS, slept.edgeS]).toEqual([120, 140]);
-    expect([restarted.beginS, restarted.edgeS]).toEqual([12, 24]);
+    expect([restarted.beginS, restarted.edgeS]).toEqual([24, 36]);
   });
 
   it('puts together what a delta update leaves out, and says when it cannot', () => {

@@ -1,0 +1,88 @@
+// A whole viewer, down to its HTTP client, in front of an origin that is a function: on a turned clock, without sockets.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { vi } from 'vitest';
+import { z } from 'zod';
+import { createRng } from '../../node/base/rng.ts';
+import type { EndpointContext } from '../../node/endpoints/endpoint.ts';
+import { createHlsSeries } from '../../node/hls/metrics.ts';
+import { streamFields } from '../../node/hls/options.ts';
+import { Audience, Watching } from '../../node/hls/watching.ts';
+import type { Wire } from '../../node/http/exchange.ts';
+import { loadLink } from '../../node/http/link.ts';
+import type { HttpRequest } from '../../node/http/types.ts';
+import { TurnedClock } from './turned-clock.ts';
+
+interface Answer {
+  readonly status?: number;
+  readonly body?: string | Buffer;
+  readonly headers?: IncomingHttpHeaders;
+  readonly afterMs?: number;
+}
+
+/** A text, a status, or more; undefined for some media. */
+export type Origin = (path: string, atS: number) => Answer | string | number | undefined;
+
+const MEDIA = Buffer.alloc(100_000, 0x47);
+const optionsShape = z.strictObject(streamFields);
+export type Options = Partial<z.input<typeof optionsShape>>;
+
+export async function watch(origin: Origin, seconds: number, written: Options = {}) {
+  const clock = new TurnedClock(0);
+  const asked: (HttpRequest & { readonly atS: number })[] = [];
+  const failures: string[] = [];
+  /** By metric; of a rate, what counted for it. */
+  const values: Record<string, number[]> = {};
+  const series = (name: string) => {
+    const list = values[name] ?? [];
+    values[name] = list;
+    const note = (value: number | boolean, times = 1): void => void list.push(Number(value) * times);
+    return { record: note, add: note, set: note };
+  };
+  const recorder = { trend: series, counter: series, rate: series, gauge: series };
+  const options = optionsShape.parse({ url: 'http://origin.test/m.m3u8', ...written });
+  const link = loadLink(options, () => Buffer.alloc(0));
+  const audience = new Audience({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const dispatch: Wire['dispatch'] = (request, exchange) => {
+    const atS = clock.nowMs() / 1000;
+    asked.push({ ...request, atS });
+    const told = origin(request.path, atS) ?? {};
+    const answer: Answer = typeof told === 'string' ? { body: told } : typeof told === 'number' ? { status: told, body: '' } : told;
+    const { status = 200, body = MEDIA, headers = {}, afterMs = 10 } = answer;
+    exchange.sent({ abort: () => {} });
+    clock.at(clock.nowMs() + afterMs, () => {
+      exchange.begin(status, () => headers);
+      exchange.take(typeof body === 'string' ? Buffer.from(body) : body);
+      exchange.end();
+    });
+  };
+  vi.spyOn(audience.transport.connections, 'dispatcherOf').mockReturnValue({ dispatch });
+  // The sweep of deadlines has a timer of its own.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
+  const context = { values: {}, rng: createRng(1), fail, broken: fail, leaving: null as string | null };
+  const watching = new Watching(audience, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
+  const running = watching.run(0, () => {});
+  for (let second = 0; second < seconds; second++) {
+    await clock.turn(1000);
+    vi.advanceTimersToNextTimer();
+    audience.count();
+  }
+  context.leaving = 'leave';
+  watching.leave();
+  const end = await running;
+  await audience.transport.close();
+  vi.useRealTimers();
+  return {
+    end,
+    asked,
+    failures,
+    causes: [...new Set(failures.map((failure) => failure.split(':')[0]))],
+    paths: (pattern: RegExp) => asked.map(({ path }) => path).filter((path) => pattern.test(path)),
+    secondsOf: (metric: string) => (values[metric] ?? []).map((ms) => Math.round(ms / 1000)),
+    stoodS: Math.round((values.hls_stalled ?? []).reduce((sum, ms) => sum + ms, 0) / 1000),
+  };
+}
+
+/** A playlist in one line: `|` ends a line, `~` is `#EXT-X-`. */
+export const playlist = (text: string): string => `#EXTM3U\n${text.replaceAll('|', '\n').replaceAll('~', '#EXT-X-')}\n`;
