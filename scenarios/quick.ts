@@ -85,13 +85,19 @@ function partsOf(address: string): Parts {
   return { host, origin: isSip ? `${scheme}:${host}` : `${scheme}://${authority}`, path: rest.slice(authority.length) || '/' };
 }
 
-const isStream = (path: string): boolean => /\.m3u8?(\?|$)/i.test(path);
+/** DASH too: its viewers say that they cannot play it, where a test of the manifest as a page would pass. */
+const isStream = (path: string): boolean => /\.(m3u8?|mpd)([?#;]|$)|\bformat=(m3u8|mpd)/i.test(path);
 
 type Kind = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
 
 function kinds(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Kind {
   if (scheme.startsWith('http') && isStream(path)) {
-    return ['hls', [`url: ${quoted(address)}`], ['hls_req_failed: rate<1%', 'hls_first_frame: p(95)<5000', 'hls_stalled: rate<1%']];
+    const repeat = isArrival ? [] : ['repeat: true              # a recording may be shorter than the run'];
+    return [
+      'hls',
+      [`url: ${quoted(address)}`, ...repeat],
+      ['hls_req_failed: rate<1%', 'hls_first_frame: p(95)<5000', 'hls_stalled: rate<1%'],
+    ];
   }
   if (scheme.startsWith('http')) {
     const pace = isArrival ? 'repeat: 1' : 'think: 1s                 # between the requests of one person';

@@ -76,9 +76,12 @@ describe('an address alone', () => {
     expect(Object.entries(behavior as object).some(([key, value]) => key === 'protocol' && value === 'socket.io')).toBe(isSocketIo);
   });
 
-  it.each(['https://cdn.test/live/master.m3u8?token=a', 'http://h/a.M3U8'])('%s is a stream to watch', (address) => {
-    expect(valid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
-  });
+  it.each(['https://cdn.test/live/master.m3u8?token=a', 'http://h/a.M3U8', 'http://h/a.mpd', 'http://h/a.ism/manifest(format=m3u8-aapl)'])(
+    '%s is a stream to watch',
+    (address) => {
+      expect(valid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
+    },
+  );
 
   it('is no file', () => {
     expect(['http.yaml', 'C:\\x.yaml', './ws', 'sip.yaml'].map(isAddress)).toEqual([false, false, false, false]);
