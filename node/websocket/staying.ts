@@ -2,11 +2,11 @@
 // it leaves or there is nothing to come back to.
 
 import type { TimerEntry } from '../base/clock.ts';
-import type { CookieJar } from '../http/cookies.ts';
+import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Values } from '../plan/template.ts';
 import type { ReconnectOptions } from './options.ts';
 import { reconnectWaitMs } from './reconnect.ts';
-import type { SessionContext } from './session.ts';
+import { NO_SEAT, type SessionContext } from './session.ts';
 import { Visit, type VisitEnd, type VisitGroup, type VisitHost } from './visit.ts';
 
 export interface StayingGroup extends VisitGroup {
@@ -29,16 +29,20 @@ export interface StayingInit {
 export class Staying implements VisitHost {
   readonly #group: StayingGroup;
   readonly #init: StayingInit;
+  #cookies: CookieJar | null;
   #visit: Visit | null = null;
   #visits = 0;
   /** Connections lost or refused, one after the other. */
   #lost = 0;
   /** The next visit, while it is waited for. */
   #next: TimerEntry | null = null;
+  /** In the group's audience: taken by the first session that gets in, and kept while connections are lost. */
+  seat = NO_SEAT;
 
   constructor(group: StayingGroup, init: StayingInit) {
     this.#group = group;
     this.#init = init;
+    this.#cookies = init.cookies;
   }
 
   get hasBegun(): boolean {
@@ -57,23 +61,39 @@ export class Staying implements VisitHost {
 
   /** To be called when the endpoint is asked to leave. */
   leave(): void {
+    this.leaveAudience();
     if (this.#next === null) return this.#visit?.leave();
     this.#group.clock.cancel(this.#next);
     this.#next = null;
     this.#init.onOver(false);
   }
 
+  /** No more messages are owed. To be called when the endpoint's life ends without leave(). */
+  leaveAudience(): void {
+    if (this.seat !== NO_SEAT) this.#group.audience?.leave(this.seat, this.#group.clock.nowMs());
+    this.seat = NO_SEAT;
+  }
+
   #connect(dueMs: number): void {
-    const { context, captured, cookies, idPrefix } = this.#init;
-    const prefix = this.#group.compiled.send === null ? null : `${idPrefix()}${this.#visits++}.`;
-    this.#visit = new Visit(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix }, this);
+    const { context, captured, idPrefix } = this.#init;
+    const cookies = this.#cookies;
+    const prefix = this.#group.compiled.needsIds ? `${idPrefix()}${this.#visits++}.` : null;
+    this.#visit = new Visit(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
     this.#visit.begin();
+  }
+
+  cookieJar(): CookieJar | null {
+    if (this.#group.reconnect !== undefined) this.#cookies ??= createCookieJar();
+    return this.#cookies;
   }
 
   visitEnded(end: VisitEnd): void {
     const { reconnect, clock } = this.#group;
     const { context, onOver } = this.#init;
-    if (end === 'left' || end === 'over') return onOver(false);
+    if (end === 'left' || end === 'over') {
+      this.leaveAudience();
+      return onOver(false);
+    }
     if (reconnect?.resets === true && this.#visit?.hasOpened) this.#lost = 0;
     if (reconnect === undefined || this.#lost >= reconnect.attempts) return onOver(context.leaving === null);
     const waitMs = reconnectWaitMs(reconnect, this.#lost++, context.rng.float);
