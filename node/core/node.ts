@@ -187,7 +187,7 @@ export const exitOfSignal = (mode: SignalMode): { exit: ExitName; message: strin
 
 function onSignal(state: NodeState, mode: SignalMode, why: Departure | undefined): void {
   // Before a roster there is nothing to hand over, and after the seal nobody to hand it to.
-  const isNeeded = state.config.role === 'load' || (state.chain.phase !== 'forming' && state.chain.phase !== 'sealed');
+  const isNeeded = state.chain.phase !== 'sealed' && (state.config.role === 'load' || state.chain.phase !== 'forming');
   if (mode === 'leave' && isNeeded && state.leave === 'no' && state.exitAs === null) {
     state.leave = 'wanted';
     state.departure = why ?? null;
