@@ -43,13 +43,21 @@ export interface SessionInit {
   readonly dueMs: number;
   /** Prefix of this session's message ids, unlike any other session's of the run; null for who sends none. */
   readonly idPrefix: string | null;
+  /** Who has this session, and had those before it. */
+  readonly listener: { seat: number };
 }
 
 /** More bytes waiting for a target that does not read would only measure the generator's memory. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** A ping carries when it was due, and its pong brings that back (RFC 6455, 5.5.3): it may come after the next ping. */
+const STAMP_BYTES = 8;
 const EXAMPLE_CHARACTERS = 200;
 /** Own messages without an answer that are remembered; the oldest count as unanswered. */
 const PENDING_MAX = 1000;
+/** No two nodes disagree by so much: a time further ahead does not count from T0. */
+const AHEAD_MS_MAX = 60_000;
+/** Of who is not, or not yet, one of an audience. */
+export const NO_SEAT = -1;
 const NO_VALUES: Values = {};
 const NONE_PENDING: ReadonlyMap<number, number> = new Map();
 
@@ -65,7 +73,10 @@ export class Session {
   #captured: Values;
   readonly #openMs: number;
   #isJoined = false;
+  #hasToldNoTime = false;
   #sequence = 0;
+  /** Messages outside the schedule are counted apart, and so leave no gaps in its numbers. */
+  #asides = 0;
   #pingDueMs = Number.NaN;
   #nextPing: TimerEntry | null = null;
   /** When the last answer to an own message came. */
@@ -106,7 +117,6 @@ export class Session {
     const { series, clock, compiled, options } = this.#group;
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
-    if (this.#isJoined) this.#group.audience?.leave();
     series.sessionDuration.record(nowMs - this.#openMs);
     const enoughMs = hasLeft ? Math.min(compiled.roundTrip?.longest.patienceMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
     const waiting = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= enoughMs);
@@ -128,12 +138,30 @@ export class Session {
   }
 
   say(message: Message): void {
-    const text = this.#textOf(message);
+    const text = this.#asideOf(message, this.#group.clock.nowMs());
     if (text !== undefined) this.#transmit(text, message.isBinary);
   }
 
+  /** The text of a greeting, reply or goodbye. */
+  #asideOf(message: Message, dueMs: number): string | undefined {
+    if (!message.isNumbered) return this.#textOf(message, this.#captured);
+    const sequence = this.#asides++;
+    return this.#textOf(message, this.#namesOf(`a${sequence}`, sequence, dueMs));
+  }
+
+  #namesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
+    const { context, idPrefix } = this.#init;
+    return {
+      ...this.#captured,
+      'message.id': `${idPrefix}${id}`,
+      'message.seq': String(sequence),
+      'message.sentAtMs': (dueMs - context.runStartMs).toFixed(3),
+      'message.padding': '',
+    };
+  }
+
   /** Undefined, and told, when a name in it has no value. */
-  #textOf({ template }: Message, local: Values = this.#captured): string | undefined {
+  #textOf({ template }: Message, local: Values): string | undefined {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
     const text = template.render(context.values, local);
@@ -152,8 +180,10 @@ export class Session {
   #join(): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
-    const { compiled, audience } = this.#group;
-    audience?.enter();
+    const { compiled, audience, clock } = this.#group;
+    const { listener, idPrefix } = this.#init;
+    if (audience !== null && listener.seat === NO_SEAT) listener.seat = audience.enter(clock.nowMs());
+    if (idPrefix !== null) audience?.speakAs(listener.seat, idPrefix.slice(0, -1));
     this.#init.context.joined();
     for (const message of compiled.helloInside) this.say(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
@@ -174,7 +204,6 @@ export class Session {
 
   #sendDue(send: NonNullable<CompiledWebsocket['send']>, dueMs: number): void {
     const { clock, options, series, compiled } = this.#group;
-    const { context, idPrefix } = this.#init;
     const isLate = clock.nowMs() - dueMs > (options.send?.behindMax ?? 0);
     const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
     if (isLate || isBlocked) {
@@ -183,13 +212,7 @@ export class Session {
       return;
     }
     const sequence = this.#sequence++;
-    const local: Record<string, string> = {
-      ...this.#captured,
-      'message.id': `${idPrefix}${sequence}`,
-      'message.seq': String(sequence),
-      'message.sentAtMs': (dueMs - context.runStartMs).toFixed(3),
-      'message.padding': '',
-    };
+    const local = this.#namesOf(String(sequence), sequence, dueMs);
     let text = this.#textOf(send.message, local);
     if (text !== undefined && send.size > 0) {
       local['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
@@ -219,16 +242,20 @@ export class Session {
       if (!this.isOpen) return;
       if (!Number.isNaN(this.#pingDueMs)) this.#fail('no-pong', `no pong within ${periodMs} ms`);
       this.#pingDueMs = dueMs;
-      this.#connection.ping();
+      const stamp = Buffer.allocUnsafe(STAMP_BYTES);
+      stamp.writeDoubleBE(dueMs);
+      this.#connection.ping(stamp);
       this.#pingAt(dueMs + periodMs, periodMs);
     });
   }
 
   /** `atMs`: when it came, here and below. */
-  pong(atMs: number): void {
+  pong(data: Buffer, atMs: number): void {
     if (Number.isNaN(this.#pingDueMs)) return;
-    this.#group.series.ping.record(Math.max(0, atMs - this.#pingDueMs));
-    this.#pingDueMs = Number.NaN;
+    const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
+    if (!(dueMs >= this.#openMs && dueMs <= this.#pingDueMs)) return;
+    this.#group.series.ping.record(Math.max(0, atMs - dueMs));
+    if (dueMs === this.#pingDueMs) this.#pingDueMs = Number.NaN;
   }
 
   receive(data: Buffer, atMs: number): void {
@@ -259,13 +286,15 @@ export class Session {
           .filter(([, value]) => value !== undefined);
         this.#captured = { ...this.#captured, ...Object.fromEntries(found.map(([name, value]) => [name, jsonText(value)])) };
       }
-      const text = answer === null ? undefined : this.#textOf(answer);
-      if (answer === null || text === undefined) continue;
+      if (answer === null) continue;
+      const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
+      const text = this.#asideOf(answer, dueMs);
+      if (text === undefined) continue;
       const send = (): void => {
         if (this.#connection.isOpen) this.#transmit(text, answer.isBinary);
       };
       if (after === null) send();
-      else clock.until(clock.nowMs() + drawThinkMs(after, context.rng.float), context.signal).then((how) => how === 'due' && send());
+      else clock.until(dueMs, context.signal).then((how) => how === 'due' && send());
     }
   }
 
@@ -291,22 +320,31 @@ export class Session {
   }
 
   #delivered(message: Incoming, nowMs: number): void {
-    const { compiled, series, sentIds } = this.#group;
-    const { context, idPrefix } = this.#init;
+    const { compiled, series, sentIds, audience } = this.#group;
+    const { context, idPrefix, listener } = this.#init;
     const { delivery } = compiled;
     if (delivery === null) return;
     const id = delivery.id === null ? undefined : lookUp(message.json(), delivery.id);
     const idText = id === undefined ? '' : jsonText(id);
     if (idPrefix !== null && idText.startsWith(idPrefix)) return;
-    const sentAtMs = Number(lookUp(message.json(), delivery.sentAt));
-    if (!Number.isFinite(sentAtMs)) return;
+    const sentMs = context.runStartMs + Number(lookUp(message.json(), delivery.sentAt) ?? Number.NaN);
+    // Without `toAll`, `when` may be meant loosely, and hold of messages that carry no time.
+    if (!Number.isFinite(sentMs) && audience === null) return;
+    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#tellNoTime(message);
+    if (audience !== null && (listener.seat === NO_SEAT || !audience.isOwed(listener.seat, sentMs))) return;
     // Between machines the two clocks differ by the error of the swarm time estimate, which may make a fast delivery
     // look negative.
-    series.delivery.record(Math.max(0, nowMs - context.runStartMs - sentAtMs));
+    series.delivery.record(Math.max(0, nowMs - sentMs));
     if (idText === '') return;
-    this.#group.audience?.hear(idText, nowMs);
+    audience?.hear(listener.seat, idText, sentMs, nowMs);
     this.#gaps ??= new Gaps(sentIds, series.deliveryRatio);
     this.#gaps.note(idText);
+  }
+
+  #tellNoTime({ text }: Incoming): void {
+    if (this.#hasToldNoTime) return;
+    this.#hasToldNoTime = true;
+    this.#fail('no-time', `delivery.sentAt finds no \${message.sentAtMs} of this run in ${text.slice(0, EXAMPLE_CHARACTERS)}`);
   }
 
   #fail(cause: string, example: string): void {

@@ -34,6 +34,11 @@ describe('a total', () => {
     expect(makePlan(valid(writeTotal(two, { endpoints: 330 }))).activeMax).toBe(330);
   });
 
+  it('leaves a small group one endpoint, as the speaker of a large audience', () => {
+    const { groups } = valid(writeTotal(two.replace('endpoints: 23', 'endpoints: 2000'), { endpoints: 20 }));
+    expect(groups.map(({ load }) => Math.round(peakOf(load.segments)))).toEqual([1, 19]);
+  });
+
   it('stretches all times together', () => {
     const { groups } = valid(writeTotal(two, { for: 80_000 }));
     expect(groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([40_000, 80_000]);
@@ -76,9 +81,12 @@ describe('an address alone', () => {
     expect(Object.entries(behavior as object).some(([key, value]) => key === 'protocol' && value === 'socket.io')).toBe(isSocketIo);
   });
 
-  it.each(['https://cdn.test/live/master.m3u8?token=a', 'http://h/a.M3U8'])('%s is a stream to watch', (address) => {
-    expect(valid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
-  });
+  it.each(['https://cdn.test/live/master.m3u8?token=a', 'http://h/a.M3U8', 'http://h/a.mpd', 'http://h/a.ism/manifest(format=m3u8-aapl)'])(
+    '%s is a stream to watch',
+    (address) => {
+      expect(valid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
+    },
+  );
 
   it('is no file', () => {
     expect(['http.yaml', 'C:\\x.yaml', './ws', 'sip.yaml'].map(isAddress)).toEqual([false, false, false, false]);
