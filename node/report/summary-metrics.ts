@@ -5,11 +5,12 @@
 import type { Aggregate, SeriesFold } from './aggregate.ts';
 import { type Selected, select } from './aggregate-read.ts';
 import { BUILTIN_METRICS, METRIC } from './builtin-metrics.ts';
+import { betterOf } from './direction.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
-import type { MetricDeclaration, TypeMetrics } from './stats-types.ts';
+import type { MetricDeclaration, Tags, TypeMetrics } from './stats-types.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from './summary-types.ts';
 
-const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness];
+const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];
 /** Shown under load, errors, integrity or spending instead. */
 const HIDDEN: readonly string[] = [
   METRIC.active,
@@ -26,7 +27,7 @@ const HIDDEN: readonly string[] = [
 ];
 
 /** Figures of a selection; null when nothing was recorded. */
-export function valuesOf(selected: Selected | null, durationMs: number): MetricValues | null {
+export function valuesOf(selected: Selected | null, durationMs: number, hasLow = false): MetricValues | null {
   if (selected === null) return null;
   const seconds = Math.max(durationMs / 1000, 0.001);
   switch (selected.kind) {
@@ -45,6 +46,7 @@ export function valuesOf(selected: Selected | null, durationMs: number): MetricV
         p95: at(95),
         p99: at(99),
         max: histogram.maxUnits / UNITS_PER_VALUE,
+        ...(hasLow ? { low: { p10: at(10), p5: at(5), p1: at(1) } } : {}),
       };
     }
     case 'counter':
@@ -72,17 +74,29 @@ function metricSummary(
   declared: MetricDeclaration,
   groups: readonly string[],
   durationMs: number,
+  tags: Tags = {},
 ): MetricSummary | null {
-  const whole = valuesOf(select(aggregate, declared.name, {}), durationMs);
+  const hasLow = betterOf(declared.name, declared) === 'more';
+  const whole = valuesOf(select(aggregate, declared.name, tags), durationMs, hasLow);
   if (whole === null) return null;
   const byGroup =
     groups.length < 2
       ? []
       : groups.flatMap((group) => {
-          const values = valuesOf(select(aggregate, declared.name, { group }), durationMs);
+          const values = valuesOf(select(aggregate, declared.name, { group }), durationMs, hasLow);
           return values === null ? [] : [{ group, values }];
         });
-  return { metric: declared.name, tags: {}, kind: whole.kind, unit: declared.unit, help: declared.help, values: whole, groups: byGroup };
+  return { metric: declared.name, tags, kind: whole.kind, unit: declared.unit, help: declared.help, values: whole, groups: byGroup };
+}
+
+/**
+ * Sound and video by themselves, where there were both: a bit rate of the two together is neither's. Of WebRTC only, as
+ * readers of released summaries find each metric of a call once.
+ */
+function mediaSummaries(aggregate: Aggregate, declared: MetricDeclaration, durationMs: number): MetricSummary[] {
+  if (!declared.name.startsWith('webrtc_') || declared.kind === 'counter' || !declared.tags?.includes('media')) return [];
+  const both = ['audio', 'video'].flatMap((media) => metricSummary(aggregate, declared, [], durationMs, { media }) ?? []);
+  return both.length === 2 ? both : [];
 }
 
 /** checks by name: each is a line of its own, the failing ones are what a reader looks for. */
@@ -115,7 +129,7 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
       shown.add(declared.name);
       const isDerived = !groups.has(declared.name);
       const summary = metricSummary(aggregate, declared, isDerived ? loadGroups : [...groups.get(declared.name)!].sort(), durationMs);
-      return summary === null ? [] : [summary];
+      return summary === null ? [] : [summary, ...mediaSummaries(aggregate, declared, durationMs)];
     });
     if (metrics.length + extra.length > 0) categories.push({ category, metrics: [...metrics, ...extra] });
   };

@@ -183,6 +183,8 @@ export type MetricValues =
       readonly p95: number;
       readonly p99: number;
       readonly max: number;
+      /** Where more is better, the end that matters. */
+      readonly low?: { readonly p10: number; readonly p5: number; readonly p1: number };
     }
   | { readonly kind: 'counter'; readonly sum: number; readonly ratePerS: number }
   | { readonly kind: 'rate'; readonly pass: number; readonly total: number }

@@ -3,6 +3,7 @@
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { BudgetVerdict } from '../../node/report/compare-judge.ts';
+import { betterOf } from '../../node/report/direction.ts';
 import type { MetricSummary, MetricValues, Summary } from '../../node/report/summary-types.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../node/report/units.ts';
 import { budgetHeadline, budgetLines } from './comparison-budget.ts';
@@ -31,10 +32,11 @@ interface Figure {
   readonly isLessBetter: boolean | null;
 }
 
-function figuresOf(values: MetricValues, { metric, unit }: MetricSummary): Figure[] {
+function figuresOf(values: MetricValues, { metric, kind, unit }: MetricSummary): Figure[] {
+  const better = betterOf(metric, { kind, unit });
+  const isLessBetter = better === null ? null : better === 'less';
   switch (values.kind) {
     case 'trend': {
-      const isLessBetter = unit === 'ms' ? true : unit === 'mos' ? false : null;
       const at = (what: string, value: number): Figure => ({ what, value, text: formatValue(value, unit), isLessBetter });
       const rate: Figure = { what: 'per s', value: values.ratePerS, text: formatRate(values.ratePerS), isLessBetter: null };
       return [rate, at('p50', values.p50), at('p95', values.p95), at('p99', values.p99), at('max', values.max)];
@@ -55,7 +57,7 @@ function figuresOf(values: MetricValues, { metric, unit }: MetricSummary): Figur
           what: 'share',
           value,
           text: formatPercent(value),
-          isLessBetter: metric === 'checks' ? false : /fail|error/.test(metric) ? true : null,
+          isLessBetter,
         },
       ];
     }

@@ -22,6 +22,9 @@ const TREND_COLUMNS: readonly Column[] = [
   { title: 'p99', align: 'right' },
   { title: 'max', align: 'right' },
 ];
+const LOW_TITLES: Readonly<Record<string, string>> = { p90: 'p10', p95: 'p5', p99: 'p1', max: 'min' };
+/** Of qualities, whose bad end is the low one. */
+const LOW_COLUMNS = TREND_COLUMNS.map((column) => ({ ...column, title: LOW_TITLES[column.title] ?? column.title }));
 const PLAIN_COLUMNS: readonly Column[] = [
   { title: '', align: 'left', isFlexible: true },
   { title: '', align: 'right' },
@@ -30,16 +33,17 @@ const PLAIN_COLUMNS: readonly Column[] = [
 
 function trendCells(name: Cell, values: Extract<MetricValues, { kind: 'trend' }>, unit: MetricSummary['unit'], { style }: Page): Cell[] {
   const value = (number: number): Cell => ({ text: formatValue(number, unit) });
+  const { low } = values;
   return [
     name,
     { text: formatCount(values.count), paint: style.dim },
     { text: formatRate(values.ratePerS), paint: style.dim },
     { ...value(values.avg), paint: style.dim },
     value(values.p50),
-    { ...value(values.p90), paint: style.dim },
-    { ...value(values.p95), paint: style.bold },
-    value(values.p99),
-    { ...value(values.max), paint: style.dim },
+    { ...value(low?.p10 ?? values.p90), paint: style.dim },
+    { ...value(low?.p5 ?? values.p95), paint: style.bold },
+    value(low?.p1 ?? values.p99),
+    { ...value(low === undefined ? values.max : values.min), paint: style.dim },
   ];
 }
 
@@ -84,9 +88,12 @@ function linesOf(metric: MetricSummary, page: Page): { name: Cell; values: Metri
   return [{ name: { text: clean(label) }, values: metric.values }, ...groups, ...(hidden === 0 ? [] : [more])];
 }
 
+const hasLow = ({ values }: MetricSummary): boolean => values.kind === 'trend' && values.low !== undefined;
+
 /** All categories with their columns in the same places. */
 export function categoryLines({ categories }: Summary, page: Page): string[][] {
   const trends: Cell[][][] = [];
+  const lows: Cell[][][] = [];
   const plain: Cell[][][] = [];
   for (const { metrics } of categories) {
     const lines = metrics.flatMap((metric) => linesOf(metric, page).map((line) => ({ ...line, metric })));
@@ -94,16 +101,19 @@ export function categoryLines({ categories }: Summary, page: Page): string[][] {
       if (values === null) return [name];
       return values.kind === 'trend' ? trendCells(name, values, metric.unit, page) : plainCells(name, values, metric, page);
     };
-    trends.push(lines.filter(({ metric }) => metric.kind === 'trend').map(cellsOf));
+    trends.push(lines.filter(({ metric }) => metric.kind === 'trend' && !hasLow(metric)).map(cellsOf));
+    lows.push(lines.filter(({ metric }) => hasLow(metric)).map(cellsOf));
     plain.push(lines.filter(({ metric }) => metric.kind !== 'trend').map(cellsOf));
   }
-  const nameWidth = [...trends, ...plain].flat().reduce((widest, row) => Math.max(widest, displayWidth(row[0]!.text)), 0);
+  const nameWidth = [...trends, ...lows, ...plain].flat().reduce((widest, row) => Math.max(widest, displayWidth(row[0]!.text)), 0);
   const table = { width: page.edge - 2, indent: 4, paintTitle: page.style.dim, flexibleWidthMin: nameWidth };
   const trendLines = renderTables({ ...table, columns: TREND_COLUMNS, hasTitles: true }, trends);
+  const lowLines = renderTables({ ...table, columns: LOW_COLUMNS, hasTitles: true }, lows);
   const plainLines = renderTables({ ...table, columns: PLAIN_COLUMNS, hasTitles: false }, plain);
   return categories.map(({ category }, index) => [
     heading(clean(category).toUpperCase(), '', page),
     ...trendLines[index]!,
+    ...lowLines[index]!,
     ...plainLines[index]!,
   ]);
 }

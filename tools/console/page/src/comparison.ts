@@ -1,6 +1,7 @@
 // Two runs side by side: the main figures of each, and how the newer differs from the older. What better means depends
 // on the figure: less time, fewer errors, more delivered. Pure.
 
+import { type Better, betterOf } from '../../../../node/report/direction.ts';
 import { firstReason } from '../../../../node/report/first-reason.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../../../../node/report/summary-types.ts';
 import { formatDuration } from '../../../../node/report/units.ts';
@@ -46,8 +47,6 @@ export function olderFirst(one: StoredSummary, other: StoredSummary): readonly [
 /** Changes below this are noise. */
 const SAME_SHARE = 0.02;
 
-type Better = 'less' | 'more' | null;
-
 function row(
   what: string,
   left: number | null,
@@ -71,15 +70,13 @@ const mainMetrics = (summary: Summary | null): Map<string, MetricSummary> =>
       .map((metric) => [metric.metric, metric]),
   );
 
-const countsBad = (metric: string): boolean => /fail|lost|error|blocked|drop/.test(metric);
-
 function metricRows(name: string, left: MetricSummary | undefined, right: MetricSummary | undefined): ComparedRow[] {
   const one = left?.values;
   const other = right?.values;
   const unit = (left ?? right)?.unit ?? 'count';
   const format = (value: number | null): string => formatUnit(value, unit);
-  const better: Better = unit === 'mos' ? 'more' : 'less';
-  const kind = (one ?? other)?.kind;
+  const kind = (one ?? other)?.kind ?? 'gauge';
+  const better = betterOf(name, { kind, unit });
   if (kind === 'trend') {
     const of = (values: typeof one, key: 'p50' | 'p95' | 'p99' | 'count'): number | null => (values?.kind === 'trend' ? values[key] : null);
     const percentiles = (['p50', 'p95', 'p99'] as const).map((key) => row(`${name} ${key}`, of(one, key), of(other, key), format, better));
@@ -87,11 +84,11 @@ function metricRows(name: string, left: MetricSummary | undefined, right: Metric
   }
   if (kind === 'rate') {
     const share = (values: typeof one): number | null => (values?.kind === 'rate' && values.total > 0 ? values.pass / values.total : null);
-    return [row(name, share(one), share(other), formatShare, countsBad(name) ? 'less' : 'more')];
+    return [row(name, share(one), share(other), formatShare, better)];
   }
   if (kind === 'counter') {
     const sum = (values: typeof one): number | null => (values?.kind === 'counter' ? values.sum : null);
-    return [row(name, sum(one), sum(other), format, countsBad(name) ? 'less' : null)];
+    return [row(name, sum(one), sum(other), format, better)];
   }
   const level = (values: typeof one): number | null => (values?.kind === 'gauge' ? values.value : null);
   return [row(name, level(one), level(other), format, null)];
