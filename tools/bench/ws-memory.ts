@@ -1,11 +1,13 @@
 // Memory of a held viewer: what a worker's resident set grows by from few to many viewers of a webcast, per viewer, each
 // after garbage was collected, in workers of their own. Everything is in it: the endpoint, its life and its connection;
-// what the kernel holds for a socket is not. Beside it the same on a bare `ws` client, with fewer.
+// what the kernel holds for a socket is not. Beside it the same on a bare `ws` client and on tsung, with fewer.
 
 import { out } from '../../node/adapters/terminal.ts';
+import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { describeCores, withLab } from './media/lab.ts';
 import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
+import { holdByTsung } from './websocket/tsung.ts';
 
 export const about = 'resident memory of one held WebSocket viewer in a worker, against a bare client on the ws package';
 
@@ -13,7 +15,8 @@ const REACH_KB = 6;
 const JOIN_PER_S = 1_000;
 const EVERY_MS = 10_000;
 
-const growthKb = (few: Audience, many: Audience, by: number): number => (many.residentBytes - few.residentBytes) / by / 1000;
+type Held = Pick<Audience, 'residentBytes'>;
+const growthKb = (few: Held, many: Held, by: number): number => (many.residentBytes - few.residentBytes) / by / 1000;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];
@@ -28,6 +31,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     out(`  a worker, ${few} to ${many} viewers: ${figure.toFixed(2)} kB each`);
     const baseline = growthKb(await holdByWs(lab, of(few), 1), await holdByWs(lab, of(manyWs), 1), manyWs - few);
     out(`  bare ws, ${few} to ${manyWs} connections: ${baseline.toFixed(2)} kB each`);
+    if (quick || findExecutable('tsung') === undefined) out('  tsung: in a full run, where it is installed');
+    else {
+      const tsung = growthKb(await holdByTsung(lab, of(few)), await holdByTsung(lab, of(manyWs)), manyWs - few);
+      out(`  tsung, ${few} to ${manyWs} users: ${tsung.toFixed(2)} kB each`);
+    }
     return { figure, unit: 'kB/viewer', baseline, reach: REACH_KB, better: 'lower' };
   });
 }

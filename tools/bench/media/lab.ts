@@ -134,6 +134,9 @@ function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Pro
   };
 }
 
+export const residentBytesOf = (pid: number): number =>
+  Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? Number.NaN) * 1024;
+
 function program(child: ChildProcess, name: string): Program {
   const ended = new Promise<void>((resolve) => {
     // 'close' means that its output was read; it does not come where only an IPC channel was open and we closed it.
@@ -147,7 +150,7 @@ function program(child: ChildProcess, name: string): Program {
     child,
     line: lineQueue(child, ended, name),
     cpuSeconds: () => cpuSecondsOf(pid),
-    residentBytes: () => Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? Number.NaN) * 1024,
+    residentBytes: () => residentBytesOf(pid),
     isRunning,
     async stop(signal = 'SIGTERM') {
       if (!isRunning()) return;

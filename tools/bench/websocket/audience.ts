@@ -5,7 +5,7 @@ import { measureDeltas, type Span } from '../media/deltas.ts';
 import { HOST, type Lab, type Program, root, sleep } from '../media/lab.ts';
 import { startLoadedWorker } from '../media/loaded-worker.ts';
 
-const PORT = 9_310;
+export const PORT = 9_310;
 /** By one process of the server, which may have as few open files as a worker. */
 export const HELD_BY_PROCESS = 19_500;
 const COLLECT_MS = 3_000;
@@ -72,7 +72,7 @@ export async function holdByWorker(lab: Lab, { viewers, everyMs, joinPerS }: Aud
 }
 
 /** A busy machine takes its time. */
-async function untilOpen(server: Program, viewers: number): Promise<void> {
+export async function untilOpen(server: Program, viewers: number): Promise<void> {
   const untilMs = performance.now() + JOIN_MS_MAX;
   while ((await countsOf(server)).open < viewers) if (performance.now() > untilMs) return;
 }
