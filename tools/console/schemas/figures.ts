@@ -59,6 +59,10 @@ export const metricValues = schemaOf<MetricValues>()(
       p95: figure('95th percentile'),
       p99: figure('99th percentile'),
       max: figure('largest'),
+      low: z
+        .strictObject({ p10: figure('10th percentile'), p5: figure('5th percentile'), p1: figure('1st percentile') })
+        .exactOptional()
+        .describe('where more is better, the end that matters'),
     }),
     z.strictObject({ kind: z.literal('counter'), sum: figure('over the run'), ratePerS: figure('a second') }),
     z.strictObject({ kind: z.literal('rate'), pass: count('how many were true'), total: count('of how many') }),
