@@ -137,6 +137,7 @@ const SSL_CTRL_SET_MAX_PROTO_VERSION = 124;
 const SSL_ERROR_WANT_READ = 2;
 const SSL_MODE_NO_AUTO_CHAIN = 8;
 const SSL_OP_CIPHER_SERVER_PREFERENCE = 0x40_0000;
+const SSL_OP_LEGACY_SERVER_CONNECT = 4;
 const SSL_OP_NO_QUERY_MTU = 0x1000;
 const SSL_OP_NO_TICKET = 0x4000;
 const SSL_VERIFY_PEER = 1;
@@ -407,6 +408,8 @@ function createIdentity(): Identity {
   c.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, 0, 0);
   c.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, 0);
   c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
+  // WebRTC never renegotiates (RFC 8827, 6.5), so a server need not say that it could do so safely.
+  c.SSL_CTX_set_options(context, SSL_OP_LEGACY_SERVER_CONNECT);
   // Any certificate passes here: the caller holds it against the fingerprint.
   const passes = callbackOf(['int64', 'int64'], () => 1);
   c.SSL_CTX_set_cert_verify_callback(context, passes, 0);

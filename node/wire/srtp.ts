@@ -30,6 +30,8 @@ const RTCP_INDEX_BYTES = 4;
 const ENCRYPTED = 1 << 31;
 /** Bound on the SSRCs of one direction: each new one beyond it forgets the one that has been silent longest. */
 export const SSRC_COUNT_MAX = 1_024;
+/** Of so many forgotten ones the index is kept: without its rollover counter, one that was only muted is lost for good. */
+const FORGOTTEN_MAX = 8_192;
 /** Packets behind the newest that can still be told from replays. As in browsers: a retransmission of video must fit. */
 export const REPLAY_WINDOW = 1_024;
 
@@ -95,6 +97,8 @@ function noteSeen(source: Source, index: number): void {
 /** One kind of packet in one direction. */
 class Flow {
   readonly sources = new Map<number, Source>();
+  /** Highest indexes, the oldest first. */
+  forgotten: Map<number, number> | null = null;
   readonly #make: () => PacketCipher;
   #cipher: PacketCipher | null = null;
   #uses = 0;
@@ -117,9 +121,13 @@ class Flow {
 
   #add(ssrc: number, index: number): void {
     const { sources } = this;
+    this.forgotten?.delete(ssrc);
     if (sources.size === SSRC_COUNT_MAX) {
-      const [stalest] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
+      const [stalest, { highest }] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
       sources.delete(stalest);
+      this.forgotten ??= new Map();
+      if (highest >= 0x8000) this.forgotten.set(stalest, highest);
+      if (this.forgotten.size > FORGOTTEN_MAX) this.forgotten.delete(this.forgotten.keys().next().value as number);
     }
     sources.set(ssrc, { highest: index, lastUse: this.#uses++, seen: null, first: index });
   }
@@ -152,7 +160,7 @@ export class SrtpSender {
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sources.get(ssrc);
-    const index = indexOf(source?.highest ?? sequence, sequence);
+    const index = indexOf(source?.highest ?? this.#rtp.forgotten?.get(ssrc) ?? sequence, sequence);
     this.#rtp.advance(ssrc, source, index);
     this.#rtp.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
     return length + tagBytes;
@@ -191,7 +199,7 @@ export class SrtpReceiver {
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sources.get(ssrc);
-    const index = indexOf(source?.highest ?? sequence, sequence);
+    const index = indexOf(source?.highest ?? this.#rtp.forgotten?.get(ssrc) ?? sequence, sequence);
     if (isReplay(source, index)) return SRTP_REPLAYED;
     if (!this.#rtp.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
     if (source !== undefined) noteSeen(source, index);

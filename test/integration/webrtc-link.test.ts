@@ -7,10 +7,11 @@ import { type AddressInfo, createServer } from 'node:net';
 import { setDefaultCACertificates } from 'node:tls';
 import { PeerConnection } from 'node-datachannel';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { networkCause } from '../../node/base/network-cause.ts';
 import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
 import { parseCandidate } from '../../node/webrtc/link/candidate.ts';
 import { MDNS_GROUP } from '../../node/webrtc/link/mdns.ts';
-import { LINKS_TO_PROVE } from '../../node/webrtc/link/ports.ts';
+import { LINKS_TO_PROVE, Sharing } from '../../node/webrtc/link/ports.ts';
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../node/webrtc/link/stun.ts';
 import { streamLine } from '../../node/webrtc/link/turn-line.ts';
 import type { LinkParameters } from '../../node/webrtc/link/types.ts';
@@ -98,6 +99,15 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     handshake.free();
   });
 
+  it('go on with a server that says nothing of renegotiation', () => {
+    const handshake = (openSsl() as OpenSsl).handshake(true, ['AEAD_AES_128_GCM']);
+    onTestFinished(() => handshake.free());
+    handshake.step(null);
+    const headers = '16fefd00000000000000000032020000260000000000000026';
+    const serverHello = Buffer.from(`${headers}fefd${'07'.repeat(32)}00c02b00`, 'hex');
+    expect(handshake.step(serverHello).outcome).toBeNull();
+  });
+
   it('restart ICE from either side while media goes on', async () => {
     const [one, other] = await connect(here, here);
     const before = other.link.local;
@@ -154,6 +164,18 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect(new Set(all.map(([{ candidates }]) => candidates[0])).size).toBe(sockets);
     all.splice(LINKS_TO_PROVE, 1)[0]?.[0].link.close();
     await Promise.all(all.map(exchange));
+  });
+
+  it('share again after a server has once given away a port that a link still held', () => {
+    const sharing = new Sharing();
+    const isSafeAfter = (port: number): boolean => {
+      sharing.note(here.network.address('127.0.0.1', port), {});
+      return sharing.isSafe;
+    };
+    const from = (first: number, length: number) => Array.from({ length }, (_, index) => isSafeAfter(first + index));
+    expect(from(1, LINKS_TO_PROVE).at(-1)).toBe(true);
+    expect(from(LINKS_TO_PROVE, 200)).not.toContain(true);
+    expect(from(1_000, 200).at(-1)).toBe(true);
   });
 
   it('come to a server with one port from an address each', async () => {
@@ -248,6 +270,11 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
     await until('the ClientHello is answered', () => hasAnswered);
     await here.skip(20_000);
     expect(ends.map(({ failure }) => failure?.cause)).toEqual(['dtls-timeout', 'dtls-no-answer']);
+  });
+
+  it("by the generator's fault when its table of addresses is full", async () => {
+    here.network.openPackets = () => Promise.reject(new RangeError('the address table is full'));
+    expect(await here.open().catch(networkCause)).toEqual({ side: 'generator', cause: 'sockets-exhausted' });
   });
 
   it('without a common profile', async () => {

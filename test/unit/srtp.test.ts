@@ -186,6 +186,18 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     expect([passes(0, 6), passes(SSRC_COUNT_MAX), passes(0), passes(2), passes(1)]).toEqual([true, true, false, false, true]);
   });
 
+  it.each(['sender', 'receiver'])('goes on behind its rollover after a pause in which the %s met many other SSRCs', (who) => {
+    const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
+    const passes = (index: number) => receiver.unprotect(sender.protect(rtp(index, hex('00')))) !== null;
+    expect([65_535, 65_536].map(passes)).toEqual([true, true]);
+    const crowd = who === 'sender' ? sender : createSrtpSender(key, maker);
+    for (let ssrc = 0; ssrc < SSRC_COUNT_MAX; ssrc++) {
+      const sealed = crowd.protect(rtp(1, hex('00'), ssrc));
+      if (who === 'receiver') receiver.unprotect(sealed);
+    }
+    expect([65_537, 65_538].map(passes)).toEqual([true, true]);
+  });
+
   it.each([0, 1, 11, 12, 21])('calls %i bytes malformed', (length) => {
     expect(createSrtpReceiver(key, maker).unprotectInPlace(new Uint8Array(length).fill(0x80), 0, length)).toBe(SRTP_MALFORMED);
   });

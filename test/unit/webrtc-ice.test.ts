@@ -118,6 +118,14 @@ it('asks for consent about every five seconds, and falls silent 30 seconds after
   expect(one).toMatchObject({ lost: ['expired'], requests: [] });
 });
 
+it('keeps consent for half an hour on a path that loses a quarter each way', async () => {
+  const { clock, one, other, addWire, start } = lab([true, false]);
+  addWire(1, 5, 0.25);
+  start();
+  await clock.turn(1_800_000);
+  expect([one.wire, one.lost, other.lost]).toEqual([1, [], []]);
+});
+
 it('believes that consent is revoked only when that is signed', async () => {
   const { clock, one, other, addWire, start } = lab([true, false]);
   const wire = addWire(1, 5);

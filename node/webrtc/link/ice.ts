@@ -63,7 +63,10 @@ interface Pair<Path> {
 }
 
 export const CONSENT_MS = 30_000;
-/** Consent is asked for every 4 to 6 s. */
+/**
+ * Consent is asked for 4 to 6 s after an answer. Without one it is asked for sooner than RFC 7675 has it, as browsers do:
+ * five tries in all would end most connections within 12 hours where a tenth of the packets is lost.
+ */
 const ASK_MS_MIN = 4_000;
 const ASK_SPREAD_MS = 2_000;
 /** Ta: between two checks that nothing has triggered. */
@@ -235,7 +238,7 @@ export class IceAgent<Path extends IcePath> {
     ];
     if (nominates) attributes.push([ATTRIBUTE.useCandidate, '']);
     const isForConsent = pair.answeredMs !== null && !this.#wantsNomination(pair);
-    pair.dueMs = isForConsent ? this.#nextAskMs() : sentMs + Math.min(REPEAT_MS_MAX, REPEAT_MS_FIRST << pair.checks.length);
+    pair.dueMs = sentMs + (isForConsent ? REPEAT_MS_MAX : Math.min(REPEAT_MS_MAX, REPEAT_MS_FIRST << pair.checks.length));
     pair.checks = [...pair.checks.slice(1 - CHECKS_KEPT), { id, sentMs, wasControlling: this.isControlling, nominates }];
     pair.path.send(encodeStun(METHOD.binding | CLASS.request, id, attributes, this.remote.password));
   }

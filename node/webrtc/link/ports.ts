@@ -35,6 +35,8 @@ const LINK_NAME_LENGTH = 8;
 const LINKS_A_SOCKET = 512;
 /** Links at the same time whose peers' addresses all differ, before that is believed of the next ones. */
 export const LINKS_TO_PROVE = 8;
+/** In a row, after two links had the same: a server with a port for each may hand one out again before its link has closed. */
+const ADDRESSES_TO_PROVE_AGAIN = 256;
 
 export const randomText = (length: number): string => randomBytes(length / 2).toString('hex');
 
@@ -46,16 +48,22 @@ export const isCheck = (bytes: Uint8Array, start: number): boolean => bytes[star
  */
 export class Sharing {
   readonly #owners = new Map<NetAddress, object>();
-  #verdict: 'unknown' | 'port-each' | 'one-port' = 'unknown';
+  #isSafe = false;
+  #addressesOwed = 0;
 
   get isSafe(): boolean {
-    return this.#verdict === 'port-each';
+    return this.#isSafe;
   }
 
   note(remote: NetAddress, link: object): void {
-    if ((this.#owners.get(remote) ?? link) !== link) this.#verdict = 'one-port';
-    else this.#owners.set(remote, link);
-    if (this.#verdict === 'unknown' && new Set(this.#owners.values()).size >= LINKS_TO_PROVE) this.#verdict = 'port-each';
+    const owner = this.#owners.get(remote);
+    if (owner === undefined) {
+      this.#owners.set(remote, link);
+      this.#isSafe ||= --this.#addressesOwed <= 0 && new Set(this.#owners.values()).size >= LINKS_TO_PROVE;
+    } else if (owner !== link) {
+      this.#isSafe = false;
+      this.#addressesOwed = ADDRESSES_TO_PROVE_AGAIN;
+    }
   }
 
   forget(remote: NetAddress, link: object): void {
@@ -168,8 +176,13 @@ export class Ports implements PacketSink {
       this.#byTag.set(tag, port);
       return port;
     };
-    const tenancy: Tenancy = { host, users: 0, port: this.#network.openPackets({ host, port: 0, tag, sendsTrains: true }).then(opened) };
-    tenancy.port.catch(() => this.#shared.delete(tenancy));
+    const refused = (error: unknown): never => {
+      this.#shared.delete(tenancy);
+      // The table of addresses is full. Without a code it would count against the target.
+      throw error instanceof RangeError ? Object.assign(error, { code: 'ENOBUFS' }) : error;
+    };
+    const socket = this.#network.openPackets({ host, port: 0, tag, sendsTrains: true });
+    const tenancy: Tenancy = { host, users: 0, port: socket.then(opened, refused) };
     return tenancy;
   }
 }
