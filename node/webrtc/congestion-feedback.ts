@@ -2,7 +2,7 @@
 // else an estimate of its own (REMB). Servers choose layers by it.
 
 import { read16, read24, read32, unwrap16 } from '../wire/big-endian.ts';
-import { writeArrivals, writeRemb } from '../wire/rtcp-feedback.ts';
+import { type Arrivals, writeArrivals, writeRemb } from '../wire/rtcp-feedback.ts';
 import { extensionAt, SEND_TIME_UNITS_PER_MS } from '../wire/rtp-extensions.ts';
 import { Estimate } from './estimate.ts';
 import type { Receiving } from './negotiation.ts';
@@ -15,11 +15,11 @@ const GAP_MAX = 1_024;
 /** What the subscriber's line is taken to carry until it shows less. */
 const LINE_BPS = 50_000_000;
 const REMB_MS = 1_000;
-const UNTIMED_MS = 1e12;
 
 export class CongestionFeedback {
   readonly #rtcp: RtcpOut;
   readonly #arrivals = { number: 0, first: -1, count: 0, timesMs: [] as number[] };
+  readonly #latecomer = { number: 0, first: 0, count: 1, timesMs: [Number.NaN] };
   #transportId = 0;
   #sendTimeId = 0;
   #about = 0;
@@ -52,7 +52,7 @@ export class CongestionFeedback {
     const timeAt = extensionAt(bytes, start, payloadAt, this.#sendTimeId, 3);
     if (timeAt >= 0) this.#sendTime += ((read24(bytes, timeAt) - this.#sendTime) << 8) >> 8;
     // A packet without a time counts with its bytes, and is never the one of the least delay.
-    this.#estimate.arrived(timeAt < 0 ? atMs - UNTIMED_MS : this.#sendTime / SEND_TIME_UNITS_PER_MS, atMs, end - payloadAt);
+    this.#estimate.arrived(timeAt < 0 ? Number.NEGATIVE_INFINITY : this.#sendTime / SEND_TIME_UNITS_PER_MS, atMs, end - payloadAt);
   }
 
   missed(count: number): void {
@@ -68,17 +68,29 @@ export class CongestionFeedback {
       arrivals.first = low16;
       index = 0;
     }
-    // It was told as lost.
-    if (index < 0) return;
+    if (index < 0) return this.#tellLatecomer(low16, atMs);
     while (arrivals.count <= index) arrivals.timesMs[arrivals.count++] = Number.NaN;
     arrivals.timesMs[index] = atMs;
   }
 
+  /** It was told as lost. */
+  #tellLatecomer(low16: number, atMs: number): void {
+    const latecomer = this.#latecomer;
+    latecomer.number = this.#arrivals.number++;
+    latecomer.first = low16;
+    latecomer.timesMs[0] = atMs;
+    this.#send(latecomer);
+  }
+
+  #send(arrivals: Arrivals): void {
+    const rtcp = this.#rtcp;
+    rtcp.send(writeArrivals(rtcp.out, rtcp.begin(), { from: rtcp.ssrc, about: this.#about }, arrivals));
+  }
+
   #tellArrivals(): void {
     const arrivals = this.#arrivals;
-    const rtcp = this.#rtcp;
     if (arrivals.count === 0) return;
-    rtcp.send(writeArrivals(rtcp.out, rtcp.begin(), { from: rtcp.ssrc, about: this.#about }, arrivals));
+    this.#send(arrivals);
     arrivals.number++;
     arrivals.first = (arrivals.first + arrivals.count) & 0xffff;
     arrivals.count = 0;

@@ -32,7 +32,7 @@ export class Estimate {
     this.#rateBpsMax = rateBpsMax;
   }
 
-  /** The two times may be of different clocks. */
+  /** The two times may be of different clocks. `sentMs`: minus infinity where it is not known. */
   arrived(sentMs: number, atMs: number, bytes: number): void {
     const spanMs = atMs - this.#spanStartMs;
     if (spanMs >= SPAN_MS) this.#endSpan(spanMs, atMs);
@@ -46,6 +46,12 @@ export class Estimate {
     this.#spanDelayMs = Math.min(this.#spanDelayMs, atMs - sentMs);
   }
 
+  /** More is to be sent. What got through of less says nothing about that, and a browser would probe. */
+  beginAnew(): void {
+    if (this.#queueMs <= QUEUE_MS && this.#lossShare < 0.02) this.rateBps = this.#rateBpsMax;
+  }
+
+  /** Negative: they came after all. */
   missed(count: number): void {
     this.#missed += count;
   }
@@ -63,7 +69,7 @@ export class Estimate {
       this.#baseMs = NONE;
     }
     this.#baseMs = Math.min(this.#baseMs, this.#spanDelayMs);
-    const queueMs = this.#spanDelayMs - Math.min(this.#baseMs, this.#baseBeforeMs);
+    const queueMs = this.#spanDelayMs === NONE ? 0 : this.#spanDelayMs - Math.min(this.#baseMs, this.#baseBeforeMs);
     const spanBps = (this.#spanBytes * 8_000) / spanMs;
     // Of two spans, so that one pause of the sender is not taken for all that the link carries.
     const throughBps = Math.max(spanBps, this.#throughBps);

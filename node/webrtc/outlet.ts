@@ -61,8 +61,8 @@ export class Outlet {
   readonly #estimate: Estimate | null;
   /** Quarters of a millisecond, which wrap. */
   readonly #sentQuarters: Int32Array;
-  /** Of the payloads; 0 once the peer has told of the packet. */
-  readonly #sentBytes: Uint16Array;
+  /** Of the payloads; negative while the packet is said to be missing, 0 once it has arrived. */
+  readonly #sentBytes: Int16Array;
   #number = 1;
   #isNumbered = false;
   #isLong = false;
@@ -73,7 +73,7 @@ export class Outlet {
     this.out = out;
     this.#estimate = estimate;
     this.#sentQuarters = new Int32Array(estimate === null ? 0 : REMEMBERED);
-    this.#sentBytes = new Uint16Array(this.#sentQuarters.length);
+    this.#sentBytes = new Int16Array(this.#sentQuarters.length);
   }
 
   begin({ extensions, mid }: Sending, isLong: boolean, source: Source, markerAndType: number, sequence: number, timestamp: number): void {
@@ -141,10 +141,12 @@ export class Outlet {
     if (this.#estimate === null || age < 1 || age > REMEMBERED) return;
     const slot = sequence & (REMEMBERED - 1);
     const bytes = this.#sentBytes[slot] as number;
-    if (bytes === 0) return;
-    this.#sentBytes[slot] = 0;
+    const isMissing = Number.isNaN(atMs);
+    if (bytes === 0 || (bytes < 0 && isMissing)) return;
+    this.#sentBytes[slot] = isMissing ? -bytes : 0;
+    if (bytes < 0) this.#estimate.missed(-1);
     const agoMs = ((((this.nowMs * 4) | 0) - (this.#sentQuarters[slot] as number)) | 0) / 4;
-    if (Number.isNaN(atMs)) this.#estimate.missed(1);
-    else this.#estimate.arrived(this.nowMs - agoMs, atMs, bytes);
+    if (isMissing) this.#estimate.missed(1);
+    else this.#estimate.arrived(this.nowMs - agoMs, atMs, Math.abs(bytes));
   }
 }

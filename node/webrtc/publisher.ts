@@ -48,6 +48,7 @@ export class Publisher implements FeedbackListener {
   /** Not yet on the grid. */
   #videoDueMs = NEVER;
   #isBursting = false;
+  #unwantedLayers = 0;
   /** By REMB, and by the description. */
   #limitBps = NEVER;
   #videoBpsMax = NEVER;
@@ -124,6 +125,9 @@ export class Publisher implements FeedbackListener {
   }
 
   #capture(dueMs: number): void {
+    const { unwantedLayers } = this.#init.wishes;
+    if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimate?.beginAnew();
+    this.#unwantedLayers = unwantedLayers;
     const allBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
     let usedBps = 0;
     for (let index = 0; index < this.#encodings.length; index++) {

@@ -8,6 +8,8 @@ const FREEZE_MS_MIN = 150;
 /** A standstill that has not ended counts after this: until then the publisher may have left, and the word of it be on its way. */
 const UNENDED_MS_MIN = 1_000;
 const HELD_MAX = 2_000;
+/** LiveKit ends a video with black key frames of 8 or 2 lines, which are not its size. */
+const BLANK_HEIGHT_MAX = 16;
 
 /** In place of a key frame's height. */
 export const NO_KEY = -1;
@@ -22,6 +24,7 @@ export interface ScreenListener {
 export interface Seen {
   readonly spanMs: number;
   readonly frames: number;
+  readonly meanHeight: number;
   readonly frozenMs: number;
 }
 
@@ -41,6 +44,7 @@ export class Screen {
   #paceMs = Number.NaN;
   #spanStartMs = 0;
   #frames = 0;
+  #heightSum = 0;
   #frozenMs = 0;
   #frozenUntilMs = 0;
 
@@ -96,7 +100,7 @@ export class Screen {
     // A server that drops upper layers may drop the marker with them.
     if (this.#isInFrame && timestamp !== this.#timestamp) this.#show(atMs);
     if (keyHeight >= 0) this.needsKey = false;
-    if (keyHeight > 0) this.height = keyHeight;
+    if (keyHeight > (this.height === 0 ? 0 : BLANK_HEIGHT_MAX)) this.height = keyHeight;
     this.#timestamp = timestamp;
     this.#isInFrame = !isLast;
     if (isLast) this.#show(atMs);
@@ -108,6 +112,7 @@ export class Screen {
       const stepMs = ((this.#timestamp - this.#shownTimestamp) | 0) / TICKS_PER_MS;
       if (stepMs === 0) return;
       this.#frames++;
+      this.#heightSum += this.height;
       if (Number.isNaN(this.#paceMs)) this.#paceMs = Math.min(Math.abs(stepMs), UNENDED_MS_MIN);
       if (this.#maybeFreeze(atMs, 0)) this.#listener.freeze(atMs - this.#shownMs);
       // One long step hardly changes what is expected; a lower frame rate does within a few frames.
@@ -138,9 +143,11 @@ export class Screen {
     if (isFrozen && isEnd) this.#listener.freeze(nowMs - this.#shownMs);
     // What follows the last frame belongs to the next span, which will know whether it was a freeze.
     const untilMs = Math.max(this.#spanStartMs, isFrozen ? nowMs : this.#shownMs);
-    const seen = { spanMs: untilMs - this.#spanStartMs, frames: this.#frames, frozenMs: this.#frozenMs };
+    const meanHeight = this.#heightSum / Math.max(1, this.#frames);
+    const seen = { spanMs: untilMs - this.#spanStartMs, frames: this.#frames, meanHeight, frozenMs: this.#frozenMs };
     this.#spanStartMs = untilMs;
     this.#frames = 0;
+    this.#heightSum = 0;
     this.#frozenMs = 0;
     return seen;
   }

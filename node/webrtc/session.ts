@@ -17,6 +17,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 const CHORE_MS = 100;
 const REPORT_CHORES = 10;
 const INTERVAL_CHORES = 50;
+/** A dropped packet is given up, and its freeze ends, so much later at most: perhaps in the next interval. */
+const AFTERMATH_CHORES = 20;
 const ASK_AGAIN_MS = 20;
 /** Until one was measured. */
 const ROUND_TRIP_MS = 100;
@@ -36,7 +38,9 @@ export class Session implements Scheduled {
   #askMs = NEVER;
   #choreMs: number;
   #chores = 0;
+  /** The socket's drops that cannot bear on this interval, and on the next. */
   #drops: number;
+  #nextDrops = 0;
   #isClosed = false;
 
   constructor(init: SessionInit, nowMs: number) {
@@ -113,6 +117,7 @@ export class Session implements Scheduled {
     if (missed >= REPORT_CHORES / 2) return;
     this.#chores++;
     this.subscriber.tellCongestion(nowMs);
+    if ((this.#chores + AFTERMATH_CHORES) % INTERVAL_CHORES === 0) this.#nextDrops = this.#init.link.drops();
     if (this.#chores % INTERVAL_CHORES === 0) this.#endInterval(nowMs, false);
     if (this.#chores % REPORT_CHORES !== REPORT_CHORES / 2) return;
     // As browsers: on video each second, on sound every five.
@@ -126,7 +131,7 @@ export class Session implements Scheduled {
     if (roundTripMs !== null) this.#init.series.roundTripMs.record(roundTripMs);
     this.#publisher.endInterval();
     this.subscriber.endInterval(nowMs, isEnd);
-    this.#drops = this.#init.link.drops();
+    this.#drops = this.#nextDrops;
   }
 
   /** Says goodbye, and records the last interval. */

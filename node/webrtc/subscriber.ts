@@ -9,7 +9,7 @@ import { CongestionFeedback } from './congestion-feedback.ts';
 import type { Receiving } from './negotiation.ts';
 import type { RtcpOut } from './rtcp-out.ts';
 import type { PeerSeries } from './series.ts';
-import { Track } from './track.ts';
+import { type Path, Track } from './track.ts';
 import type { MediaKind, PairQuality, PeerInit } from './types.ts';
 
 /** A track keeps its SSRC while that lives: longer than the pauses of DTX. */
@@ -19,6 +19,10 @@ const STOPPED_MS = 5_000;
 /** Who leaves before its time-out has still waited in vain, after so long. */
 const IN_VAIN_MS = 3_000;
 const SSRCS_MAX = 1_024;
+/** Packets that the word of their end has overtaken begin nothing (RFC 3550, 6.2.1). */
+const STRAGGLE_MS = 1_000;
+/** What mediasoup probes a link with. */
+const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface SubscriberInit {
   readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onTrouble'>;
@@ -26,7 +30,7 @@ export interface SubscriberInit {
   readonly publishers: ReadonlyMap<string, string | null>;
   readonly rtcp: RtcpOut;
   readonly series: PeerSeries;
-  readonly path: { roundTripMs(): number; hasDropped(): boolean };
+  readonly path: Path;
   readonly onPair: ((quality: PairQuality) => void) | undefined;
 }
 
@@ -35,6 +39,8 @@ export class Subscriber {
   readonly #congestion: CongestionFeedback;
   #tracks: Track[] = [];
   readonly #bySsrc = new Map<number, Track>();
+  /** By SSRC. */
+  readonly #endedMs = new Map<number, number>();
   #hasMedia = false;
   #hasStopped = false;
 
@@ -49,11 +55,15 @@ export class Subscriber {
       const kept = this.#tracks.find(
         ({ line: { mid, kind, source } }) => mid === line.mid && kind === line.kind && source?.ssrc === line.source?.ssrc,
       );
-      if (kept === undefined || !before.delete(kept)) return new Track(line, this.#init.series, nowMs);
+      if (kept === undefined || !before.delete(kept)) return new Track(line, this.#init.series, this.#init.path, nowMs);
       kept.line = line;
       return kept;
     });
-    for (const track of before) this.#retire(track);
+    for (const track of before) {
+      const { ssrc } = track;
+      if (ssrc !== null && !lines.some(({ source }) => source?.ssrc === ssrc >>> 0)) this.#noteEnd(ssrc, nowMs);
+      this.#retire(track);
+    }
     this.#congestion.setLines(lines);
   }
 
@@ -62,7 +72,7 @@ export class Subscriber {
     this.#tracks = this.#tracks.map((track) => {
       if (track.line.mid !== mid) return track;
       this.#retire(track);
-      const next = new Track(track.line, this.#init.series, nowMs);
+      const next = new Track(track.line, this.#init.series, this.#init.path, nowMs);
       next.isUnjudged = isExpected;
       return next;
     });
@@ -72,6 +82,12 @@ export class Subscriber {
   #retire(track: Track): void {
     this.#endInterval(track, track.lastMs, true);
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
+  }
+
+  #noteEnd(ssrc: number, nowMs: number): void {
+    for (const [each, endedMs] of this.#endedMs)
+      if (nowMs - endedMs >= STRAGGLE_MS || this.#endedMs.size >= SSRCS_MAX) this.#endedMs.delete(each);
+    this.#endedMs.set(ssrc, nowMs);
   }
 
   /** True: `ask` has something to do. */
@@ -99,6 +115,8 @@ export class Subscriber {
   #learn(bytes: Uint8Array, start: number, payloadAt: number, atMs: number): Track | undefined {
     const ssrc = read32(bytes, start + 8);
     const type = (bytes[start + 1] as number) & 0x7f;
+    if (ssrc === PROBE.ssrc && type === PROBE.type) return undefined;
+    if (atMs - (this.#endedMs.get(ssrc) ?? Number.NEGATIVE_INFINITY) < STRAGGLE_MS) return undefined;
     const fitting = this.#tracks.filter((each) => each.codecOf(type) !== undefined);
     const mid = extensionText(bytes, start, payloadAt, fitting[0]?.line.extensions.mid ?? 0);
     const track =
@@ -109,7 +127,7 @@ export class Subscriber {
     if (
       track === undefined ||
       this.#init.publishers.get(track.line.mid) === null ||
-      (!isRepair && ssrc !== track.ssrc && atMs - track.lastMs < TAKEN_MS)
+      (!isRepair && ssrc !== track.ssrc && ssrc >>> 0 !== track.line.source?.ssrc && atMs - track.lastMs < TAKEN_MS)
     ) {
       this.#init.series.reject('no-stream');
       return undefined;
@@ -126,7 +144,9 @@ export class Subscriber {
 
   takeBye(ssrc: number, atMs: number): void {
     const track = this.#trackOf(ssrc);
-    if (track !== undefined) this.vacate(track.line.mid, atMs, false);
+    if (track === undefined) return;
+    this.#noteEnd(ssrc | 0, atMs);
+    this.vacate(track.line.mid, atMs, false);
   }
 
   #trackOf(ssrc: number): Track | undefined {
@@ -137,7 +157,7 @@ export class Subscriber {
   /** Asks for what is missing; true: something still is. */
   ask(nowMs: number): boolean {
     const wanting = this.#tracks.filter(({ isWanting }) => isWanting);
-    for (const track of wanting) track.ask(this.#init.rtcp, nowMs, this.#init.path.roundTripMs());
+    for (const track of wanting) track.ask(this.#init.rtcp, nowMs);
     return wanting.some(({ isWanting }) => isWanting);
   }
 
@@ -179,9 +199,9 @@ export class Subscriber {
   }
 
   #endInterval(track: Track, nowMs: number, isEnd: boolean): void {
-    const { path, series, peer, onPair } = this.#init;
+    const { series, peer, onPair } = this.#init;
     const { kind } = track.line;
-    const score = track.endInterval({ nowMs, isEnd, roundTripMs: path.roundTripMs(), isSpoiled: path.hasDropped() });
+    const score = track.endInterval(nowMs, isEnd);
     if (score === null) return;
     series[kind].score.record(score);
     onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });

@@ -23,12 +23,10 @@ const KEY_AGAIN_MS = 500;
 /** Shorter spans tell no rates. */
 const SPAN_MS_MIN = 1_000;
 
-export interface IntervalFacts {
-  readonly nowMs: number;
-  readonly roundTripMs: number;
+export interface Path {
+  roundTripMs(): number;
   /** Our own socket dropped packets: loss and what follows from it are not the target's. */
-  readonly isSpoiled: boolean;
-  readonly isEnd: boolean;
+  hasDropped(): boolean;
 }
 
 export class Track implements ScreenListener {
@@ -44,6 +42,7 @@ export class Track implements ScreenListener {
   /** Nobody has said yet whether it began as it should. */
   isUnjudged = true;
   readonly #series: PeerSeries;
+  readonly #path: Path;
   readonly #ofKind: KindSeries;
   #codec: RtcCodec;
   #format: PictureFormat | undefined;
@@ -51,12 +50,19 @@ export class Track implements ScreenListener {
   /** When the first packet with that timestamp came. */
   #timestampMs = Number.NaN;
   #jitterMs = 0;
+  /** Of the interval: the running jitter forgets within a second. */
+  #jitterSumMs = 0;
+  #timed = 0;
+  /** How far the stream has fallen behind its timestamps of late, and the packets that were too far behind to be played. */
+  #behindMs = 0;
+  #overdue = 0;
   #bytes = 0;
   #spanStartMs = 0;
   #keyAskedMs = Number.NEGATIVE_INFINITY;
   #keysAsked = 0;
 
-  constructor(line: Receiving, series: PeerSeries, sinceMs: number) {
+  constructor(line: Receiving, series: PeerSeries, path: Path, sinceMs: number) {
+    this.#path = path;
     this.line = line;
     this.sinceMs = sinceMs;
     this.#series = series;
@@ -121,8 +127,17 @@ export class Track implements ScreenListener {
   /** RFC 3550, A.8, between frames. As in browsers, a jump of five seconds is the sender's and no jitter. */
   #time(timestamp: number, atMs: number): void {
     if (timestamp === this.#lastTimestamp) return;
-    const offMs = Math.abs(atMs - this.#timestampMs - (((timestamp - this.#lastTimestamp) | 0) * 1000) / this.#codec.clockRateHz);
-    if (offMs < 5_000) this.#jitterMs += (offMs - this.#jitterMs) / 16;
+    const stepMs = (((timestamp - this.#lastTimestamp) | 0) * 1000) / this.#codec.clockRateHz;
+    const offMs = atMs - this.#timestampMs - stepMs;
+    if (Math.abs(offMs) < 5_000) {
+      this.#jitterMs += (Math.abs(offMs) - this.#jitterMs) / 16;
+      // What was held up comes in a bunch. A lag that stays is a longer way or another source, and is forgotten.
+      const isBunched = offMs < -stepMs / 2;
+      this.#behindMs = Math.max(0, this.#behindMs * (isBunched ? 1 : 0.9) + offMs);
+      if (isBunched && this.#behindMs > DISORDER_MS) this.#overdue++;
+    }
+    this.#jitterSumMs += this.#jitterMs;
+    this.#timed++;
     this.#lastTimestamp = timestamp;
     this.#timestampMs = atMs;
   }
@@ -132,7 +147,8 @@ export class Track implements ScreenListener {
     return this.gaps.isWaiting || (this.screen?.needsKey === true && this.lastMs > this.#keyAskedMs);
   }
 
-  ask(rtcp: RtcpOut, nowMs: number, roundTripMs: number): void {
+  ask(rtcp: RtcpOut, nowMs: number): void {
+    const roundTripMs = this.#path.roundTripMs();
     const { feedback } = this.#codec;
     const canAsk = this.screen !== null && feedback.includes('nack');
     const between = { from: rtcp.ssrc, about: this.ssrc ?? 0 };
@@ -159,7 +175,7 @@ export class Track implements ScreenListener {
   }
 
   /** Records the interval, and returns its score where it has one. */
-  endInterval({ nowMs, roundTripMs, isSpoiled, isEnd }: IntervalFacts): number | null {
+  endInterval(nowMs: number, isEnd: boolean): number | null {
     const spanMs = nowMs - this.#spanStartMs;
     if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;
     const series = this.#ofKind;
@@ -167,26 +183,31 @@ export class Track implements ScreenListener {
     const all = direct + repaired + gone;
     const seen = this.screen?.takeSeen(nowMs, isEnd) ?? null;
     const rateBps = (this.#bytes * 8_000) / spanMs;
+    const jitterMs = this.#timed === 0 ? this.#jitterMs : this.#jitterSumMs / this.#timed;
+    const unheard = gone + this.#overdue;
+    this.#jitterSumMs = 0;
+    this.#timed = 0;
+    this.#overdue = 0;
     this.#bytes = 0;
     this.#spanStartMs = nowMs;
-    if (isSpoiled) return null;
+    if (this.#path.hasDropped()) return null;
     addShare(series.lost, repaired + gone, all);
     addShare(series.unrepaired, gone, all);
     if (seen !== null) addShare(this.#series.frozen, Math.round(seen.frozenMs), Math.round(seen.spanMs));
     if (spanMs < SPAN_MS_MIN) return null;
     series.rateBps.record(rateBps);
-    if (all > 0) series.jitterMs.record(this.#jitterMs);
+    if (all > 0) series.jitterMs.record(jitterMs);
     if (this.screen === null)
       return all === 0
         ? null
-        : mosOf({ codec: this.#codec.name, lossShare: gone / all, oneWayDelayMs: roundTripMs / 2, jitterMs: this.#jitterMs });
+        : mosOf({ codec: this.#codec.name, lossShare: unheard / all, oneWayDelayMs: this.#path.roundTripMs() / 2, jitterMs });
     if (seen === null) return this.isUnjudged ? null : 1;
     if (seen.spanMs < SPAN_MS_MIN / 2) return null;
     const { height } = this.screen;
     const framesPerSecond = (seen.frames * 1000) / seen.spanMs;
     this.#series.frameRate.record(framesPerSecond);
     if (height > 0) this.#series.frameHeight.record(height);
-    return videoScore({ height, framesPerSecond, frozenShare: seen.frozenMs / seen.spanMs });
+    return videoScore({ height: seen.meanHeight, framesPerSecond, frozenShare: seen.frozenMs / seen.spanMs });
   }
 
   firstFrame(atMs: number): void {
@@ -194,7 +215,7 @@ export class Track implements ScreenListener {
   }
 
   freeze(durationMs: number): void {
-    this.#series.freezeMs.record(durationMs);
+    if (!this.#path.hasDropped()) this.#series.freezeMs.record(durationMs);
   }
 
   isAwaited(sequence: number): boolean {

@@ -281,3 +281,97 @@ describe('an answer', () => {
     expect((await answered((sdp) => sdp + lines.join(''))).candidates.filter(Boolean)).toHaveLength(100);
   });
 });
+
+describe('what servers and networks do', () => {
+  const isVideo = (packet: Buffer): boolean => typeOf(packet) === 96;
+
+  it('sound that is held up for a second scores badly, though nothing is lost', async () => {
+    const { viewer, play, shape, nowMs } = await connected(PROFILES.audio);
+    play(1_000);
+    const untilMs = nowMs() + 1_000;
+    shape.extraMs = () => Math.max(0, untilMs - nowMs());
+    play(9_000);
+    expect(viewer.of('mos')[0]).toBeLessThan(3.6);
+    expect(viewer.of('jitter audio')[0]).toBeGreaterThan(5);
+    expect([viewer.sum('lost audio'), viewer.of('mos')[1]]).toEqual([0, near(4.39, 0.01)]);
+  });
+
+  it('our own drops at the end of an interval are no loss or freeze of the next', async () => {
+    const { viewer, play, shape } = await connected(camera(), without('nack$'));
+    play(4_850);
+    shape.extraMs = () => (shape.drops < 6 && ++shape.drops > 0 ? LOST : 0);
+    play(10_150);
+    expect([...['lost video', 'frozen', 'freeze_duration'].map(viewer.sum), viewer.of('mos').length]).toEqual([0, 0, 0, 1]);
+  });
+
+  it('a packet behind its BYE begins no stream', async () => {
+    const { viewer, publisher, play, shape } = await connected(camera());
+    shape.extraMs = () => 50;
+    play(2_000);
+    publisher.peer.close();
+    play(9_000);
+    expect([viewer.troubles, viewer.of('video_score')]).toEqual([[], [near(4.36, 0.01)]]);
+  });
+
+  it("neither a stray packet nor mediasoup's probe keeps out the stream that was told", async () => {
+    const { viewer, play, nowMs } = await connected(camera());
+    for (const hex of ['80600001000000010000000700ff', '807f000100000001000004d200ff'])
+      viewer.peer.rtp(Buffer.from(hex, 'hex'), 0, 14, nowMs());
+    play(1_000);
+    expect(viewer.sum('rejected no-stream')).toBe(0);
+  });
+
+  it.each([
+    ["LiveKit's blank frames", 8, 360],
+    ['a late switch of layers', 720, 720],
+  ])('the score of an interval is not that of %s', async (_, height, toldHeight) => {
+    const { viewer, play, shape } = await connected(camera({ keyEveryMs: 4_800 }));
+    play(1_000);
+    shape.extraMs = (packet) => {
+      const at = packet.indexOf(Buffer.of(0x9d, 0x01, 0x2a));
+      if (at > 0) packet.writeUInt16LE(height, at + 5);
+      return 0;
+    };
+    play(4_000);
+    expect([viewer.of('video_score')[0]?.toFixed(1), viewer.of('frame_height')]).toEqual(['4.4', [toldHeight]]);
+  });
+
+  it('disorder across two feedbacks does not lower the rate', async () => {
+    const { publisher, play, shape } = await connected(camera(), without('nack$'));
+    play(1_000);
+    shape.extraMs = (packet) => (packet[3]! % 3 === 0 ? 90 : 0);
+    play(9_000);
+    expect(publisher.of('bandwidth_granted').at(-1)).toBeGreaterThan(0.9);
+  });
+
+  it('a pause of video beside sound without send times does not lower REMB', async () => {
+    const { publisher, play } = await connected(camera(), (sdp) =>
+      without('transport-')(sdp).replace(/(m=audio(?:(?!m=video).)*?)a=extmap:2 \S+\r\n/s, '$1'),
+    );
+    for (const isWanted of [true, false, true]) {
+      publisher.peer.setLayerWanted(0, isWanted);
+      play(2_000);
+    }
+    expect(publisher.of('bandwidth_granted')).toEqual([1]);
+  });
+
+  it('a hiccup while nobody wanted the video does not starve it afterwards', async () => {
+    const { publisher, play, shape } = await connected(camera());
+    publisher.peer.setLayerWanted(0, false);
+    for (const extraMs of [0, 40, 0]) {
+      shape.extraMs = () => extraMs;
+      play(1_000);
+    }
+    publisher.peer.setLayerWanted(0, true);
+    play(2_000);
+    expect(publisher.of('bandwidth_granted')).toEqual([1]);
+  });
+
+  it("loss is repaired over a round trip of 640 ms, with pion's way to write feedback", async () => {
+    const { viewer, play, shape } = await connected(camera(), (sdp) => sdp.replaceAll('nack\r', 'nack \r').replaceAll('VP8', 'vp8'));
+    let count = 0;
+    shape.extraMs = (packet) => (isVideo(packet) && ++count === 50 ? LOST : 600);
+    play(5_000);
+    expect(['lost video', 'unrepaired video'].map(viewer.sum)).toEqual([1, 0]);
+  });
+});
