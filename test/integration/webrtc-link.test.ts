@@ -273,7 +273,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
   });
 
   it("by the generator's fault when its table of addresses is full", async () => {
-    here.network.openPackets = () => Promise.reject(new RangeError('the address table is full'));
+    Object.assign(here.network, { openPackets: () => Promise.reject(new RangeError('the address table is full')) });
     expect(await here.open().catch(networkCause)).toEqual({ side: 'generator', cause: 'sockets-exhausted' });
   });
 
