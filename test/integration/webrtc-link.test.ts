@@ -4,12 +4,14 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { setDefaultCACertificates } from 'node:tls';
 import { PeerConnection } from 'node-datachannel';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { networkCause } from '../../node/base/network-cause.ts';
 import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
 import { parseCandidate } from '../../node/webrtc/link/candidate.ts';
+import { Dtls, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
 import { MDNS_GROUP } from '../../node/webrtc/link/mdns.ts';
 import { LINKS_TO_PROVE, Sharing } from '../../node/webrtc/link/ports.ts';
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../node/webrtc/link/stun.ts';
@@ -106,6 +108,30 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     const headers = '16fefd00000000000000000032020000260000000000000026';
     const serverHello = Buffer.from(`${headers}fefd${'07'.repeat(32)}00c02b00`, 'hex');
     expect(handshake.step(serverHello).outcome).toBeNull();
+  });
+
+  it('repeat nothing in the last flight, however late the one before is answered', async () => {
+    const library = openSsl() as OpenSsl;
+    const client = library.handshake(true, ['AEAD_AES_128_GCM']);
+    onTestFinished(() => client.free());
+    const sent: Uint8Array[] = [];
+    const server = new Dtls({
+      clock: here.clock,
+      library,
+      isClient: false,
+      fingerprints: [{ algorithm: 'sha-256', value: fingerprintOf(library.certificate(), 'sha-256') }],
+      timeoutMs: 20_000,
+      carrier: { send: (datagram) => sent.push(datagram), ended: (cause) => expect.fail(cause) },
+      onKeys: () => {},
+    });
+    server.take(client.step(null).records);
+    const { records } = client.step(Buffer.concat(sent.splice(0)));
+    // OpenSSL's timer goes by the system's clock.
+    await sleep(300);
+    server.take(records);
+    const changeCipherSpec = 20;
+    expect(sent.map(([type]) => type)).toEqual([changeCipherSpec]);
+    expect(client.step(Buffer.concat(sent)).outcome).toMatchObject({ suite: 'AEAD_AES_128_GCM' });
   });
 
   it('restart ICE from either side while media goes on', async () => {

@@ -30,6 +30,7 @@ const POLL_MS = 130;
 /** Of our last flight; peers give up before. */
 const REPEATS_MAX = 16;
 const RECORD_HEADER_BYTES = 13;
+const CHANGE_CIPHER_SPEC = 20;
 const ALERT = 21;
 const HANDSHAKE = 22;
 /** Header, explicit nonce, level and description, tag. */
@@ -59,6 +60,15 @@ function* recordsOf(bytes: Uint8Array): Generator<Uint8Array> {
     yield bytes.subarray(at, end);
     at = end;
   }
+}
+
+/**
+ * Of what a server wrote in its last step. Where its timer had run out, OpenSSL writes the flight before once more; pion
+ * passes over a datagram that repeats anything, and would wait for ever.
+ */
+function lastFlightOf(records: Uint8Array): Uint8Array {
+  const first = recordsOf(records).find(([type]) => type === CHANGE_CIPHER_SPEC) ?? records;
+  return records.slice(first.byteOffset - records.byteOffset);
 }
 
 /** Level and description; null where it is not authentic. Keys by RFC 5246 (5 and 6.3), the record by RFC 5288. */
@@ -135,11 +145,11 @@ export class Dtls {
     if (outcome !== null) this.#end('dtls-handshake', `failed the DTLS handshake: ${outcome}`);
   }
 
-  #finish({ suite, keyingMaterial, peerCertificate, secrets, farewell }: DtlsSession, lastFlight: Uint8Array): void {
+  #finish({ suite, keyingMaterial, peerCertificate, secrets, farewell }: DtlsSession, records: Uint8Array): void {
     const { isClient, onKeys } = this.#init;
     this.#endHandshake();
-    this.#kept = { secrets, farewell, lastFlight: isClient ? new Uint8Array() : lastFlight };
-    this.#send(lastFlight);
+    this.#kept = { secrets, farewell, lastFlight: isClient ? new Uint8Array() : lastFlightOf(records) };
+    this.#send(this.#kept.lastFlight);
     const promised = usableFingerprints(this.#init.fingerprints);
     const shown = fingerprintOf(peerCertificate, promised[0]?.algorithm ?? 'sha-256');
     if (!promised.some(({ value }) => value === shown)) return this.#end(...wrongCertificate(shown));
