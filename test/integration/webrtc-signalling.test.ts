@@ -229,6 +229,13 @@ it('livekit: with the right secret participants meet, until the server sends the
   const viewer = await startCrowd({ livekit, publish: 'viewer', subscribe: { layer: 'medium' }, data: { rate: 0 } }, 1, 'viewer');
   await viewer.records('data_delivery');
   await viewer.records('first_key_frame');
+  // What is muted has ended, and begins anew: the time between is no freeze.
+  const { info } = room.guests.get('camera-0') ?? expect.fail('no camera');
+  for (const isMuted of [true, false]) {
+    for (const track of info.tracks) track.muted = isMuted;
+    room.guests.get('viewer-0')?.say({ case: 'update', value: { participants: [info] } });
+  }
+  await viewer.records('first_key_frame', 2);
   await viewer.leavesWell();
   const requests = room.guests.get('viewer-0')?.requests;
   expect(requests?.find((each) => each.case === 'trackSetting')?.value).toMatchObject({ quality: 1 });

@@ -57,11 +57,11 @@ export function announcementsOf({ TrackType, TrackSource }: Protocol, { audio, v
 }
 
 /** The ids of streams are PARTICIPANT|TRACK. */
-export const participantsIn = (offer: string): { mid: string; sid: string }[] =>
+export const participantsIn = (offer: string): { mid: string; sid: string; trackSid: string | undefined }[] =>
   offer.split(/^m=/m).flatMap((section) => {
     const [mid] = valuesOf(section, 'mid');
-    const sid = /msid:(\w+)/.exec(section)?.[1];
-    return mid === undefined || sid === undefined ? [] : [{ mid, sid }];
+    const [, sid, trackSid] = /msid:(\w+)(?:\|(\w+))?/.exec(section) ?? [];
+    return mid === undefined || sid === undefined ? [] : [{ mid, sid, trackSid }];
   });
 
 export const envelopeOf = ({ DataPacket }: Protocol): Envelope => ({

@@ -169,7 +169,11 @@ export class LivekitSession implements Session {
 
   #namePublishers(): void {
     const peer = this.#sides.get(this.#shared.protocol.SignalTarget.SUBSCRIBER)?.peer;
-    for (const { mid, sid } of this.#lines) peer?.namePublisher(mid, this.#publishers.get(sid)?.identity ?? null);
+    for (const { mid, sid, trackSid } of this.#lines) {
+      const publisher = this.#publishers.get(sid);
+      const isOwed = publisher !== undefined && !publisher.tracks.some((track) => track.sid === trackSid && track.muted);
+      peer?.namePublisher(mid, isOwed ? publisher.identity : null);
+    }
   }
 
   async #answer({ sdp: offer, id }: SessionDescription): Promise<void> {
