@@ -96,8 +96,9 @@ type Kind = readonly [type: string, behavior: readonly string[], thresholds: rea
 function kinds(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Kind {
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
-    const quality = name === 'whip' ? 'webrtc_dropped: rate<1%' : 'webrtc_unrepaired: rate<1%';
-    return ['webrtc', [`${name}:`, `  url: ${quoted(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', quality]];
+    // A stream that stands still loses no packets; and `webrtc_frozen` would fail one of sound alone, for want of samples.
+    const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
+    return ['webrtc', [`${name}:`, `  url: ${quoted(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
   }
   if (scheme.startsWith('http') && isStream(path)) {
     const repeat = isArrival ? [] : ['repeat: true              # a recording may be shorter than the run'];

@@ -80,6 +80,17 @@ const ANSWERED_WORDS: readonly (readonly [RegExp, Words])[] = [
   ],
   [/^closed-1009$/, { text: 'a message was too large for one side', remedy: 'what endpoints take is `messageBytesMax`' }],
   [/^closed-(\d+)$/, { text: 'closed by the target with $1', remedy: 'endpoints come back when they have `reconnect`' }],
+  [
+    /^dtls-closed$/,
+    {
+      text: 'the target hung up',
+      remedy:
+        'some servers do when the publisher leaves: let it stay longer than its viewers; endpoints come back when they have `reconnect`',
+    },
+  ],
+  [/^consent-expired$/, { text: 'the media server stopped answering', remedy: 'does it still run? Its log may say why' }],
+  [/^media-stopped$/, { text: 'media stopped', remedy: 'do the server and the publisher still run?' }],
+  [/^restart-refused$/, { text: 'ICE was not restarted', remedy: 'not every server can: leave out `ice.restartEvery`' }],
 ];
 
 /** Node's and OpenSSL's words for a server that does not speak TLS at all. */
@@ -132,7 +143,15 @@ const NO_PLAIN_SOCKET: Words = {
     'a Socket.IO server wants `protocol: socket.io` in the behavior, which asks for /socket.io/?EIO=4&transport=websocket and begins with 40; others may want `subprotocols` or `headers`',
 };
 
+/** Of WHIP and WHEP. */
+const OFFER_NOT_FOUND = /^offer answered 404/;
+const NO_STREAM: Words = {
+  text: 'answered 404',
+  remedy: 'is the address that of WHIP or WHEP (at MediaMTX /NAME/whip and /NAME/whep), and is the stream published before viewers come?',
+};
+
 function answeredWords(cause: string, example: string): Words {
+  if (OFFER_NOT_FOUND.test(example)) return NO_STREAM;
   if (UPGRADE_REFUSED.test(example)) return NO_PLAIN_SOCKET;
   for (const [pattern, { text, remedy }] of ANSWERED_WORDS) if (pattern.test(cause)) return { text: cause.replace(pattern, text), remedy };
   return { text: cause.replaceAll('-', ' '), remedy: null };

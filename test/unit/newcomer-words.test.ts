@@ -32,6 +32,14 @@ it('who wants more than a WebSocket may be a Socket.IO server', () => {
   expect(troubleOf({ cause: 'status-400', example: 'GET / answered 400' }).text).toBe('answered 400');
 });
 
+it.each([
+  ['status-404', 'offer answered 404 404 page not found', '/NAME/whep'],
+  ['dtls-closed', '', 'when the publisher leaves'],
+  ['restart-refused', '', 'ice.restartEvery'],
+])('%s of a media server has a remedy', (cause, example, remedy) => {
+  expect(troubleOf({ cause, example }).remedy).toContain(remedy);
+});
+
 it('a request with a body and no method is the GET that it always was, and is told', async () => {
   const text = `name: a
 groups:

@@ -65,6 +65,10 @@ it.each([
   expect(groupOf(quickScenario(address, {}))?.behavior).toMatchObject(behavior);
 });
 
+it('a stream that stands still does not pass in one line', () => {
+  expect(quickScenario('whep://a/live', {})).toContain('webrtc_bitrate: p(5)>0');
+});
+
 it('reads ICE servers of Link fields', () => {
   const fields = [
     '<stun:a>; rel=ice-server, <https://b>; rel="next"',
