@@ -12,7 +12,7 @@ export const about = 'WebRTC joins at Janus for a second of one core, and the me
 
 const PER_S = 50;
 const FEW = 200;
-const publish = { audio: false, video: { height: 180, rate: '8kbit', frameRate: 1, adaptive: false } };
+const publish = { audio: false, video: { height: 180, rate: '10kbit', frameRate: 1, adaptive: false } };
 
 const join = (count: number) =>
   withJanus(async (lab, janus) => {

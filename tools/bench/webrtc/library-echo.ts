@@ -45,7 +45,7 @@ setInterval(() => {
   const nowMs = performance.now();
   for (const stream of streams)
     for (; stream.dueMs <= nowMs; stream.dueMs += stream.everyMs) {
-      if (stream.sent === 0 && !stream.track.isOpen()) continue;
+      if (!stream.track.isOpen()) continue;
       stream.packet.writeUInt16BE(++stream.sent & 0xffff, 2);
       stream.packet.writeUInt32BE(stream.sent * stream.ticks, 4);
       stream.track.sendMessageBinary(stream.packet);

@@ -61,7 +61,7 @@ export const metricValues = schemaOf<MetricValues>()(
       max: figure('largest'),
       low: z
         .strictObject({ p10: figure('10th percentile'), p5: figure('5th percentile'), p1: figure('1st percentile') })
-        .exactOptional()
+        .optional()
         .describe('where more is better, the end that matters'),
     }),
     z.strictObject({ kind: z.literal('counter'), sum: figure('over the run'), ratePerS: figure('a second') }),
