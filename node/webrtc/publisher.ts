@@ -90,6 +90,10 @@ export class Publisher implements FeedbackListener {
     }
   }
 
+  get isSending(): boolean {
+    return this.#audioDueMs !== NEVER || this.#encodings.some((_, index) => this.#wantedBps(index) > 0);
+  }
+
   /** Before feedback is read: what it makes us send leaves now. */
   setNow(nowMs: number): void {
     this.#outlet.nowMs = nowMs;

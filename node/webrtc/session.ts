@@ -20,6 +20,8 @@ const INTERVAL_CHORES = 50;
 /** A dropped packet is given up, and its freeze ends, so much later at most: perhaps in the next interval. */
 const AFTERMATH_CHORES = 20;
 const ASK_AGAIN_MS = 20;
+/** Receivers report every five seconds at least, give or take a half. */
+const UNHEARD_MS = 15_000;
 /** Until one was measured. */
 const ROUND_TRIP_MS = 100;
 
@@ -41,11 +43,14 @@ export class Session implements Scheduled {
   /** The socket's drops that cannot bear on this interval, and on the next. */
   #drops: number;
   #nextDrops = 0;
+  /** Of the peer's last RTCP, or since when there is something to report on; NEVER once its silence was told. */
+  #heardMs: number;
   #isClosed = false;
 
   constructor(init: SessionInit, nowMs: number) {
     const { link, peer, publishers, series, onPair } = init;
     this.#init = init;
+    this.#heardMs = nowMs;
     this.#rtcp = new RtcpOut(link, init.out, init.party);
     this.#publisher = new Publisher(init, nowMs);
     this.subscriber = new Subscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
@@ -83,6 +88,7 @@ export class Session implements Scheduled {
   takeRtcp(bytes: Uint8Array, atMs: number): void {
     const parsed = parseRtcp(bytes, 'reduced');
     if (!parsed.ok) return this.#init.series.reject('rtcp');
+    this.#heardMs = atMs;
     this.#publisher.setNow(this.#init.clock.nowMs());
     for (const part of parsed.packets) {
       if (part.type === 'sr') this.subscriber.takeSenderReport(part, atMs);
@@ -124,6 +130,10 @@ export class Session implements Scheduled {
     const kinds = this.#chores % INTERVAL_CHORES < REPORT_CHORES ? MEDIA_KINDS : (['video'] as const);
     for (const kind of kinds) this.#rtcp.report(this.#publisher.reports(kind, nowMs), this.subscriber.blocks(kind, nowMs), false);
     this.subscriber.watch(nowMs, false);
+    if (!this.#publisher.isSending) this.#heardMs = nowMs;
+    if (nowMs - this.#heardMs < UNHEARD_MS) return;
+    this.#heardMs = NEVER;
+    this.#init.peer.onTrouble('no-feedback', `no RTCP for ${UNHEARD_MS / 1000} s: what is published may not arrive`);
   }
 
   #endInterval(nowMs: number, isEnd: boolean): void {

@@ -55,7 +55,7 @@ export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRe
   /** Once: the first packet of media has come. */
   readonly onMedia?: () => void;
   readonly onChannel?: (channel: Channel) => void;
-  /** Something is wrong and the connection goes on: `no-media`, `no-key-frame`, `media-stopped`, `sdp-refused`. */
+  /** Something is wrong and the connection goes on: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback`, `sdp-refused`. */
   readonly onTrouble: (cause: string, detail: string) => void;
   /** Once, before or after `onConnected`; the peer connection has closed itself. */
   readonly onFailed: (failure: LinkFailure) => void;

@@ -199,6 +199,15 @@ describe('what does not come', () => {
     expect(viewer.troubles).toEqual(['no-media', 'no-media']);
   });
 
+  it('may be any word of who should receive, which a publisher tells once', async () => {
+    const { publisher, viewer, play } = await connected(PROFILES.audio, without('transport-'));
+    play(20_000);
+    expect(publisher.troubles).toEqual([]);
+    viewer.peer.close();
+    play(40_000);
+    expect(publisher.troubles).toEqual(['no-feedback']);
+  });
+
   it('may be a key frame', async () => {
     const { viewer, play, shape } = await connected(camera(), without('nack$'));
     shape.extraMs = (packet) => (packet.includes(Buffer.of(0x9d, 0x01, 0x2a)) ? LOST : 0);
