@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MOUNTPOINT, ROOM } from '../../tools/lab/janus/configuration.ts';
 import { type Janus, missingForJanus, startJanus } from '../../tools/lab/janus/janus.ts';
-import { needFor } from '../support/parts.ts';
+import { long, needFor } from '../support/parts.ts';
 import { behaviorOfManual, startCrowd } from '../support/webrtc-crowd.ts';
 
 interface HandleInfo {
@@ -31,7 +31,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   beforeEach(() => expect.poll(async () => (await janus.handles()).length).toBe(0));
   afterAll(() => janus.stop());
 
-  it('EchoTest gets every packet that is counted as sent', async () => {
+  it.skipIf(long.isMissing)(long.title('EchoTest gets every packet that is counted as sent'), async () => {
     const crowd = await startCrowd({ ...at('echotest'), publish: SMALL });
     await crowd.reaches('some seconds came back', () => crowd.sum('packets_received:audio') >= 150);
     for (const kind of ['audio', 'video']) {
@@ -61,7 +61,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await crowd.leavesWell();
   });
 
-  it('VideoRoom gives each viewer the layer that it asks for', async () => {
+  it.skipIf(long.isMissing)(long.title('VideoRoom gives each viewer the layer that it asks for'), async () => {
     const room = at('videoroom', ROOM);
     const camera = await startCrowd({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });
     await camera.getsIn();
@@ -75,28 +75,34 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await camera.leavesWell();
   });
 
-  it('VideoRoom: who come at once all see each other, and a viewer takes another for who leaves', async () => {
-    const room = at('videoroom', ROOM);
-    const viewer = await startCrowd({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
-    const first = await startCrowd({ ...room, publish: SMALL, subscribe: 0 }, 1, 'first');
-    await viewer.records('first_key_frame');
-    const others = await startCrowd({ ...room, publish: SMALL, subscribe: 9 }, 6);
-    await others.records('first_key_frame', 6 * 6);
-    expect(viewer.values('first_key_frame')).toHaveLength(1);
-    await first.leavesWell();
-    await viewer.records('first_key_frame', 2);
-    await others.leavesWell();
-    await viewer.leavesWell();
-  });
+  it.skipIf(long.isMissing)(
+    long.title('VideoRoom: who come at once all see each other, and a viewer takes another for who leaves'),
+    async () => {
+      const room = at('videoroom', ROOM);
+      const viewer = await startCrowd({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
+      const first = await startCrowd({ ...room, publish: SMALL, subscribe: 0 }, 1, 'first');
+      await viewer.records('first_key_frame');
+      const others = await startCrowd({ ...room, publish: SMALL, subscribe: 9 }, 6);
+      await others.records('first_key_frame', 6 * 6);
+      expect(viewer.values('first_key_frame')).toHaveLength(1);
+      await first.leavesWell();
+      await viewer.records('first_key_frame', 2);
+      await others.leavesWell();
+      await viewer.leavesWell();
+    },
+  );
 
-  it.each(['videoroom', 'audiobridge'])('%s names who takes the turn, also across restarts of ICE', async (plugin) => {
-    const crowd = await startCrowd({ ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } }, 2);
-    await crowd.records('speaker_switch', 3);
-    await crowd.reaches('paths are found anew', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
-    const before = crowd.sum('packets_received');
-    await crowd.reaches('sound goes on', () => crowd.sum('packets_received') > before + 50);
-    await crowd.leavesWell();
-  });
+  it.skipIf(long.isMissing).each(['videoroom', 'audiobridge'])(
+    long.title('%s names who takes the turn, also across restarts of ICE'),
+    async (plugin) => {
+      const crowd = await startCrowd({ ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } }, 2);
+      await crowd.records('speaker_switch', 3);
+      await crowd.reaches('paths are found anew', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
+      const before = crowd.sum('packets_received');
+      await crowd.reaches('sound goes on', () => crowd.sum('packets_received') > before + 50);
+      await crowd.leavesWell();
+    },
+  );
 
   it('Streaming plays a mountpoint', async () => {
     const source = createSocket('udp4');
