@@ -15,6 +15,8 @@ import { startWorker } from './kit/one-worker.ts';
 export const about = 'viewers of 1 Mbit/s that a core holds, against undici bodies';
 
 const BPS = 1_000_000;
+/** nginx takes as much for TLS as they do: with more, two cores are still catching up with the ramp when they are measured. */
+const SECURE_VIEWERS = 1000;
 const RAMP_S = 10;
 const bodiesPath = fileURLToPath(new URL('hls-density/bodies.ts', import.meta.url));
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -73,7 +75,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const forMs = quick ? 5000 : 20_000;
   try {
     const perCore = await players(stream.httpPort, 'http', quick ? 1000 : 3000, forMs);
-    if (!quick) for (const http2 of [false, true]) await players(stream.httpsPort, 'https', 1500, forMs, http2);
+    if (!quick) for (const http2 of [false, true]) await players(stream.httpsPort, 'https', SECURE_VIEWERS, forMs, http2);
     const baseline = await bodies(stream.httpPort, 500, forMs);
     return { figure: perCore, unit: 'viewers/core', baseline, reach: 5000, better: 'higher' };
   } finally {

@@ -24,7 +24,8 @@ socket.on('message', (text) => {
 const ask = (request: object): Promise<Answer> =>
   new Promise((resolve) => socket.send(JSON.stringify({ ...request, transaction: String(waiting.push(resolve) - 1) })));
 
-const connections: PeerConnection[] = [];
+/** Exported so that it is kept: a connection closes when its object is collected. */
+export const connections: PeerConnection[] = [];
 const streams: { track: Track; packet: Buffer; everyMs: number; ticks: number; sent: number; dueMs: number }[] = [];
 let received = 0;
 

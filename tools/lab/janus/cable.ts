@@ -15,6 +15,9 @@ export interface Cable {
   readonly inside: (command: readonly string[]) => [string, ...string[]];
 }
 
+const LOOK_MS = 100;
+const LOOKS_MAX = 100;
+
 /** Four addresses for each process id, of those set aside for benchmarks (RFC 2544). */
 const addressOf = (pid: number, end: 1 | 2): string => `198.${18 + ((pid >> 14) & 1)}.${(pid >> 6) & 255}.${(pid & 63) * 4 + end}`;
 
@@ -39,5 +42,11 @@ export async function layCable(): Promise<Cable> {
     input: `link add cable${pid} type veth peer name cable netns ${pid}\n${up(`cable${pid}`, ownHost)}`,
   });
   execFileSync('nsenter', [enter, 'ip', '-batch', '-'], { input: up('cable', host) });
+  // The kernel takes up to a second to call it running, and until then nobody gathers a candidate on it.
+  const isRunning = (): boolean => String(execFileSync('nsenter', [enter, 'ip', 'link', 'show', 'cable'])).includes('state UP');
+  for (let looks = 0; !isRunning(); looks++) {
+    if (looks === LOOKS_MAX) throw new Error('the cable to the namespace does not come up');
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
   return { host, ownHost, inside: (command) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', enter, ...command] };
 }
