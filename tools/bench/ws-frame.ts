@@ -1,5 +1,6 @@
 // Processor time of a received frame: a worker whose viewers measure delivery, against a bare client on the `ws` package
-// that counts, with as many connections and as many messages. Rounds alternate, and medians are compared.
+// that counts, with as many connections and as many messages. A ping and its pong for each message are in the time of
+// both. Rounds alternate, and medians are compared.
 
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
@@ -17,11 +18,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 5] : [3, 10];
   out(`${describeCores()}; ${INIT.viewers} connections, a message every ${INIT.everyMs / 1000} s each`);
   return withLab(async (lab) => {
+    const init = { ...INIT, settleS: quick ? 0 : 10 };
     const ours: number[] = [];
     const theirs: number[] = [];
     for (let round = 0; round < rounds; round++) {
-      ours.push(usOf(await holdByWorker(lab, INIT, seconds)));
-      theirs.push(usOf(await holdByWs(lab, INIT, seconds)));
+      ours.push(usOf(await holdByWorker(lab, init, seconds)));
+      theirs.push(usOf(await holdByWs(lab, init, seconds)));
       out(`  worker ${ours.at(-1)?.toFixed(1)} µs a frame, bare ws ${theirs.at(-1)?.toFixed(1)}`);
     }
     const [figure, baseline] = [quantile(ours, 0.5), quantile(theirs, 0.5)];

@@ -150,11 +150,14 @@ static void heard(int fd, uint8_t *bytes, ssize_t length) {
   }
 }
 
-/** Sends `frame` to as many, one after the other, as are due since the last call. */
+/** Sends `frame` to as many, one after the other, as are due since the last call; stops at the end of a round, with `next` at 0. */
 static void spread(double *due, int *next, double period_ms, double passed_ms, const void *frame, size_t length, long *count) {
   if (period_ms <= 0) return;
   for (*due += connection_count * passed_ms / period_ms; *due >= 1 && connection_count > 0; (*due)--) {
-    if (*next >= connection_count) *next = 0;
+    if (*next >= connection_count) {
+      *next = 0;
+      return;
+    }
     send_frame(connections[(*next)++], frame, length, count);
   }
 }
@@ -170,7 +173,8 @@ static void serve(int listener, int own_pipe, long connections_max, double messa
   char text[201];
   double began = now_ms(), last = began, message_due = 0, ping_due = 0;
   int message_next = 0, ping_next = 0, is_listening = 1;
-  for (long number = 0;; number++) {
+  size_t message_bytes = 0;
+  for (long number = 0;;) {
     int count = epoll_wait(poller, ready, EVENTS, 10);
     for (int i = 0; i < count; i++) {
       int fd = ready[i].data.fd;
@@ -206,11 +210,16 @@ static void serve(int listener, int own_pipe, long connections_max, double messa
       epoll_ctl(poller, is_listening ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, listener, &wanted);
     }
     double now = now_ms();
-    // A little ahead of the run's time: what was sent before a listener came is history, and costs it less.
-    int head = snprintf(text, sizeof text, "{\"id\":\"server-%d.%ld\",\"at\":%.0f,\"body\":\"", getpid(), number, now - began);
-    memset(text + head, 'x', 200 - head);
-    memcpy(text + 198, "\"}", 2);
-    spread(&message_due, &message_next, message_ms, now - last, message, text_frame(message, text, 200), &counts->sent);
+    // One message a round, the same for all. Its time is a little ahead of the run's: what was sent before a listener came is history, and costs it less.
+    int before = message_next;
+    if (before == 0) {
+      int head = snprintf(text, sizeof text, "{\"id\":\"server-%d.%ld\",\"at\":%.0f,\"body\":\"", getpid(), number, now - began);
+      memset(text + head, 'x', 200 - head);
+      memcpy(text + 198, "\"}", 2);
+      message_bytes = text_frame(message, text, 200);
+    }
+    spread(&message_due, &message_next, message_ms, now - last, message, message_bytes, &counts->sent);
+    if (message_next < before) number++;
     spread(&ping_due, &ping_next, ping_ms, now - last, "\x89\x04ping", 6, &counts->pings);
     last = now;
   }

@@ -17,6 +17,8 @@ export interface AudienceInit {
   /** Between two messages that each viewer hears. */
   readonly everyMs: number;
   readonly joinPerS: number;
+  /** Before measuring: the first seconds go to compiling, and to collecting what the start has left. */
+  readonly settleS?: number;
 }
 
 export interface Audience {
@@ -54,7 +56,11 @@ export const viewerOf = (url: string): object => ({
   reconnect: { wait: '1s', factor: 2, max: '30s', jitter: 0.5 },
 });
 
-export async function holdByWorker(lab: Lab, { viewers, everyMs, joinPerS }: AudienceInit, seconds: number): Promise<Audience> {
+export async function holdByWorker(
+  lab: Lab,
+  { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
+  seconds: number,
+): Promise<Audience> {
   const server = await startWebcast(lab, 1, everyMs, everyMs);
   const overS = Math.max(1, viewers / joinPerS);
   const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${overS}s` }, { hold: '1h' }] };
@@ -62,6 +68,7 @@ export async function holdByWorker(lab: Lab, { viewers, everyMs, joinPerS }: Aud
   const scenarioText = JSON.stringify({ name: 'audience', groups: { viewers: viewersGroup } });
   const worker = await startLoadedWorker(lab, { scenarioText, targets: [`${HOST}:${PORT}`], nodeFlags: GARBAGE_FLAGS });
   await untilOpen(server, viewers);
+  await sleep(settleS * 1000);
   const span: Span = await measureDeltas(worker, seconds);
   const { open } = await lastCounts(server);
   if (open !== viewers) throw new Error(`${open} of ${viewers} viewers are there: ${JSON.stringify(span.tally.errors.slice(0, 3))}`);
@@ -93,12 +100,12 @@ async function residentAfterCollection(program: Program): Promise<number> {
   return program.residentBytes();
 }
 
-export async function holdByWs(lab: Lab, { viewers, everyMs, joinPerS }: AudienceInit, seconds: number): Promise<Audience> {
+export async function holdByWs(lab: Lab, { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit, seconds: number): Promise<Audience> {
   const server = await startWebcast(lab, 1, everyMs, everyMs);
   const script = `${root}tools/bench/websocket/ws-client.ts`;
   const client = lab.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
   if ((await client.line(120_000)) !== 'up') throw new Error('the ws client did not get in');
-  await sleep(1_000);
+  for (let second = 0; second < settleS; second++) await client.line();
   const heardBefore = Number(await client.line());
   const cpuBefore = client.cpuSeconds();
   let heard = heardBefore;
