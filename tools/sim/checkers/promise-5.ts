@@ -72,8 +72,10 @@ export function checkNothingLeft(world: World): Checker {
     const sealedMs = Math.max(ghost.sealedMs, node.bornMs, lastOpenMs.get(node) ?? 0);
     if (phase === 'sealed' && nowMs - sealedMs > (judges.has(node) ? bounds.judgeMs : bounds.sealedMs))
       alarm('P5', `${node.id} is still there ${ago(nowMs - sealedMs)} after the run was sealed`);
+    // A swarm that is sealed while it forms has had no run, whatever void roster it saw: the two bounds above are its own.
+    const hasRun = phase !== 'forming' && lastFormingMs.get(node) !== (lastOpenMs.get(node) ?? -1);
     if (
-      phase !== 'forming' &&
+      hasRun &&
       ghost.rosterMs >= 0 &&
       nowMs - ghost.manifestMs > bounds.wallMs + (judges.has(node) ? bounds.judgeMs - bounds.sealedMs : 0)
     )
