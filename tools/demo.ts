@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { monotonicNowMs, wallNowMs } from '../node/adapters/clock.ts';
 import { err, isTty } from '../node/adapters/terminal.ts';
+import { EXIT } from '../node/base/errors.ts';
 import { askFor, type ControlTarget, findTarget } from '../node/commands/parts/control-client.ts';
 import type { StatusView } from '../node/runtime/node-status.ts';
 import { createRuntimeClock, wait } from '../node/runtime/runtime-clock.ts';
@@ -138,6 +139,7 @@ async function demo(): Promise<number> {
   await ended(target.child);
   const left = alive(runs, ids);
   for (const line of left) say(`left behind: ${line}`);
+  if (exitCode === EXIT.generatorOverloaded) say('a killed node leaves a hole of some seconds in the load, enough to taint so short a run');
   if (left.length === 0) say(`nothing left behind; exit ${exitCode}`);
   if (left.length === 0 && exitCode === 0) return 0;
   return exitCode === 0 ? 1 : exitCode;
