@@ -14,7 +14,7 @@ import { packetsReceivedPerS, packetsSentPerS, sentBps } from './role.ts';
 import { targetsOf } from './targets.ts';
 
 /** Thousandths of a core: for one packet a second, sent or received, and for signalling, consent and reports. */
-const MILLICORES_PER_PACKET = 0.012;
+const MILLICORES_PER_PACKET = 0.016;
 const MILLICORES_IDLE = 0.1;
 /** A connection with data channels is carried by a library. */
 const CHANNELS_FACTOR = 4;
