@@ -85,7 +85,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     const { failures, broken, recorded } = await visit('/form', { steps });
     expect([...failures, ...broken]).toEqual([]);
     expect(said).toEqual(['sample-0', 'bye']);
-    for (const vital of ['ttfb', 'fcp', 'lcp', 'inp', 'cls']) expect(recorded).toContain(`browser_web_vital_${vital}`);
+    for (const vital of ['ttfb', 'fcp', 'lcp', 'inp', 'cls']) expect([...recorded.keys()]).toContain(`browser_web_vital_${vital}`);
   });
 
   it("has its errors counted as the target's", async () => {
@@ -96,7 +96,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
   it('reaches no other host by frame, redirect, WebSocket or worker', async () => {
     const { failures, broken, recorded } = await visit('/curious', { steps: [{ wait: 'text=Done' }] });
     expect([...failures, ...broken]).toEqual([]);
-    expect(recorded).toContain('browser_refused');
+    expect([...recorded.keys()]).toContain('browser_refused');
     expect(elsewhere.accepted()).toBe(0);
   });
 
