@@ -50,7 +50,7 @@ it.each([
 
 it('costs by the packets of both directions', () => {
   const group = groupOf(scenarioOf(`${ECHO}, publish: { video: { rate: 160kbit, frameRate: 20 } }`));
-  expect(group?.costMillicores).toBeCloseTo(0.1 + 2 * (50 + 20) * 0.012);
+  expect(group?.costMillicores).toBeCloseTo(0.1 + 2 * (50 + 20) * 0.016);
 });
 
 it("may send to any port of the signalling's host, and to its ICE servers", () => {
