@@ -67,11 +67,14 @@ const isMissing = ({ least, missing }: Second): boolean => missing >= Math.max(0
 function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; points: number; endpoints: number } {
   const gone = { missing: 0, points: 0, endpoints: 0 };
   const isEdge = (at: number): boolean => (seconds[at]?.least ?? 1) === 0 && (seconds[at]?.planned ?? 0) > 0;
+  const isPairAt = (at: number): boolean => at >= 0 && seconds.slice(at, at + 2).filter(isMissing).length === 2;
   for (let from = 0; from < seconds.length; from++) {
     if (!isMissing(seconds[from]!)) continue;
     let to = from;
     while (to < seconds.length && isMissing(seconds[to]!)) to += 1;
-    if ((to - from) * pointMs > BLUR_MS) {
+    // A node that stood still tells the level that it had afterwards, which may fill one second of a hole: the halves are one.
+    const isHalf = to - from === 2 && (isPairAt(from - 3) || isPairAt(to + 1));
+    if ((to - from) * pointMs > BLUR_MS || isHalf) {
       let [first, last] = [from, to];
       while (isEdge(first - 1)) first -= 1;
       while (isEdge(last)) last += 1;
