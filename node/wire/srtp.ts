@@ -3,7 +3,8 @@
 // SSRC; the cipher is handed in. No key identifiers and no rekeying: SDP (sdp-negotiate.ts) accepts no line that needs them.
 
 import { assert } from '../base/assert.ts';
-import { read16, read32, write32 } from './big-endian.ts';
+import { read16, read32, unwrap16, write32 } from './big-endian.ts';
+import { rtpPayloadStart } from './rtp.ts';
 import { type CipherMaker, deriveKeys, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from './srtp-cipher.ts';
 
 /** Of one direction: 16 bytes, and the salt of the suite. */
@@ -22,7 +23,6 @@ export const SRTP_MALFORMED = -1;
 export const SRTP_NOT_AUTHENTIC = -2;
 export const SRTP_REPLAYED = -3;
 
-const RTP_HEADER_BYTES = 12;
 /** Sender's packet type and SSRC stay readable (RFC 3711, 3.4). */
 const RTCP_CLEAR_BYTES = 8;
 const RTCP_INDEX_BYTES = 4;
@@ -38,27 +38,11 @@ export const REPLAY_WINDOW = 1_024;
 const rolloversOf = (index: number): number => Math.floor(index / 0x1_0000);
 
 /**
- * Where the payload of the RTP packet in bytes[start, end) begins, after CSRCs and extension; -1 when it is no RTP
- * packet.
- */
-function payloadStart(bytes: Uint8Array, start: number, end: number): number {
-  const first = bytes[start] as number;
-  let at = start + RTP_HEADER_BYTES + 4 * (first & 0x0f);
-  if (end - start < RTP_HEADER_BYTES || first >> 6 !== 2 || at > end) return -1;
-  if ((first & 0x10) !== 0) {
-    if (at + 4 > end) return -1;
-    at += 4 + 4 * read16(bytes, at + 2);
-  }
-  return at > end ? -1 : at;
-}
-
-/**
  * The 48-bit index of a packet with this sequence number, nearest to the highest one known (RFC 3711, 3.3.1 and
  * appendix A).
  */
 function indexOf(highest: number, sequence: number): number {
-  const ahead = (sequence - highest) & 0xffff;
-  const index = highest + (ahead < 0x8000 ? ahead : ahead - 0x1_0000);
+  const index = unwrap16(sequence, highest);
   return index < 0 ? index + 0x1_0000 : index;
 }
 
@@ -155,7 +139,7 @@ export class SrtpSender {
   protect(bytes: Uint8Array, start: number, length: number): number {
     const { tagBytes } = this.#layout;
     const end = start + length;
-    const payload = payloadStart(bytes, start, end);
+    const payload = rtpPayloadStart(bytes, start, end);
     assert(payload >= 0 && end + tagBytes <= bytes.length, 'an RTP packet with room for its tag');
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
@@ -194,7 +178,7 @@ export class SrtpReceiver {
 
   unprotect(bytes: Uint8Array, start: number, length: number): number {
     const end = start + length - this.#layout.tagBytes;
-    const payload = payloadStart(bytes, start, end);
+    const payload = rtpPayloadStart(bytes, start, end);
     if (payload < 0) return SRTP_MALFORMED;
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
