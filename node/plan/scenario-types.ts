@@ -7,6 +7,7 @@ import type { Problem } from '../base/errors.ts';
 import type { NodeLossPolicy } from '../core/messages.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import type { CallOptions, LinkOptions } from './call-shape.ts';
+import type { Timetable } from './fault-types.ts';
 import type { Spread } from './option-shapes.ts';
 
 /**
@@ -120,6 +121,8 @@ export interface ValidScenario {
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
+  /** Left out when the scenario has neither faults nor scouts. */
+  readonly timetable?: Timetable;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;
   readonly setupMsMax: number;

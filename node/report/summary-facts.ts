@@ -4,6 +4,7 @@
 
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId, NodeLossPolicy } from '../core/messages.ts';
+import type { Play } from '../goblin/types.ts';
 import type { ScaleOrder } from '../plan/plan-types.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Note } from './notes.ts';
@@ -27,6 +28,7 @@ export interface NodeFacts {
   /** Short name for people. */
   readonly name: string;
   readonly role: 'load' | 'witness';
+  readonly isScout?: true;
   readonly state: 'finished' | 'lost' | 'left';
   readonly isCoordinator: boolean;
   readonly labels: Tags;
@@ -73,6 +75,8 @@ export interface SummaryFacts {
   readonly contractBreaks: number;
   readonly teardownFailures: number;
   readonly faultsNotReverted: number;
+  /** By their times, those that never came last; left out by runs without faults. */
+  readonly plays?: readonly Play[];
   readonly startSkewMsP99: number | null;
   /** Of the node that made this report without a coordinator; left out in the report of the whole swarm. */
   readonly madeAloneBy?: string;

@@ -5,6 +5,7 @@ import type { ExitName } from '../base/errors.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { Departure, Restored, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedOrder } from '../core/messages.ts';
+import type { Hands } from '../goblin/types.ts';
 import type { Series } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
@@ -46,6 +47,8 @@ export interface NodeProcessInit {
   readonly renderSummary: (summary: Summary) => string;
   /** What the node itself has to say in each of its windows, which are that long: what its machine costs. */
   readonly ownSeries: (durationMs: number) => readonly Series[];
+  /** Of a scout: what breaks its host, and the IP addresses of that host. */
+  readonly scout?: { readonly hands: Hands; readonly addresses: readonly string[] };
   /** Absent = the evidence stays where it is written. */
   readonly artifacts?: ArtifactsChoice;
   /** Absent = the run's figures stay in the swarm while it runs. */

@@ -7,6 +7,7 @@ import type { Result } from '../base/errors.ts';
 import type { NodeId, NodeRole, Phase, SignedOrder } from '../core/messages.ts';
 import { type NodeState, ordersOf } from '../core/state.ts';
 import { coordinatorSilentMs, isActing, nodesOf } from '../core/view.ts';
+import type { Play } from '../goblin/types.ts';
 import type { ScaleOrder } from '../plan/plan-types.ts';
 import type { PlaceLatency } from '../report/places.ts';
 import type { BoardView, ThresholdResult } from '../report/summary-types.ts';
@@ -61,6 +62,8 @@ export interface StatusView {
   };
   /** Scale orders so far. */
   readonly scales: readonly ScaleOrder[];
+  /** Faults so far, and those of the scenario that are still to come; left out when there are none. */
+  readonly plays?: readonly Play[];
   readonly notes: readonly EventNote[];
   readonly workerPids: readonly number[];
   /** Bytes, messages and everything that was refused or dropped, by name. */

@@ -11,7 +11,7 @@ export interface LayerRow {
 
 export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/base\/(clock|turns)\.ts$/, level: 1, name: 'contract' },
-  { pattern: /^node\/(base|core|plan|report|wire)\//, level: 0, name: 'pure core' },
+  { pattern: /^node\/(base|core|goblin|plan|report|wire)\//, level: 0, name: 'pure core' },
   { pattern: /^scenarios\/schema[^/]*\.ts$/, level: 0, name: 'scenario schema' },
   { pattern: /^bootstrap\/(cloud-init|kill-timer)\.ts$/, level: 0, name: 'cloud-init' },
   { pattern: /^node\/(endpoints\/endpoint|faults\/fault|metrics\/metric|worker\/protocol)\.ts$/, level: 1, name: 'contract' },
@@ -27,6 +27,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/sip\//, level: 1, name: 'SIP stack' },
   { pattern: /^node\/http\//, level: 1, name: 'HTTP client' },
   { pattern: /^node\/websocket\//, level: 1, name: 'WebSocket client' },
+  { pattern: /^node\/scout\//, level: 1, name: 'hosts under test' },
   { pattern: /^node\/hls\//, level: 1, name: 'player' },
   { pattern: /^node\/webrtc\//, level: 1, name: 'WebRTC stack' },
   { pattern: /^node\/(endpoints|faults|metrics|outputs|adapters)\//, level: 2, name: 'plug-in' },
@@ -64,7 +65,7 @@ export function layerComplaint(from: string, to: string): string | undefined {
     !to.startsWith('tools/console/page/') &&
     !/^tools\/console\/(protocol|bounds|completeness)\.ts$/.test(to) &&
     !/^tools\/scoreboard\/(two-runs|outcome)\.ts$/.test(to) &&
-    !/^node\/(base|core|plan|report)\//.test(to)
+    !/^node\/(base|core|goblin|plan|report)\//.test(to)
   )
     return `the console's page may not know ${to}`;
   const importer = layerOf(from);

@@ -1,0 +1,97 @@
+// The contract of a fault type: a file of this folder that exports `faultType`. A type never touches a host itself. It
+// says, as data, what is to be changed, how that is undone and how one sees that it is gone; node/scout writes that down
+// and then does it. So whoever finds the journal can heal, also without the type, and can tell a person the commands.
+
+import type { z } from 'zod';
+import type { Result } from '../base/errors.ts';
+import type { Surroundings } from '../goblin/types.ts';
+import type { Labels } from '../plan/fault-types.ts';
+
+interface Described<Options> {
+  /** The key in a scenario: `dependency: zookeeper`. */
+  readonly type: string;
+  readonly summary: string;
+  /** Of the value under that key. */
+  readonly options: z.ZodType<Options>;
+  /** A value that the schema takes: for help texts and the compliance suite. */
+  readonly example: unknown;
+  /** A few words for timetables and reports: "zookeeper (TCP 2181) does not answer". */
+  describe(options: Options): string;
+  /** It happens once, and needs no `for`. */
+  isMoment?(options: Options): boolean;
+}
+
+/** What `scout.yaml` is asked. Known from the options alone, so that `plan` can ask too. */
+export interface Reach {
+  /** Names that `scout.yaml` gives to processes and units. */
+  readonly processes?: readonly string[];
+  /** `all`: whatever port. */
+  readonly ports?: readonly number[] | 'all';
+  /** Addresses, networks or host names, or nodes by their labels; `all`: whoever. */
+  readonly peers?: readonly (string | Labels)[] | 'all';
+  readonly paths?: readonly string[];
+  readonly commands?: readonly string[];
+}
+
+/** A program with its arguments, without a shell. */
+export interface Run {
+  readonly run: readonly string[];
+  readonly input?: string;
+}
+
+export type Action = Run;
+
+/** Holds when the program succeeds and what it prints lacks the text. */
+export type Check = Run & { readonly lacks: string };
+
+export interface Change {
+  /** "nft table inet quilt_3f2a" */
+  readonly what: string;
+  readonly make: readonly Action[];
+  /** Not done when `isGone` holds already: what is there then is somebody else's. */
+  readonly undo: readonly Action[];
+  readonly isGone: Check;
+}
+
+/** For looking only. */
+export interface Host {
+  /** Runs a program that changes nothing; `code` is null when it is not there. */
+  ask(run: Run): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }>;
+}
+
+export interface HostContext extends Surroundings {
+  readonly host: Host;
+  /** Marks what is made as ours: `quilt_` and hexadecimal digits, another for each task. */
+  readonly tag: string;
+  readonly forMs: number;
+  readonly seed: number;
+}
+
+export interface HostFault<Options> extends Described<Options> {
+  readonly actor: 'scout';
+  reach(options: Options): Reach;
+  /** When the options say who is concerned: all of these then, in place of `where` and `pick`. */
+  where?(options: Options): readonly Labels[];
+  /** What this host lacks for it, with the remedy; null = nothing. */
+  lacks(host: Host, options: Options): Promise<string | null>;
+  /** Made and undone in turns; `changes` is asked anew for each. */
+  rhythm?(options: Options): { readonly onMs: number; readonly offMs: number } | null;
+  changes(options: Options, context: HostContext): Promise<Result<readonly Change[]>>;
+}
+
+/** On the callers' side, by the workers of all load nodes that match. */
+export interface CallerFault<Options> extends Described<Options> {
+  readonly actor: 'callers';
+  /** Names of groups that the scenario must have. */
+  groups(options: Options): readonly string[];
+}
+
+/** A node of the swarm ends without a word. */
+export interface SwarmFault<Options> extends Described<Options> {
+  readonly actor: 'node' | 'coordinator';
+}
+
+export type FaultType<Options = unknown> = HostFault<Options> | CallerFault<Options> | SwarmFault<Options>;
+
+/** Sorted by type. */
+export type FaultRegistry = ReadonlyMap<string, FaultType>;
