@@ -38,7 +38,7 @@ const withoutManuals = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*']
 
 /** Installs what is missing and has a package. A failure leaves the part missing, which the findings then show. */
 function install(missing: readonly Finding[], isForOneRun: boolean): void {
-  const packages = missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []);
+  const packages = [...new Set(missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []))];
   if (packages.length === 0) return;
   if (findExecutable('apt-get') === undefined || process.getuid?.() !== 0) {
     err(`doctor: cannot install here (needs root and apt-get): ${packages.join(' ')}`);

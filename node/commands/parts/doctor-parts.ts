@@ -222,7 +222,7 @@ export const parts: readonly Part[] = [
   {
     name: 'nft',
     isRequired: false,
-    cost: 'the tests with packet loss made by the kernel are skipped',
+    cost: 'a scout cannot break the network of this host, and the tests with packet loss made by the kernel are skipped',
     debianPackage: 'nftables',
     probe: () => probeProgram('nft', '--version'),
   },
@@ -343,6 +343,22 @@ export const parts: readonly Part[] = [
     cost: 'the test of a swarm over several networks is skipped',
     debianPackage: 'iproute2',
     probe: () => probeProgram('ip', '-V'),
+  },
+  {
+    name: 'tc',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of faults that slow a network down are skipped',
+    debianPackage: 'iproute2',
+    probe: () => probeProgram('tc', '-V'),
+  },
+  {
+    name: 'faketime',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the test of a stepped clock is skipped',
+    debianPackage: 'faketime',
+    probe: () => probeProgram('faketime', '--version'),
   },
 ];
 
