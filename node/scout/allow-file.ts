@@ -1,0 +1,140 @@
+// `scout.yaml`: what the owner of a host calls it and its processes, what is watched there, and what may be broken. What
+// the file does not name is denied. Programs stand only here, never in a scenario, so whoever holds the operator's key
+// cannot run anything on the host that its owner did not write down. Whether a fault is within it: allowance.ts.
+
+import { readFileSync, statSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { z } from 'zod';
+import { keyText } from '../../scenarios/problems.ts';
+import { type Finding, findingsOf } from '../../scenarios/shape-problems.ts';
+import { readSource, SCENARIO_BYTES_MAX } from '../../scenarios/source-map.ts';
+import { decodeText } from '../base/decode-text.ts';
+import { fail, ok, type Result } from '../base/errors.ts';
+import { suggestion } from '../base/suggest.ts';
+import { durationShape, nameShape, regexShape } from '../plan/option-shapes.ts';
+
+/** Of each map: its names become tags of series. */
+const NAMES_MAX = 32;
+const FINDERS = ['comm', 'pattern', 'pidFile', 'unit', 'cgroup'] as const;
+
+const text = z.union([z.string(), z.number(), z.boolean()]).transform(String);
+const path = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');
+const program = z.array(text).min(1);
+
+/** A key whose lines are all commented out is null. */
+const orEmpty = <Shape extends z.ZodType>(shape: Shape) => shape.nullish().transform((given) => given ?? shape.parse({}));
+const named = <Shape extends z.ZodType>(shape: Shape) =>
+  orEmpty(z.record(nameShape, shape).refine((map) => Object.keys(map).length <= NAMES_MAX, `at most ${NAMES_MAX} names`));
+const someOrAll = <Shape extends z.ZodType>(shape: Shape) =>
+  z
+    .union([z.literal('all'), z.array(shape)])
+    .nullish()
+    .transform((given) => given ?? []);
+
+const processShape = z
+  .strictObject({
+    comm: z.string().min(1).optional(),
+    pattern: regexShape.min(1).optional(),
+    pidFile: path.optional(),
+    unit: z
+      .string()
+      .regex(/^\w[\w:.@\\-]*$/, 'expected the name of one unit, such as nginx.service')
+      .transform((unit) => (/\.(service|scope)$/.test(unit) ? unit : `${unit}.service`))
+      .optional(),
+    cgroup: path
+      .refine((given) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(given), 'expected a cgroup as /proc/PID/cgroup shows it, and not the root')
+      .optional(),
+    start: program.optional(),
+    clockFile: path.optional(),
+  })
+  .refine((given) => FINDERS.filter((key) => given[key] !== undefined).length === 1, `needs exactly one of ${FINDERS.join(', ')}`);
+
+const portsShape = text
+  .refine((given) => /^\d+(-\d+)?$/.test(given), { error: 'expected a port or a range such as 10000-20000', abort: true })
+  .transform((given) => ({ from: Number.parseInt(given, 10), to: Number(given.split('-').at(-1)) }))
+  .refine(({ from, to }) => from >= 1 && from <= to && to <= 65_535, 'ports are from 1 to 65535, the lower one first');
+
+function isPeer(given: string): boolean {
+  const [, address = '', bits] = /^([\w.:-]+)(?:\/(\d+))?$/.exec(given) ?? [];
+  if (isIP(address) === 0) return bits === undefined && /^[\w.-]*[a-z][\w.-]*$/i.test(address);
+  return Number(bits ?? 0) <= (isIP(address) === 4 ? 32 : 128);
+}
+
+const labelsShape = named(text.pipe(z.string().min(1).max(64)));
+const peerShape = z.union([
+  z.string().refine(isPeer, 'expected an address, a network such as 10.0.0.0/8, or a host name'),
+  z.record(nameShape, text),
+]);
+
+const watchShape = z.strictObject({
+  exporters: named(z.strictObject({ url: z.url({ protocol: /^https?$/ }), series: z.array(z.string().min(1)).min(1).max(NAMES_MAX) })),
+  logs: named(z.strictObject({ file: path, match: regexShape })),
+});
+
+const allowShape = z.strictObject({
+  faults: someOrAll(nameShape),
+  processes: someOrAll(nameShape),
+  ports: someOrAll(portsShape),
+  peers: someOrAll(peerShape),
+  paths: z.array(path).default([]),
+  commands: named(z.strictObject({ run: program, undo: program, healed: program.optional() })),
+  /** In ms. */
+  longest: durationShape.prefault('5m'),
+  atOnce: z.int().min(1).max(16).default(1),
+});
+
+const fileShape = z.strictObject({
+  labels: labelsShape,
+  processes: named(processShape),
+  watch: orEmpty(watchShape),
+  allow: orEmpty(allowShape),
+});
+
+export type ScoutFile = z.output<typeof fileShape>;
+export type NamedProcess = z.output<typeof processShape>;
+
+/** Of a scout without a file. */
+export const ONLY_WATCHING: ScoutFile = fileShape.parse({});
+
+/** `types`: the fault types that there are, so that a misspelt one is told now. */
+export function readScoutFile(file: string, types?: readonly string[]): Result<ScoutFile> {
+  const unread = (message: string) => fail({ code: 'QUILT_FILE', file, message, hint: "name the host's scout.yaml" });
+  let bytes: Uint8Array;
+  try {
+    const state = statSync(file);
+    if (!state.isFile()) return unread('is not a file');
+    if (state.size > SCENARIO_BYTES_MAX) return unread('is larger than 1 MiB');
+    bytes = readFileSync(file);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    return unread(code === 'ENOENT' ? 'there is no such file' : `cannot be read: ${message}`);
+  }
+  const decoded = decodeText(bytes);
+  return decoded.ok ? parseScoutFile(decoded.value.text, file, types) : fail(...decoded.problems.map((problem) => ({ ...problem, file })));
+}
+
+export function parseScoutFile(written: string, file: string, types?: readonly string[]): Result<ScoutFile> {
+  const source = readSource(written, file);
+  if (!source.ok) return source;
+  const { value, problems, placeOf } = source.value;
+  const parsed = fileShape.safeParse(value ?? {});
+  const findings = parsed.success
+    ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', types)]
+    : findingsOf(parsed.error.issues, fileShape, value, []);
+  const placed = findings.map(({ path: at, part, ...finding }) => ({ ...finding, file, key: keyText(at), ...placeOf(at, part) }));
+  return parsed.success && problems.length + placed.length === 0 ? ok(parsed.data) : fail(...problems, ...placed);
+}
+
+function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: readonly string[] | undefined): Finding[] {
+  const names = allow[key];
+  if (names === 'all' || known === undefined) return [];
+  return names
+    .filter((name) => !known.includes(name))
+    .map((name) => ({
+      path: ['allow', key, names.indexOf(name)],
+      part: 'value',
+      code: 'QUILT_SCOUT_UNKNOWN_NAME',
+      message: `${name} is ${key === 'faults' ? 'no fault type' : 'not named under processes'}`,
+      hint: known.length === 0 ? `add processes: { ${name}: { comm: ${name} } }` : suggestion(name, known),
+    }));
+}

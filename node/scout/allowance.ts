@@ -1,0 +1,83 @@
+// Whether `scout.yaml` allows a fault, from the two alone: `plan` asks it far from the host, and the scout again before it
+// does anything. Names are compared as names and labels as labels, never by what they stand for at the moment. How many
+// faults there are at once, and where a link leads, only the host knows (hands.ts).
+
+import { BlockList, isIP } from 'node:net';
+import { posix } from 'node:path';
+import { formatDuration } from '../base/duration.ts';
+import type { FaultType, Reach } from '../faults/fault.ts';
+import { type Fault, hasLabels, type Labels } from '../plan/fault-types.ts';
+import type { ScoutFile } from './allow-file.ts';
+
+type Allow = ScoutFile['allow'];
+
+const denied = (what: string, key: keyof Allow): string => `scout.yaml does not allow ${what}: add it to allow.${key}`;
+const deniedAll = (key: 'ports' | 'peers'): string =>
+  `scout.yaml does not allow all ${key}: name some in the fault, or set allow.${key} to all`;
+
+/** With what to do; null when it is allowed. */
+export function refusalOf(file: ScoutFile, fault: Fault, type: FaultType): string | null {
+  const { allow } = file;
+  if (type.actor !== 'scout') return `${type.type} is not carried out by scouts`;
+  if (allow.faults.length === 0) return `this scout only watches: start it with --allow scout.yaml, with ${type.type} in allow.faults`;
+  if (allow.faults !== 'all' && !allow.faults.includes(type.type)) return denied(`the fault ${type.type}`, 'faults');
+  if (!(fault.forMs <= allow.longest))
+    return `scout.yaml allows ${formatDuration(allow.longest)} at most, not ${formatDuration(fault.forMs)}: shorten it, or raise allow.longest`;
+  const options = type.options.safeParse(fault.options);
+  if (!options.success) return `this scout does not understand the options of ${type.type}: give it the swarm's version of quilt-swarm`;
+  const reach = type.reach(options.data);
+  const refusals = [
+    ...ofProcesses(file, reach),
+    ...ofPorts(allow, reach),
+    ...ofPeers(allow, reach),
+    ...(reach.paths ?? []).filter((path) => !isBelowAny(path, allow.paths)).map((path) => denied(`the path ${path}`, 'paths')),
+    ...(reach.commands ?? [])
+      .filter((name) => !Object.hasOwn(allow.commands, name))
+      .map((name) => denied(`the command ${name}`, 'commands')),
+  ];
+  return refusals.length === 0 ? null : refusals.join('; ');
+}
+
+export const isBelowAny = (path: string, folders: readonly string[]): boolean =>
+  folders.some((folder) => posix.join(path, '/').startsWith(posix.join(folder, '/')));
+
+function ofProcesses({ processes: known, allow }: ScoutFile, { processes = [] }: Reach): string[] {
+  return processes.flatMap((name) => {
+    if (!Object.hasOwn(known, name)) return [`scout.yaml names no process ${name}: add it to processes and to allow.processes`];
+    return allow.processes === 'all' || allow.processes.includes(name) ? [] : [denied(`the process ${name}`, 'processes')];
+  });
+}
+
+function ofPorts({ ports: allowed }: Allow, { ports = [] }: Reach): string[] {
+  if (allowed === 'all') return [];
+  if (ports === 'all') return [deniedAll('ports')];
+  const others = ports.filter((port) => !allowed.some(({ from, to }) => port >= from && port <= to));
+  return others.length === 0 ? [] : [denied(`port ${others.slice(0, 8).join(', ')}${others.length > 8 ? ', ...' : ''}`, 'ports')];
+}
+
+function ofPeers({ peers: allowed }: Allow, { peers = [] }: Reach): string[] {
+  if (allowed === 'all') return [];
+  if (peers === 'all') return [deniedAll('peers')];
+  return peers
+    .filter((peer) => !allowed.some((each) => covers(each, peer)))
+    .map((peer) => denied(`the peer ${typeof peer === 'string' ? peer : JSON.stringify(peer)}`, 'peers'));
+}
+
+function covers(allowed: string | Labels, peer: string | Labels): boolean {
+  if (typeof allowed !== 'string') return typeof peer !== 'string' && hasLabels(peer, allowed);
+  if (typeof peer !== 'string') return false;
+  const outer = networkOf(allowed);
+  const inner = networkOf(peer);
+  if (outer === null || inner === null) return allowed.toLowerCase() === peer.toLowerCase();
+  const list = new BlockList();
+  list.addSubnet(outer.address, outer.bits, outer.family);
+  return inner.family === outer.family && inner.bits >= outer.bits && list.check(inner.address, inner.family);
+}
+
+function networkOf(written: string): { address: string; bits: number; family: 'ipv4' | 'ipv6' } | null {
+  const [address = '', bits] = written.split('/');
+  if (isIP(address) === 0) return null;
+  return isIP(address) === 4
+    ? { address, bits: Number(bits ?? 32), family: 'ipv4' }
+    : { address, bits: Number(bits ?? 128), family: 'ipv6' };
+}

@@ -1,0 +1,105 @@
+// Finds the processes that `scout.yaml` names, in /proc and without starting a program. A process is its number together
+// with the moment of its start, because numbers are given again. Never found: the scout itself, what it started to carry
+// out faults, and threads of the kernel.
+
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { startTicksOf } from '../programs/process-facts.ts';
+
+/** Exactly one of these. */
+export interface Finder {
+  readonly comm?: string | undefined;
+  /** Searched in the command line, whose words are joined by blanks. */
+  readonly pattern?: string | undefined;
+  readonly pidFile?: string | undefined;
+  readonly unit?: string | undefined;
+  /** With all below it. */
+  readonly cgroup?: string | undefined;
+}
+
+export interface FoundProcess {
+  readonly pid: number;
+  readonly startTicks: string;
+}
+
+/** In the environment of the watchdog, and with the tag of a fault in that of all that is started for it. */
+export const MARK = 'QUILT_FAULT';
+
+/** The kernel cuts names there. */
+const COMM_LENGTH_MAX = 15;
+const MS_PER_TICK = 10;
+/** The time of boot is in whole seconds, and moves when the clock is set. */
+const PID_FILE_SLACK_MS = 5000;
+
+/** Empty when it cannot be read: processes end at any moment. */
+export function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+export const isRunning = ({ pid, startTicks }: FoundProcess): boolean => startTicks !== '' && startTicksOf(pid) === startTicks;
+
+export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: startTicksOf(pid) });
+
+/** A line of /proc/PID/status. */
+export const statusOf = (pid: number, field: string): string =>
+  new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(textOf(`/proc/${pid}/status`))?.[1] ?? '';
+
+/** As the process was started with it. */
+export const variableOf = (pid: number, name: string): string | undefined =>
+  textOf(`/proc/${pid}/environ`)
+    .split('\0')
+    .find((each) => each.startsWith(`${name}=`))
+    ?.slice(name.length + 1);
+
+const allPids = (): number[] => (process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : []);
+
+/** Oldest first. Reads one file for each process of the host: who asks often keeps the answer while it `isRunning`. */
+export function findProcesses(finder: Finder): FoundProcess[] {
+  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile))
+    .filter((pid) => pid !== process.pid && textOf(`/proc/${pid}/cmdline`) !== '' && !variableOf(pid, MARK))
+    .map(processOf)
+    .filter(({ startTicks }) => startTicks !== '')
+    .sort((one, other) => Number(one.startTicks) - Number(other.startTicks));
+}
+
+export const findMarked = (mark: string): FoundProcess[] =>
+  allPids()
+    .filter((pid) => variableOf(pid, MARK) === mark)
+    .map(processOf);
+
+/** This process, its parent, and so on up to the first of the host. */
+export function ownLineage(): number[] {
+  const pids: number[] = [];
+  for (let pid = process.pid; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
+  return [...pids, 1];
+}
+
+export function matcherOf({ comm, pattern, unit, cgroup }: Finder): (pid: number) => boolean {
+  if (comm !== undefined) return (pid) => textOf(`/proc/${pid}/comm`) === `${comm.slice(0, COMM_LENGTH_MAX)}\n`;
+  if (pattern !== undefined) {
+    const expression = new RegExp(pattern);
+    return (pid) => expression.test(textOf(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd());
+  }
+  const part = unit === undefined ? `:${cgroup}/` : `/${unit}/`;
+  return (pid) => textOf(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(part);
+}
+
+/**
+ * A file that is older than the process was left by another one with that number. And a user who can write the file must
+ * not be able to point it at the process of somebody else.
+ */
+function pidsInFile(path: string): number[] {
+  try {
+    const file = statSync(path);
+    const pid = file.isFile() ? Number.parseInt(textOf(path), 10) : 0;
+    const bootMs = 1000 * Number(/^btime (\d+)/m.exec(textOf('/proc/stat'))?.[1]);
+    const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
+    const isOwn = file.uid === 0 || file.uid === Number.parseInt(statusOf(pid, 'Uid'), 10);
+    return pid > 0 && isOwn && !isStale ? [pid] : [];
+  } catch {
+    return [];
+  }
+}
