@@ -9,7 +9,7 @@ import type { Claim, MeetingFacts } from '../core/messages.ts';
 import { WORKERS_MAX, workersToHold } from '../plan/held-connections.ts';
 import type { ScaleOrder, Shard, ShardId } from '../plan/plan-types.ts';
 import type { GroupLoad } from '../report/stats-types.ts';
-import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
+import type { ClaimId, FromWorker, TimedTrouble, ToWorker } from '../worker/protocol.ts';
 import type { RuntimeClock, SpawnWorker } from './components.ts';
 import type { EventDraft } from './loop.ts';
 import { createWorkerSlot, factMessages, type WorkerSlot } from './worker-slot.ts';
@@ -44,6 +44,9 @@ export interface WorkerPool {
   grant(untilMs: number): void;
   scale(scale: ScaleOrder): void;
   meetings(facts: readonly MeetingFacts[]): void;
+  /** For all workers, also those that start before it is over. */
+  trouble(trouble: TimedTrouble): void;
+  relieve(id: string): void;
   pids(): number[];
   close(): void;
 }
@@ -75,6 +78,7 @@ class Pool implements WorkerPool {
   readonly #preparing: (readonly Claim[])[] = [];
   /** When each worker was heard last. */
   readonly #heardMs = new Map<WorkerSlot, number>();
+  #troubles: TimedTrouble[] = [];
   #cancelWatch: () => void = () => {};
   #problem: string | null = null;
   #grantUntilMs = 0;
@@ -93,7 +97,11 @@ class Pool implements WorkerPool {
         spawn,
         clock,
         setup: { type: 'setup', ...setup, workerIndex: index },
-        greeting: () => [...factMessages(this.#facts), { type: 'grant', untilMs: this.#grantUntilMs }],
+        greeting: () => [
+          ...factMessages(this.#facts),
+          { type: 'grant', untilMs: this.#grantUntilMs },
+          ...this.#troublesLeft().map((trouble) => ({ type: 'trouble', trouble }) as const),
+        ],
         onMessage: (from, message) => this.#onMessage(from, message),
         onDeath: (from, description) => this.#onDeath(from, description),
         onReady: (from) => this.#resume(from),
@@ -169,6 +177,21 @@ class Pool implements WorkerPool {
   meetings(added: readonly MeetingFacts[]): void {
     this.#facts.push(...added);
     for (const message of factMessages(added)) this.#tellAll(message);
+  }
+
+  trouble(trouble: TimedTrouble): void {
+    this.#troubles = [...this.#troublesLeft(), trouble];
+    this.#tellAll({ type: 'trouble', trouble });
+  }
+
+  relieve(id: string): void {
+    this.#troubles = this.#troubles.filter((trouble) => trouble.id !== id);
+    this.#tellAll({ type: 'relieve', id });
+  }
+
+  #troublesLeft(): TimedTrouble[] {
+    const nowMs = this.#init.clock.nowMs();
+    return this.#troubles.filter(({ what, atMs, untilMs }) => (what === 'cut' ? atMs : untilMs) > nowMs);
   }
 
   pids(): number[] {

@@ -4,10 +4,19 @@
 
 import type { MeetingFacts } from '../core/messages.ts';
 import type { ScaleOrder, Shard } from '../plan/plan-types.ts';
+import type { Trouble } from '../plan/trouble.ts';
 import type { ErrorCount, GroupLoad, Series } from '../report/stats-types.ts';
 
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */
 export type ClaimId = string;
+
+/** With the names of all its groups; times are on the machine's monotonic clock. */
+export interface TimedTrouble extends Trouble {
+  readonly id: string;
+  readonly seed: number;
+  readonly atMs: number;
+  readonly untilMs: number;
+}
 
 export type ToWorker =
   /** First message. The worker parses the scenario itself (same code, same plan) and prepares its endpoint types. */
@@ -38,6 +47,9 @@ export type ToWorker =
   | { readonly type: 'stop'; readonly ids: readonly ClaimId[]; readonly graceMs: number; readonly reason: string }
   | { readonly type: 'grant'; readonly untilMs: number }
   | { readonly type: 'scale'; readonly scale: ScaleOrder }
+  | { readonly type: 'trouble'; readonly trouble: TimedTrouble }
+  /** Ends a trouble before its time. */
+  | { readonly type: 'relieve'; readonly id: string }
   | { readonly type: 'exit' };
 
 export type FromWorker =
