@@ -23,7 +23,7 @@ export function checkRun(
   groups: readonly ValidGroup[],
   facts: RunFacts,
   findings: Finding[],
-): { groups: ValidGroup[]; deadlineMs: number } {
+): { groups: ValidGroup[]; endMs: number; deadlineMs: number } {
   const endMs = Math.max(
     0,
     ...groups.map((group) => endOf(group.load.segments) + (group.load.unit === 'rate' ? longestOf(group.stay) : 0)),
@@ -43,6 +43,7 @@ export function checkRun(
   const gracefulStopMs = Math.max(facts.gracefulStopMs, ...groups.map((group) => group.gracefulStopMs));
   return {
     groups: withRows(groups, findings),
+    endMs,
     deadlineMs: facts.deadlineMs ?? facts.setupMsMax + endMs + gracefulStopMs + DEADLINE_SPARE_MS,
   };
 }

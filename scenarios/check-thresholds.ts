@@ -4,6 +4,8 @@
 import type { z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS } from '../node/report/builtin-metrics.ts';
+import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
+import { HOST_METRICS } from '../node/report/host-metrics.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 import {
   checkExpression,
@@ -13,7 +15,8 @@ import {
   parseSelector,
   type Threshold,
 } from '../node/report/threshold-syntax.ts';
-import type { thresholdListShape } from './schema.ts';
+import { type Checking, check, isMapping, type Path } from './check-shape.ts';
+import { conditionListShape, thresholdListShape } from './schema.ts';
 import type { Finding } from './shape-problems.ts';
 
 /** What one group emits, as far as it is known. */
@@ -33,18 +36,46 @@ export interface EmittingFacts {
   readonly emitting: readonly Emitting[];
   /** A group's type is unknown: its metrics cannot be missed. */
   readonly isIncomplete: boolean;
+  /** Names of all faults, also of those that are broken. */
+  readonly faults: readonly string[];
 }
 
 type WrittenList = z.output<typeof thresholdListShape>;
 
-/** `remarks`: what is taken as it stands, and hardly meant. */
-export function checkThresholds(
+interface Section {
+  readonly path: Path;
+  /** It is asked of the last seconds while the load runs, and not of the whole run. */
+  readonly isLive: boolean;
+}
+
+export const checkThresholds = (checking: Checking, written: unknown, facts: EmittingFacts): Threshold[] =>
+  checkSection(checking, written, { path: ['thresholds'], isLive: false }, facts);
+
+/** Of `steady:`, and of a fault's `after:`. */
+export const checkConditions = (checking: Checking, written: unknown, path: Path, facts: EmittingFacts): Threshold[] =>
+  checkSection(checking, written, { path, isLive: true }, facts);
+
+function checkSection(checking: Checking, written: unknown, section: Section, facts: EmittingFacts): Threshold[] {
+  const { path, isLive } = section;
+  if (written === undefined || written === null) return [];
+  if (!isMapping(written)) {
+    checking.findings.push({ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map: metric{tag:value}: p(95)<200' });
+    return [];
+  }
+  return Object.entries(written).flatMap(([selector, value]) => {
+    const list = check<WrittenList>(checking, isLive ? conditionListShape : thresholdListShape, value, [...path, selector]);
+    return list === undefined ? [] : checkList(checking, selector, list, section, facts);
+  });
+}
+
+function checkList(
+  { findings, remarks }: Checking,
   selectorText: string,
   written: WrittenList,
+  section: Section,
   facts: EmittingFacts,
-  { findings, remarks }: { readonly findings: Finding[]; readonly remarks: Finding[] },
 ): Threshold[] {
-  const path = ['thresholds', selectorText];
+  const path = [...section.path, selectorText];
   const selector = parseSelector(selectorText);
   if (!selector.ok) {
     for (const { code, message, hint } of selector.problems)
@@ -79,6 +110,11 @@ export function checkThresholds(
     const behaviour = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
     thresholds.push({ ...selector.value, ...expression.value, selectorText, expressionText: own.threshold, ...behaviour });
   }
+  if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
+    const message = `${declaration.name} is known only at the end of the run`;
+    const hint = section.isLive ? 'it belongs under thresholds:' : 'leave abortOnFail out';
+    findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
+  }
   return thresholds;
 }
 
@@ -97,12 +133,20 @@ function checkSelector(
   const emitters = facts.emitting.filter(({ metrics }) => metrics.some(({ name }) => name === metric));
   const declaration = builtin ?? emitters[0]?.metrics.find(({ name }) => name === metric);
   if (declaration === undefined) {
+    const ungrouped = checkUngrouped(selector, facts.faults, complain);
+    if (ungrouped !== null) return ungrouped;
     const known = new Set([
       ...facts.emitting.flatMap(({ metrics }) => metrics.map(({ name }) => name)),
       ...BUILTIN_METRICS.map(({ name }) => name),
     ]);
-    if (!facts.isIncomplete || nearest(metric, [...known]) !== null)
-      complain(`nothing in this scenario emits ${metric}`, suggestion(metric, [...known]));
+    const near =
+      nearest(metric, [...known]) ??
+      nearest(
+        metric,
+        [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name),
+      );
+    if (!facts.isIncomplete || near !== null)
+      complain(`nothing in this scenario emits ${metric}`, near === null ? suggestion(metric, [...known]) : `did you mean ${near}?`);
     return null;
   }
   const group = tags.group;
@@ -114,6 +158,25 @@ function checkSelector(
   const tagging = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : facts.emitting;
   checkTags(selector, declaration, tagging, complain);
   return declaration;
+}
+
+/** A metric of hosts or of faults; null when it is neither. Which labels scouts have, no scenario knows. */
+function checkUngrouped(
+  { metric, tags }: MetricSelector,
+  faults: readonly string[],
+  complain: (message: string, hint: string) => void,
+): MetricDeclaration | null {
+  const ofHosts = HOST_METRICS.find(({ name }) => name === metric);
+  if (ofHosts !== undefined) {
+    if (tags.group !== undefined) complain(`${metric} carries no tag group`, "choose by a scout's labels: {role:media}, {host:NAME}");
+    return ofHosts;
+  }
+  const ofFaults = FAULT_METRICS.find(({ name }) => name === metric);
+  if (ofFaults === undefined) return null;
+  const { fault, ...others } = tags;
+  for (const tag of Object.keys(others)) complain(`${metric} carries no tag ${tag}`, suggestion(tag, ['fault']));
+  if (fault !== undefined && !faults.includes(fault)) complain(`there is no fault ${fault}`, suggestion(fault, faults));
+  return ofFaults;
 }
 
 /** Null when a group's type does not say, or is not known. */

@@ -3,16 +3,18 @@
 // ${vars.X} may stand as well.
 
 import { z } from 'zod';
+import type { FaultRegistry } from '../node/faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
-import { scenarioShape } from './schema.ts';
+import { faultsShapeOf, scenarioShape } from './schema.ts';
 
 type Json = { [key: string]: unknown };
 
 const isJson = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Draft 2020-12. Deterministic: the committed file is compared with it by a test. */
-export function editorSchema(kinds: readonly EndpointKind[]): Json {
-  const whole = generate(scenarioShape, 'scenario');
+export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRegistry): Json {
+  const typeFields = [...faultTypes.values()].map(({ type, options, summary }) => [type, options.optional().describe(summary)]);
+  const whole = generate(scenarioShape.extend({ faults: faultsShapeOf(Object.fromEntries(typeFields)) }), 'scenario');
   const parts = { ...(whole.$defs as Json) };
   const groups = at(whole, 'properties', 'groups', 'additionalProperties');
   const byType = [...kinds].sort((a, b) => (a.type < b.type ? -1 : 1));
@@ -28,7 +30,8 @@ export function editorSchema(kinds: readonly EndpointKind[]): Json {
 }
 
 /** The text of scenarios/scenario.schema.json. */
-export const editorSchemaText = (kinds: readonly EndpointKind[]): string => `${JSON.stringify(editorSchema(kinds), null, 2)}\n`;
+export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: FaultRegistry): string =>
+  `${JSON.stringify(editorSchema(kinds, faultTypes), null, 2)}\n`;
 
 /** What is used more than once stands under $defs, with names that are this schema's alone. */
 function generate(schema: z.ZodType, name: string): Json {

@@ -3,12 +3,9 @@
 // written, before anything was judged.
 
 import type { DataTable } from '../node/plan/scenario-types.ts';
+import { type Mapping, mappingOf } from './check-shape.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
 import type { NamesAt } from './variables.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
-const mappingOf = (value: unknown): Mapping =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Mapping) : {};
 
 export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, kinds: readonly EndpointKind[]): NamesAt {
   const provision = mappingOf(mappingOf(root.meetings).provision);

@@ -3,12 +3,11 @@
 // fails does not stop the others from being judged; problems that merely follow from another (a variable without a
 // value) are left out. Pure: files and machine facts come in through `files`.
 
-import type { ZodType } from 'zod';
+import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { suggestion } from '../node/base/suggest.ts';
-import type { NodeLossPolicy } from '../node/core/messages.ts';
-import type { ValidGroup, ValidScenario } from '../node/plan/scenario-types.ts';
-import type { Threshold } from '../node/report/threshold-syntax.ts';
+import type { FaultRegistry } from '../node/faults/fault.ts';
+import type { ValidGroup, ValidPolicies, ValidScenario } from '../node/plan/scenario-types.ts';
 import {
   type Behavior,
   checkBehavior,
@@ -21,14 +20,15 @@ import {
   type WrittenGroup,
 } from './check-groups.ts';
 import { checkRun } from './check-run.ts';
-import { checkThresholds, type Emitting } from './check-thresholds.ts';
-import { coerceAt } from './coerce.ts';
+import { type Checking, check, type Mapping, mappingOf } from './check-shape.ts';
+import { checkThresholds, type Emitting, type EmittingFacts } from './check-thresholds.ts';
+import { checkTimetable, writtenFaults } from './check-timetable.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
 import { namesAt } from './names-at.ts';
 import { keyText } from './problems.ts';
-import { groupShape, isName, scalarSections, scenarioShape, thresholdListShape } from './schema.ts';
+import { groupShape, isName, scalarSections, scenarioShape } from './schema.ts';
 import { checkTargets, type Loaded, loadTables } from './sections.ts';
-import { type Finding, findingsOf, keysAt } from './shape-problems.ts';
+import { type Finding, keysAt } from './shape-problems.ts';
 import { readSource, type Source } from './source-map.ts';
 import { withTotal } from './total.ts';
 import { pathKey, type Resolved, resolveTargets, resolveVariables, type Substituted, substituteTree } from './variables.ts';
@@ -37,21 +37,16 @@ export interface ParseOptions {
   /** What -e gave. */
   readonly variables?: Readonly<Record<string, string>>;
   readonly endpointTypes: readonly EndpointKind[];
+  /** Without them the timetable is passed over: a worker has no use for it. */
+  readonly faultTypes?: FaultRegistry;
   /** The scenario's folder; without it every file is missing. */
   readonly files?: ScenarioFiles;
 }
 
-type Mapping = Readonly<Record<string, unknown>>;
-const mappingOf = (value: unknown): Mapping =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Mapping) : {};
-
 /** What all steps share: the tree after substitution, and the list that they add to. */
-interface Work {
+interface Work extends Checking {
   readonly tree: Mapping;
   readonly substituted: Substituted;
-  readonly findings: Finding[];
-  /** What is taken as it stands, and hardly meant. */
-  readonly remarks: Finding[];
 }
 
 export function parseScenario(text: string, fileName: string, options: ParseOptions): Result<ValidScenario> {
@@ -68,10 +63,16 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root).data, resolved, files);
   const substituted = substituteTree(root, resolved, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
-  const work: Work = { tree: mappingOf(substituted.value), substituted, findings: [...resolved.findings, ...loaded.findings], remarks: [] };
+  const work: Work = {
+    tree: mappingOf(substituted.value),
+    substituted,
+    findings: [...resolved.findings, ...loaded.findings],
+    remarks: [],
+    isFromVariable: (path) => substituted.replaced.has(pathKey(path)),
+  };
   checkTopLevel(work);
   checkTargets(mappingOf(root).targets, targets, resolved, work.findings);
-  const scenario = assemble(work, { resolved, targets, loaded, files, kinds: options.endpointTypes });
+  const scenario = assemble(work, { resolved, targets, loaded, files, kinds: options.endpointTypes, faultTypes: options.faultTypes });
   const problems = [...source.value.problems, ...placed(work, work.findings, source.value, fileName)];
   if (problems.length > 0 || scenario === null) return fail(...problems);
   return ok({
@@ -102,6 +103,7 @@ interface Parts {
   readonly loaded: Loaded;
   readonly files: ScenarioFiles;
   readonly kinds: readonly EndpointKind[];
+  readonly faultTypes: FaultRegistry | undefined;
 }
 
 function assemble(work: Work, parts: Parts): ValidScenario | null {
@@ -112,7 +114,7 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
   const setupMsMax = section('setupTimeout', scalarSections.setupTimeout);
   const gracefulStopMs = section('gracefulStop', scalarSections.gracefulStop);
   const seed = section('seed', scalarSections.seed);
-  const policies = section('policies', scalarSections.policies);
+  const policies = policiesOf(section('policies', scalarSections.policies));
   const tags = section('tags', scalarSections.tags);
   const shards = section('shards', scalarSections.shards);
   const total = section('total', scalarSections.total);
@@ -131,12 +133,17 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
     deadlineMs: deadline ?? null,
     tags: tags ?? {},
   };
-  const { groups, thresholds } = groupsAndThresholds(work, facts);
+  const { groups, emitted } = groupsOf(work, facts);
+  const faults = writtenFaults(work, work.tree.faults);
+  const metrics: EmittingFacts = { ...emitted, faults: faults.map((fault) => fault.name) };
+  const thresholds = checkThresholds(work, work.tree.thresholds, metrics);
   const run = checkRun(
     withTotal(groups, total ?? {}, work.findings),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0 },
     work.findings,
   );
+  const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;
+  const timetable = parts.faultTypes && checkTimetable(work, work.tree, faults, { types: parts.faultTypes, metrics, loadMs, policies });
   if (work.findings.length > 0) return null;
   return {
     name: name ?? '',
@@ -148,10 +155,8 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
       written === undefined ? null : { count: written.count, provision: written.provision ?? null, teardown: written.teardown ?? null },
     groups: run.groups,
     thresholds,
-    policies: {
-      onNodeLoss: lossPolicyOf(policies?.onNodeLoss ?? 'reassign'),
-      onCoordinatorLoss: policies?.onCoordinatorLoss ?? 'terminate',
-    },
+    ...(timetable ? { timetable } : {}),
+    policies,
     deadlineMs: run.deadlineMs,
     setupMsMax: setupMsMax ?? 0,
     gracefulStopMs: gracefulStopMs ?? 0,
@@ -163,7 +168,7 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
   };
 }
 
-function groupsAndThresholds(work: Work, facts: GroupFacts): { groups: ValidGroup[]; thresholds: Threshold[] } {
+function groupsOf(work: Work, facts: GroupFacts): { groups: ValidGroup[]; emitted: Omit<EmittingFacts, 'faults'> } {
   const written = work.tree.groups;
   const names = Object.keys(mappingOf(written));
   if (names.length === 0) {
@@ -201,7 +206,7 @@ function groupsAndThresholds(work: Work, facts: GroupFacts): { groups: ValidGrou
     const valid = group === undefined ? null : checkGroup(name, index, group, behavior, facts, work.findings);
     if (valid !== null) groups.push(valid);
   }
-  return { groups, thresholds: thresholdsOf(work, { groups: names, emitting, isIncomplete }) };
+  return { groups, emitted: { groups: names, emitting, isIncomplete } };
 }
 
 function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly string[], facts: GroupFacts): Behavior | null {
@@ -214,42 +219,6 @@ function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly
   checkBehavior(behavior, [...path, key], facts.machine, work.findings);
   remarkOnBehavior(behavior, raw[key], [...path, key], work.remarks);
   return behavior;
-}
-
-function thresholdsOf(work: Work, facts: Parameters<typeof checkThresholds>[2]): Threshold[] {
-  const written = work.tree.thresholds;
-  if (written === undefined || written === null) return [];
-  const thresholds: Threshold[] = [];
-  for (const [selector, value] of Object.entries(mappingOf(written))) {
-    const list = check(work, thresholdListShape, value, ['thresholds', selector]);
-    if (list !== undefined) thresholds.push(...checkThresholds(selector, list, facts, work));
-  }
-  if (typeof written !== 'object' || Array.isArray(written)) {
-    work.findings.push({
-      path: ['thresholds'],
-      part: 'value',
-      code: 'QUILT_SCENARIO_TYPE',
-      message: 'must be a map: metric{tag:value}: p(95)<200',
-    });
-  }
-  return thresholds;
-}
-
-/** Checks one part of the tree against its schema; what has another type than is wanted gets it, where it has one meaning. */
-function check<T>(work: Work, schema: ZodType<T>, value: unknown, path: readonly PropertyKey[]): T | undefined {
-  let parsed = schema.safeParse(value);
-  if (!parsed.success) {
-    const isFromVariable = (inner: readonly PropertyKey[]): boolean => work.substituted.replaced.has(pathKey([...path, ...inner]));
-    const changed = coerceAt(value, parsed.error.issues, isFromVariable);
-    if (changed !== null) {
-      const again = schema.safeParse(changed);
-      // Of what is still wrong the first complaints speak of what was written.
-      if (again.success || again.error.issues.length < parsed.error.issues.length) parsed = again;
-    }
-  }
-  if (parsed.success) return parsed.data;
-  work.findings.push(...findingsOf(parsed.error.issues, schema, value, path));
-  return undefined;
 }
 
 /** Findings with file, line, column and key; those that follow from a variable without a value are left out. */
@@ -286,6 +255,10 @@ function watched(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
   };
 }
 
-type WrittenLoss = 'reassign' | 'fail' | { readonly tolerate: string };
-const lossPolicyOf = (written: WrittenLoss): NodeLossPolicy =>
-  typeof written === 'string' ? { kind: written } : { kind: 'tolerate', percent: Number.parseFloat(written.tolerate) };
+function policiesOf(written: z.output<typeof scalarSections.policies> | undefined): ValidPolicies {
+  const { onNodeLoss: loss = 'reassign', onCoordinatorLoss = 'terminate' } = written ?? {};
+  return {
+    onNodeLoss: typeof loss === 'string' ? { kind: loss } : { kind: 'tolerate', percent: Number.parseFloat(loss.tolerate) },
+    onCoordinatorLoss,
+  };
+}

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { isEncoding } from '../node/base/decode-text.ts';
 import { callFields, judgeCall, linkFields, methodShape, wholeUrlShape } from '../node/plan/call-shape.ts';
+import type { HostPick } from '../node/plan/fault-types.ts';
 import { durationShape, type Spread, statusesShape, thinkShape } from '../node/plan/option-shapes.ts';
 
 /** Names become tag values, template names and file names. */
@@ -176,6 +177,62 @@ export const thresholdShape = z.union([
 ]);
 export const thresholdListShape = z.union([thresholdShape, z.array(thresholdShape).min(1)]);
 
+/** Thresholds that are asked of the last seconds: nothing is aborted by them. */
+export const conditionListShape = z.union([z.string(), z.array(z.string()).min(1)]);
+const conditionsShape = z.record(z.string(), conditionListShape);
+
+const pickShape = z
+  .union([
+    z.enum(['one', 'all']),
+    z.int().min(1),
+    z.string().regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be one, all, a number, or a share such as 50%'),
+  ])
+  .transform((pick): HostPick => {
+    if (pick === 'one') return { count: 1 };
+    if (pick === 'all') return { share: 1 };
+    return typeof pick === 'number' ? { count: pick } : { share: Number.parseFloat(pick) / 100 };
+  })
+  .refine((pick) => 'count' in pick || (pick.share > 0 && pick.share <= 1), 'must be more than 0%, and at most 100%');
+
+/** Beside these a fault has one more key, its type, whose value is that type's own matter. */
+export const faultFields = {
+  at: durationShape.optional().describe('From the start of the load.'),
+  after: z
+    .union([z.string(), conditionsShape])
+    .optional()
+    .describe('When the fault of this name is over, or when these thresholds first hold.'),
+  wait: durationShape.optional().describe('Between what `after` names and this fault.'),
+  for: lengthShape.optional().describe('Then it is healed. Not for what happens once.'),
+  where: z
+    .union([labelsShape, z.array(labelsShape).min(1).max(32)])
+    .optional()
+    .describe('Labels that a host must have: {role: media}. Of a list, any one.'),
+  pick: pickShape.optional().describe("How many of the hosts that match: one, all, 2, 50%. They are chosen by the run's seed."),
+  recoverWithin: lengthShape.optional().describe('From the healing until the steady state must be back; 1m if not said.'),
+  search: z
+    .strictObject({ for: lengthShape.optional(), pick: pickShape.optional() })
+    .optional()
+    .describe('Again and worse until the service does not recover: twice as long up to `for`, or on one more host up to `pick`.'),
+};
+
+export const timetableSections = {
+  scouts: z.int().min(0).max(1000).optional().describe('The load waits until so many scouts have joined.'),
+  steady: conditionsShape.optional().describe('Thresholds that must hold before each fault, and again after it.'),
+  steadyOver: durationShape
+    .refine((ms) => ms >= 1000 && ms <= 60_000, 'must be from 1s to 1m')
+    .prefault('5s')
+    .describe('The steady state is judged on so many of the last seconds.'),
+};
+
+/** `typeFields`: the options of each fault type, under its name. */
+export function faultsShapeOf(typeFields: Readonly<Record<string, z.ZodType>>): z.ZodType {
+  const fault = z.strictObject({ ...faultFields, ...typeFields });
+  return z
+    .union([z.record(nameShape, fault), z.array(fault.extend({ name: nameShape }))])
+    .optional()
+    .describe('What is broken on purpose while the load runs.');
+}
+
 export const policiesShape = z.strictObject({
   onNodeLoss: z
     .union([
@@ -223,6 +280,8 @@ export const scenarioShape = z.strictObject({
   data: z.record(nameShape, dataShape).optional(),
   groups: z.record(nameShape, groupShape),
   thresholds: z.record(z.string(), thresholdListShape).optional(),
+  faults: faultsShapeOf({}),
+  ...timetableSections,
 });
 
 export const isName = (text: string): boolean => nameShape.safeParse(text).success;

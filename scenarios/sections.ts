@@ -4,14 +4,12 @@ import type { Problem } from '../node/base/errors.ts';
 import { targetPatternOf } from '../node/base/host-port.ts';
 import type { DataTable } from '../node/plan/scenario-types.ts';
 import { putIn } from '../node/plan/substitute.ts';
+import { isMapping } from './check-shape.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
 import { readTable } from './read-table.ts';
 import { dataShape, isName, targetShape } from './schema.ts';
 import { type Finding, findingsOf, kindOf } from './shape-problems.ts';
 import type { Resolved } from './variables.ts';
-
-type Mapping = Readonly<Record<string, unknown>>;
-const isMapping = (value: unknown): value is Mapping => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 export interface Loaded {
   readonly tables: ReadonlyMap<string, DataTable>;

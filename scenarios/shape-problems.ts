@@ -143,7 +143,7 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
 
 /** Keys that hold durations: there a bare number wants a unit rather than quotes. */
 const durationKeys =
-  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start)$|Timeout$/;
+  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
 
 function hintOf(params: Record<string, unknown> | undefined): string | undefined {

@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { editorSchemaText } from '../../scenarios/json-schema.ts';
 import { err, out, write } from '../adapters/terminal.ts';
 import type { Problem } from '../base/errors.ts';
+import { loadFaultTypes } from '../runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../runtime/registry.ts';
 import { openExtras, withOption } from './parts/extras.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
@@ -18,7 +19,7 @@ interface Flags {
 }
 
 async function validate(files: readonly string[], flags: Flags, command: Command): Promise<void> {
-  if (flags.schema) return write(editorSchemaText([...(await loadEndpointTypes()).values()]));
+  if (flags.schema) return write(editorSchemaText([...(await loadEndpointTypes()).values()], await loadFaultTypes()));
   if (files.length === 0) command.error("error: missing required argument 'file'");
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);

@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../node/plan/plan.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { editorSchema, editorSchemaText } from '../../scenarios/json-schema.ts';
@@ -14,6 +15,7 @@ import { STARTER_TYPES, starterText } from '../../scenarios/starter.ts';
 
 const folder = fileURLToPath(new URL('../../scenarios/', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
+const faultTypes = await loadFaultTypes();
 const shipped = readdirSync(folder)
   .filter((name) => name.endsWith('.yaml'))
   .sort();
@@ -21,7 +23,7 @@ const shipped = readdirSync(folder)
 const files = { ...NO_FILES, commandExists: () => true };
 
 const planOf = (text: string, name: string) => {
-  const parsed = parseScenario(text, name, { endpointTypes, files });
+  const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files });
   if (!parsed.ok) throw new Error(renderProblems(parsed.problems));
   return makePlan(parsed.value);
 };
@@ -58,10 +60,10 @@ it.each([...STARTER_TYPES])('the %s starter validates and plans', (type) => {
 
 describe('the JSON Schema for editors', () => {
   it('is up to date: npm start -- validate --schema > scenarios/scenario.schema.json', () => {
-    expect(readFileSync(`${folder}scenario.schema.json`, 'utf8') === editorSchemaText(endpointTypes)).toBe(true);
+    expect(readFileSync(`${folder}scenario.schema.json`, 'utf8') === editorSchemaText(endpointTypes, faultTypes)).toBe(true);
   });
   it('knows sections, groups, and the options of each type under its name', () => {
-    const schema = JSON.stringify(editorSchema(endpointTypes));
+    const schema = JSON.stringify(editorSchema(endpointTypes, faultTypes));
     for (const word of ['"onNodeLoss"', '"sawtooth"', '"delayAbortEval"', '"perMeeting"']) expect(schema).toContain(word);
     for (const { type } of endpointTypes) expect(schema).toContain(`"if":{"properties":{"type":{"const":"${type}"}}}`);
   });

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { fail, ok } from '../../../node/base/errors.ts';
 import { words } from '../../../node/base/shell-words.ts';
+import { loadFaultTypes } from '../../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry.ts';
 import { editorSchema } from '../../../scenarios/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
@@ -167,7 +168,7 @@ const swarmRoutes: readonly RouteRow[] = [
     role: 'reader',
     summary: 'JSON Schema of the scenario language, for editors',
     answers: named('ScenarioSchema', 'A JSON Schema (2020-12).', z.record(z.string(), z.unknown())),
-    handle: async () => ok(editorSchema([...(await loadEndpointTypes()).values()])),
+    handle: async () => ok(editorSchema([...(await loadEndpointTypes()).values()], await loadFaultTypes())),
   }),
 ];
 

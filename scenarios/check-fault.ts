@@ -1,0 +1,126 @@
+// One fault: its type, the type's options, where and how long. A scenario, `quilt-swarm break` and the console all come
+// through here, so they take the same and refuse it in the same words. When it is due is check-timetable.ts.
+
+import { fail, ok, type Result } from '../node/base/errors.ts';
+import { nearest } from '../node/base/suggest.ts';
+import type { FaultRegistry, FaultType } from '../node/faults/fault.ts';
+import type { Fault, FaultActor, HostPick } from '../node/plan/fault-types.ts';
+import { groupsInTrouble } from '../node/plan/trouble.ts';
+import { type Checking, check, checkInput, type Mapping, type Path } from './check-shape.ts';
+import { keyText } from './problems.ts';
+import { faultFields } from './schema.ts';
+
+export interface FaultFacts {
+  readonly types: FaultRegistry;
+  /** Of the scenario; null when not all are known. */
+  readonly groups: readonly { readonly name: string; readonly type: string }[] | null;
+}
+
+/** Options travel in an entry of the log, and nodes refuse entries that are deeper or larger. */
+const OPTIONS_DEPTH_MAX = 5;
+const OPTIONS_BYTES_MAX = 4096;
+
+const ONE: HostPick = { count: 1 };
+const ALL: HostPick = { share: 1 };
+
+const CARRIED_OUT: Readonly<Record<FaultType['actor'], { readonly actor: FaultActor; readonly pick: HostPick }>> = {
+  scout: { actor: 'scout', pick: ONE },
+  callers: { actor: 'load', pick: ALL },
+  node: { actor: 'load', pick: ONE },
+  coordinator: { actor: 'coordinator', pick: ONE },
+};
+
+/** What other tools call it. */
+const HABITS: ReadonlyMap<string, string> = new Map([
+  ['duration', 'here it is for'],
+  ['selector', 'here it is where'],
+  ['mode', 'here it is pick'],
+  ['type', 'the type is the key itself: dependency: redis'],
+]);
+
+export function complain({ findings }: Checking, path: Path, message: string, hint: string): null {
+  findings.push({ path, part: 'key', code: 'QUILT_FAULT', message, hint });
+  return null;
+}
+
+/** The fault, or null with findings. */
+export function checkFault(checking: Checking, name: string, written: Mapping, path: Path, facts: FaultFacts): Fault | null {
+  const before = checking.findings.length;
+  const forMs = check(checking, faultFields.for, written.for, [...path, 'for']);
+  const where = check(checking, faultFields.where, written.where, [...path, 'where']);
+  const pick = check(checking, faultFields.pick, written.pick, [...path, 'pick']);
+  const type = typeOf(checking, written, path, facts.types);
+  const options = type && optionsOf(checking, type, written[type.type], [...path, type.type], facts.groups);
+  if (type === null || options === null) return null;
+  const isMoment = type.isMoment?.(options.output) === true;
+  if (isMoment && written.for !== undefined) complain(checking, [...path, 'for'], `${type.type} happens once`, 'leave it out');
+  if (!isMoment && written.for === undefined) complain(checking, [...path, 'for'], `is missing: ${type.type} needs a length`, 'e.g. 30s');
+  const concerned = type.actor === 'scout' ? type.where?.(options.output) : undefined;
+  if (concerned !== undefined || type.actor === 'coordinator') {
+    for (const key of ['where', 'pick'])
+      if (written[key] !== undefined) complain(checking, [...path, key], `${type.type} says itself who is concerned`, 'leave it out');
+  }
+  if (checking.findings.length > before) return null;
+  const usual = CARRIED_OUT[type.actor];
+  return {
+    name,
+    type: type.type,
+    options: options.input,
+    text: type.describe(options.output),
+    actor: usual.actor,
+    where: concerned ?? [where ?? {}].flat(),
+    pick: concerned === undefined ? (pick ?? usual.pick) : ALL,
+    forMs: forMs ?? 0,
+  };
+}
+
+const listOf = (types: FaultRegistry): string => `the types are ${[...types.keys()].join(', ')}`;
+
+/** Every key that is none of the language's must be the one type. */
+function typeOf(checking: Checking, written: Mapping, path: Path, types: FaultRegistry): FaultType | null {
+  const fields = Object.keys(faultFields);
+  const others = Object.keys(written).filter((key) => !fields.includes(key));
+  const [type = null, second] = others.flatMap((key) => types.get(key) ?? []);
+  for (const key of others.filter((other) => !types.has(other))) {
+    const near = nearest(key, type === null ? [...fields, ...types.keys()] : fields);
+    const otherwise = type === null ? listOf(types) : `options of ${type.type} stand below it; beside it: ${fields.join(', ')}`;
+    const hint = HABITS.get(key) ?? (near === null ? otherwise : `did you mean ${near}?`);
+    complain(checking, [...path, key], type === null ? 'is neither a fault type nor a key of a fault' : 'is not known here', hint);
+  }
+  if (others.length === 0) return complain(checking, path, 'does not say what is broken', listOf(types));
+  if (type === null || second === undefined) return type;
+  return complain(checking, [...path, second.type], `this fault is ${type.type} already`, 'write two faults with the same time');
+}
+
+const depthOf = (value: unknown): number =>
+  typeof value === 'object' && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
+
+function optionsOf(checking: Checking, type: FaultType, written: unknown, path: Path, groups: FaultFacts['groups']) {
+  const given = written ?? [{}, true].find((nothing) => type.options.safeParse(nothing).success);
+  if (given === undefined) return complain(checking, path, 'needs a value', `e.g. ${JSON.stringify(type.example)}`);
+  const options = checkInput(checking, type.options, given, path);
+  if (options === null) return null;
+  if (Buffer.byteLength(JSON.stringify(given)) > OPTIONS_BYTES_MAX)
+    return complain(checking, path, `has more than ${OPTIONS_BYTES_MAX} bytes`, 'make several faults of it');
+  if (depthOf(given) > OPTIONS_DEPTH_MAX) return complain(checking, path, `nests more than ${OPTIONS_DEPTH_MAX} deep`, 'write it flatter');
+  const touched = type.actor === 'callers' && groups !== null ? groupsInTrouble(type.trouble(options.output), groups) : null;
+  if (touched?.ok === false) checking.findings.push(...touched.problems.map((problem) => ({ ...problem, path, part: 'key' as const })));
+  return options;
+}
+
+/** A fault that stands in no file, with the values that a scenario would have under these keys. */
+export interface FaultByHand {
+  readonly type: string;
+  readonly options?: unknown;
+  readonly for?: unknown;
+  readonly where?: unknown;
+  readonly pick?: unknown;
+}
+
+export function readFaultByHand(name: string, given: FaultByHand, facts: FaultFacts): Result<Fault> {
+  const checking: Checking = { findings: [], remarks: [], isFromVariable: () => true };
+  const written = { for: given.for, where: given.where, pick: given.pick, [given.type]: given.options };
+  const fault = checkFault(checking, name, written, [], facts);
+  if (fault !== null) return ok(fault);
+  return fail(...checking.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(path) })));
+}

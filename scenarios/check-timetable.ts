@@ -1,0 +1,181 @@
+// `faults:`, `steady:` and `scouts:` as a timetable: when each fault is due, whether that can come at all within the
+// load, and what a search may grow to. One fault by itself is check-fault.ts.
+
+import { formatDuration } from '../node/base/duration.ts';
+import { suggestion } from '../node/base/suggest.ts';
+import type { FaultRegistry } from '../node/faults/fault.ts';
+import { earliestMsOf } from '../node/plan/fault-times.ts';
+import {
+  FAULT_BOUNDS,
+  type Fault,
+  type FaultSearch,
+  type FaultTime,
+  type HostPick,
+  type PlannedFault,
+  type Timetable,
+} from '../node/plan/fault-types.ts';
+import type { ValidPolicies } from '../node/plan/scenario-types.ts';
+import { checkFault, complain } from './check-fault.ts';
+import { type Checking, check, isMapping, type Mapping, mappingOf, type Path } from './check-shape.ts';
+import { checkConditions, type EmittingFacts } from './check-thresholds.ts';
+import { faultFields, isName, timetableSections } from './schema.ts';
+import { kindOf } from './shape-problems.ts';
+
+export interface TimetableFacts {
+  readonly types: FaultRegistry;
+  readonly metrics: EmittingFacts;
+  /** Null when a group is broken. */
+  readonly loadMs: number | null;
+  readonly policies: ValidPolicies;
+}
+
+const EXAMPLE = 'store-gone: { at: 1m, for: 30s, dependency: redis }';
+const RECOVER_MS_DEFAULT = 60_000;
+
+export interface WrittenFault {
+  readonly name: string;
+  readonly path: Path;
+  readonly written: Mapping;
+}
+
+/** Those of a map by name, or of a list with names. */
+export function writtenFaults(checking: Checking, section: unknown): WrittenFault[] {
+  if (section === undefined || section === null) return [];
+  if (typeof section !== 'object') return complain(checking, ['faults'], `must be a map of names, not ${kindOf(section)}`, EXAMPLE) ?? [];
+  const entries: [string | number, unknown][] = Array.isArray(section) ? [...section.entries()] : Object.entries(section);
+  if (entries.length > FAULT_BOUNDS.faultsMax)
+    return complain(checking, ['faults'], `are ${entries.length}`, `at most ${FAULT_BOUNDS.faultsMax} in one run`) ?? [];
+  const faults: WrittenFault[] = [];
+  for (const [key, value] of entries) {
+    const path = ['faults', key];
+    if (!isMapping(value)) {
+      complain(checking, path, `must be a map of keys, not ${kindOf(value)}`, EXAMPLE);
+      continue;
+    }
+    const { name: listed, ...rest } = value;
+    const isListed = typeof key === 'number';
+    const name = isListed ? (typeof listed === 'string' ? listed : '') : key;
+    const namePath = isListed ? [...path, 'name'] : path;
+    if (!isName(name)) complain(checking, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
+    else if (faults.some((fault) => fault.name === name)) complain(checking, namePath, `two faults are called ${name}`, 'rename one');
+    faults.push({ name, path, written: isListed ? rest : value });
+  }
+  return faults;
+}
+
+/** Null when the scenario has nothing of it. */
+export function checkTimetable(checking: Checking, tree: Mapping, all: readonly WrittenFault[], facts: TimetableFacts): Timetable | null {
+  const { types, metrics } = facts;
+  const groups = metrics.isIncomplete ? null : metrics.emitting.map(({ group, type }) => ({ name: group, type }));
+  const scoutsExpected = check(checking, timetableSections.scouts, tree.scouts, ['scouts']) ?? 0;
+  const steadyOverMs = check(checking, timetableSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
+  const steady = checkConditions(checking, tree.steady, ['steady'], metrics);
+  const hasSteady = Object.keys(mappingOf(tree.steady)).length > 0;
+  const paths = new Map<PlannedFault, Path>();
+  for (const one of all) {
+    const { name, path, written } = one;
+    const fault = checkFault(checking, name, written, path, { types, groups });
+    const when = timeOf(checking, one, all, metrics);
+    const search = searchOf(checking, one, fault);
+    const recoverMsMax = check(checking, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);
+    for (const key of ['search', 'recoverWithin']) {
+      if (written[key] !== undefined && !hasSteady)
+        complain(checking, [...path, key], 'needs to know when the service has recovered', 'add steady: { http_req_failed: rate<0.01 }');
+    }
+    const ending = fault && endOfRunBy(fault, facts.policies);
+    if (ending) complain(checking, [...path, fault.type], 'would end the run', `write policies: { ${ending} }`);
+    if (fault !== null && when !== null) paths.set({ ...fault, when, search, recoverMsMax: recoverMsMax ?? RECOVER_MS_DEFAULT }, path);
+  }
+  const faults = [...paths.keys()];
+  for (const [fault, path] of paths) {
+    const startMs = earliestMsOf(fault, faults);
+    if (startMs !== null && facts.loadMs !== null) checkLength(checking, fault, path, { startMs, loadMs: facts.loadMs });
+    if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
+      const message = `is early: the steady state is judged on the ${formatDuration(steadyOverMs)} before`;
+      const hint = 'let it come later, or shorten steadyOver';
+      checking.remarks.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
+    }
+  }
+  return faults.length + steady.length + scoutsExpected === 0 ? null : { faults, steady, steadyOverMs, scoutsExpected };
+}
+
+/** The policy that the run lacks to live through this fault. */
+function endOfRunBy({ actor, type }: Fault, policies: ValidPolicies): string | null {
+  if (actor === 'coordinator' && policies.onCoordinatorLoss !== 'reelect') return 'onCoordinatorLoss: reelect';
+  return type === 'lose-node' && policies.onNodeLoss.kind === 'fail' ? 'onNodeLoss: reassign' : null;
+}
+
+function timeOf(checking: Checking, fault: WrittenFault, all: readonly WrittenFault[], facts: EmittingFacts): FaultTime | null {
+  const { path, written } = fault;
+  const atMs = check(checking, faultFields.at, written.at, [...path, 'at']);
+  const waitMs = check(checking, faultFields.wait, written.wait, [...path, 'wait']) ?? 0;
+  const { after } = written;
+  const afterPath = [...path, 'after'];
+  if (written.at !== undefined) {
+    if (after !== undefined) return complain(checking, afterPath, 'contradicts at', 'leave one of them out');
+    if (written.wait !== undefined) return complain(checking, [...path, 'wait'], 'belongs to after', 'add its time to at');
+    return atMs === undefined ? null : { kind: 'at', atMs };
+  }
+  if (after === undefined) return complain(checking, path, 'has no time', 'add at: 5m, or after: and the name of another fault');
+  if (Object.keys(mappingOf(after)).length > 0)
+    return { kind: 'after-thresholds', thresholds: checkConditions(checking, after, afterPath, facts), waitMs };
+  if (typeof after !== 'string')
+    return complain(checking, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
+  if (!facts.faults.includes(after)) {
+    const hint = /^\d/.test(after) ? `a time is written at: ${after}` : suggestion(after, facts.faults);
+    return complain(checking, afterPath, `there is no fault ${after}`, hint);
+  }
+  const circle = circleOf(fault, all);
+  if (circle !== null) return complain(checking, afterPath, `waits for itself: ${circle.join(' after ')}`, 'one of them needs at:');
+  return { kind: 'after-fault', fault: after, waitMs };
+}
+
+function circleOf(first: WrittenFault, all: readonly WrittenFault[]): string[] | null {
+  const chain = [first];
+  while (chain.length <= all.length) {
+    const next = all.find(({ name }) => name === chain.at(-1)?.written.after);
+    if (next === undefined) return null;
+    chain.push(next);
+    if (next === first) return chain.map(({ name }) => name);
+  }
+  return null;
+}
+
+function searchOf(checking: Checking, { path, written }: WrittenFault, fault: Fault | null): FaultSearch | null {
+  const at = [...path, 'search'];
+  const bound = check(checking, faultFields.search, written.search, at);
+  if (bound === undefined || fault === null) return null;
+  const hint = 'a search begins with the fault as it is written, and ends at this bound';
+  if (bound.for !== undefined && bound.pick === undefined) {
+    if (fault.forMs === 0) return complain(checking, at, `${fault.type} happens once, and cannot last longer`, 'search: { pick: all }');
+    if (bound.for <= fault.forMs) return complain(checking, [...at, 'for'], `must be longer than ${formatDuration(fault.forMs)}`, hint);
+    return { grow: 'for', forMsMax: bound.for };
+  }
+  if (bound.pick === undefined || bound.for !== undefined)
+    return complain(checking, at, 'must have either for or pick', '{ for: 2m } is longer each round, { pick: all } on more hosts');
+  if (fault.actor === 'coordinator' || !mayBeMore(bound.pick, fault.pick))
+    return complain(checking, [...at, 'pick'], 'is no more than the fault begins with', hint);
+  return { grow: 'hosts', pickMax: bound.pick };
+}
+
+/** A count and a share can be compared only when the hosts are known. */
+function mayBeMore(last: HostPick, first: HostPick): boolean {
+  if ('count' in last) return 'count' in first ? last.count > first.count : last.count > 1 && first.share < 1;
+  return 'count' in first || last.share > first.share;
+}
+
+function checkLength(checking: Checking, fault: PlannedFault, path: Path, { startMs, loadMs }: { startMs: number; loadMs: number }): void {
+  const isFixed = fault.when.kind === 'at';
+  const tell = (key: string, what: string, ms: number): void => {
+    const message = `${what} at ${formatDuration(ms)}${isFixed ? '' : ' or later'}, but the load ends at ${formatDuration(loadMs)}`;
+    complain(checking, [...path, key], message, 'let the load last longer, with time to see the recovery');
+  };
+  if (startMs >= loadMs) tell(isFixed ? 'at' : 'after', 'begins', startMs);
+  else if (startMs + fault.forMs > loadMs) tell('for', 'ends', startMs + fault.forMs);
+  else if (fault.search?.grow === 'for') {
+    const { forMsMax } = fault.search;
+    let endMs = startMs + forMsMax;
+    for (let roundMs = fault.forMs; roundMs < forMsMax; roundMs *= 2) endMs += roundMs;
+    if (endMs > loadMs) tell('search', 'its last round ends', endMs);
+  }
+}
