@@ -12,6 +12,7 @@ import { decodeText } from '../base/decode-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
 import { durationShape, nameShape, regexShape } from '../plan/option-shapes.ts';
+import { parseSelector } from './meters/exposition.ts';
 
 /** Of each map: its names become tags of series. */
 const NAMES_MAX = 32;
@@ -66,8 +67,20 @@ const peerShape = z.union([
   z.record(nameShape, text),
 ]);
 
+const selectorShape = z.string().transform((given, { issues }) => {
+  const selector = parseSelector(given);
+  if (selector === null) issues.push({ code: 'custom', input: given, message: 'expected NAME or NAME{label="value",other!="value"}' });
+  return selector ?? z.NEVER;
+});
+
+const exporterShape = z.strictObject({
+  url: z.url({ protocol: /^https?$/ }),
+  series: named(selectorShape).refine((series) => Object.keys(series).length > 0, 'name what to take, such as { calls: mixer_calls }'),
+  every: durationShape.prefault('1s'),
+});
+
 const watchShape = z.strictObject({
-  exporters: named(z.strictObject({ url: z.url({ protocol: /^https?$/ }), series: z.array(z.string().min(1)).min(1).max(NAMES_MAX) })),
+  exporters: named(exporterShape),
   logs: named(z.strictObject({ file: path, match: regexShape })),
 });
 

@@ -1,0 +1,75 @@
+// How near the scout's container is to its limits, with cgroups of version 1, 2 or both (cgroups(7)). For each resource
+// that is the nearest cgroup around the scout that has a limit when it starts; without one there is no series. The limit
+// itself is read each time, because a container can be given another while it runs.
+
+import { dirname, join, relative } from 'node:path';
+import { type Kernel, type Meter, shareOf } from './meter.ts';
+import { mountsIn, numberAfter } from './proc-text.ts';
+
+interface Cgroup {
+  readonly isVersion2: boolean;
+  readonly read: (file: string) => string;
+}
+
+/** Version 1 says "no limit" by the largest number that it has. */
+const LIMIT_MAX = 2 ** 62;
+
+const numberIn = (cgroup: Cgroup, file: string): number => Number.parseFloat(cgroup.read(file));
+
+/** The scout's own and those above it, as far as they can be seen from here. */
+function cgroupsAround(kernel: Kernel, controller: string): Cgroup[] {
+  const mounts = mountsIn(kernel.read('/proc/self/mountinfo'));
+  const old = mounts.findLast(({ type, options }) => type === 'cgroup' && options.includes(controller));
+  const mount = old ?? mounts.findLast(({ type }) => type === 'cgroup2');
+  const isVersion2 = old === undefined;
+  const memberships = [...kernel.read('/proc/self/cgroup').matchAll(/^\d+:([^:]*):(.*)$/gm)];
+  const own = memberships.find(([, controllers = '']) => controllers.split(',').includes(isVersion2 ? '' : controller))?.[2];
+  if (mount === undefined || own === undefined) return [];
+  const folders: string[] = [];
+  for (let below = relative(mount.root, own) || '.'; below !== '.' && !below.startsWith('..'); below = dirname(below))
+    folders.push(join(mount.path, below));
+  return [...folders, mount.path].map((folder) => ({ isVersion2, read: (file) => kernel.read(`${folder}/${file}`) }));
+}
+
+const isLimit = (value: number): boolean => value > 0 && value < LIMIT_MAX;
+
+function coresMax(cgroup: Cgroup): number {
+  if (!cgroup.isVersion2) return numberIn(cgroup, 'cpu.cfs_quota_us') / numberIn(cgroup, 'cpu.cfs_period_us');
+  const [quota, period] = cgroup.read('cpu.max').split(' ');
+  return Number(quota) / Number(period);
+}
+
+function processorLimit(kernel: Kernel): Meter | null {
+  const around = cgroupsAround(kernel, 'cpu');
+  const index = around.findIndex((each) => isLimit(coresMax(each)));
+  const cgroup = around[index];
+  if (cgroup === undefined) return null;
+  // Version 1 counts in another controller than it limits.
+  const account = cgroupsAround(kernel, 'cpuacct')[index] ?? cgroup;
+  return ({ level, grown, elapsedMs }) => {
+    const counts = cgroup.read('cpu.stat');
+    const more = (name: string): number => grown(name, numberAfter(counts, `${name} `));
+    const usedMs = cgroup.isVersion2 ? more('usage_usec') / 1e3 : grown('cpuacct', numberIn(account, 'cpuacct.usage')) / 1e6;
+    level('host_cgroup_cpu', shareOf(usedMs, elapsedMs * coresMax(cgroup)));
+    level('host_cgroup_throttled', shareOf(more('nr_throttled'), Math.max(1, more('nr_periods'))));
+  };
+}
+
+function memoryLimit(kernel: Kernel): Meter | null {
+  const bytesMax = (each: Cgroup): number => numberIn(each, each.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
+  const cgroup = cgroupsAround(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
+  if (cgroup === undefined) return null;
+  // The working set, as Docker and Kubernetes show it.
+  const used = cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes';
+  const idle = cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ';
+  return ({ level }) =>
+    level('host_cgroup_memory', shareOf(numberIn(cgroup, used) - numberAfter(cgroup.read('memory.stat'), idle), bytesMax(cgroup)));
+}
+
+function taskLimit(kernel: Kernel): Meter | null {
+  const cgroup = cgroupsAround(kernel, 'pids').find((each) => isLimit(numberIn(each, 'pids.max')));
+  if (cgroup === undefined) return null;
+  return ({ level }) => level('host_cgroup_tasks', shareOf(numberIn(cgroup, 'pids.current'), numberIn(cgroup, 'pids.max')));
+}
+
+export const cgroupMeters = (kernel: Kernel): Meter[] => [processorLimit, memoryLimit, taskLimit].flatMap((open) => open(kernel) ?? []);

@@ -1,0 +1,133 @@
+// The lines that are added to a file, as `tail -F` follows it: by name, through renaming and truncation. Reading is
+// asynchronous, because the disk may be what is broken, and bounded: of a flood the rest is skipped and counted.
+
+import { constants } from 'node:fs';
+import { type FileHandle, open, stat } from 'node:fs/promises';
+import { StringDecoder } from 'node:string_decoder';
+
+export interface TailListener {
+  line(text: string): void;
+  skipped(bytes: number): void;
+}
+
+/** Of one file at one reading. A scout must not add to the trouble of a host whose service shouts. */
+export const READ_BYTES_MAX = 4 * 1024 * 1024;
+const PART_BYTES = 64 * 1024;
+/** Of a longer line only the beginning is looked at. */
+const LINE_LENGTH_MAX = 4096;
+/** So much of what was read last must still be in its place, or the file was emptied and has grown again. */
+const MARK_BYTES = 64;
+
+class OpenLog {
+  readonly file: FileHandle;
+  readonly #listener: TailListener;
+  readonly #decoder = new StringDecoder();
+  #position = 0;
+  #mark: Buffer = Buffer.alloc(0);
+  /** The line that has not ended yet; null when its beginning was not read. */
+  #begun: string | null = '';
+
+  constructor(file: FileHandle, listener: TailListener) {
+    this.file = file;
+    this.#listener = listener;
+  }
+
+  async jumpTo(position: number): Promise<void> {
+    this.#position = position;
+    this.#mark = await this.#readMark();
+    this.#begun = position === 0 || this.#mark.toString().endsWith('\n') ? '' : null;
+    this.#decoder.end();
+  }
+
+  async readOn(): Promise<void> {
+    if (!this.#mark.equals(await this.#readMark())) await this.jumpTo(0);
+    const { size } = await this.file.stat();
+    if (size <= this.#position) return;
+    if (size - this.#position > READ_BYTES_MAX) {
+      this.#listener.skipped(size - this.#position - READ_BYTES_MAX);
+      await this.jumpTo(size - READ_BYTES_MAX);
+    }
+    const part = Buffer.allocUnsafe(Math.min(PART_BYTES, size - this.#position));
+    while (this.#position < size) {
+      const { bytesRead } = await this.file.read(part, 0, part.length, this.#position);
+      if (bytesRead === 0) break;
+      this.#take(part.subarray(0, bytesRead));
+    }
+  }
+
+  #take(bytes: Buffer): void {
+    this.#position += bytes.length;
+    this.#mark = Buffer.concat([this.#mark, bytes.subarray(-MARK_BYTES)]).subarray(-MARK_BYTES);
+    const [rest = '', ...further] = this.#decoder.write(bytes).split('\n');
+    if (this.#begun !== null) this.#begun = (this.#begun + rest).slice(0, LINE_LENGTH_MAX);
+    for (const next of further) {
+      if (this.#begun !== null) this.#listener.line(this.#begun);
+      this.#begun = next.slice(0, LINE_LENGTH_MAX);
+    }
+  }
+
+  async #readMark(): Promise<Buffer> {
+    const length = Math.min(MARK_BYTES, this.#position);
+    const { buffer, bytesRead } = await this.file.read(Buffer.alloc(length), 0, length, this.#position - length);
+    return buffer.subarray(0, bytesRead);
+  }
+}
+
+/** A service goes on writing to a renamed file until it is told. Held for longer, a deleted one would keep its room. */
+const RENAMED_READS = 5;
+
+export class LogTail {
+  readonly #path: string;
+  readonly #listener: TailListener;
+  #current: { readonly log: OpenLog; readonly inode: bigint; readonly changedNs: bigint; readonly size: bigint } | null = null;
+  #renamed: { readonly log: OpenLog; readsLeft: number } | null = null;
+  /** Whether a file that is opened now was made after the first reading, so that all its lines are new. */
+  #isNextNew = false;
+
+  constructor(path: string, listener: TailListener) {
+    this.#path = path;
+    this.#listener = listener;
+  }
+
+  /** Tells what is new since the last call; one call at a time. Rejects while the file cannot be read. */
+  async read(): Promise<void> {
+    const named = await stat(this.#path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error;
+      return null;
+    });
+    if (this.#current !== null && this.#current.inode !== named?.ino) {
+      await this.#closeRenamed();
+      this.#renamed = { log: this.#current.log, readsLeft: RENAMED_READS };
+      this.#current = null;
+    }
+    if (this.#renamed !== null && this.#renamed.readsLeft-- === 0) await this.#closeRenamed();
+    await this.#renamed?.log.readOn();
+    if (named === null) {
+      this.#isNextNew = true;
+      if (this.#renamed === null) throw new Error(`there is no ${this.#path}`);
+      return;
+    }
+    if (!named.isFile()) throw new Error(`${this.#path} is not a file`);
+    if (this.#current?.size === named.size && this.#current.changedNs === named.mtimeNs) return;
+    const log = this.#current?.log ?? (await this.#open(Number(named.size)));
+    this.#current = { log, inode: named.ino, changedNs: named.mtimeNs, size: named.size };
+    await log.readOn();
+  }
+
+  async close(): Promise<void> {
+    await this.#closeRenamed();
+    await this.#current?.log.file.close();
+  }
+
+  async #open(size: number): Promise<OpenLog> {
+    const log = new OpenLog(await open(this.#path, constants.O_RDONLY | constants.O_NONBLOCK), this.#listener);
+    if (!this.#isNextNew) await log.jumpTo(size);
+    this.#isNextNew = true;
+    return log;
+  }
+
+  async #closeRenamed(): Promise<void> {
+    await this.#renamed?.log.file.close();
+    this.#renamed = null;
+  }
+}

@@ -1,0 +1,57 @@
+// Processor, memory and pressure of the whole host. Inside a container these are still the host's, as top shows them
+// there; the container's own limits are cgroup.ts.
+
+import { type Complain, createPlaces, type Kernel, type Meter, shareOf } from './meter.ts';
+import { coresIn, numberAfter, stalledUsIn } from './proc-text.ts';
+
+/** The series of all scouts share the coordinator's bound with those of the load. The busiest is found among all. */
+const CORES_MAX = 32;
+const KIB = 1024;
+
+export function processorMeter(kernel: Kernel, complain: Complain): Meter {
+  const hasPlace = createPlaces('cores', CORES_MAX, complain);
+  return ({ level, grown }) => {
+    const shares: number[] = [];
+    for (const ticks of coresIn(kernel.read('/proc/stat'))) {
+      const { core } = ticks;
+      const busy = grown(`busy ${core}`, ticks.busy);
+      const steal = grown(`steal ${core}`, ticks.steal) || 0;
+      const all = busy + steal + grown(`idle ${core}`, ticks.idle);
+      const share = shareOf(busy, all);
+      if (core === '') {
+        level('host_cpu', share);
+        level('host_cpu_steal', shareOf(steal, all));
+        level('host_cpu_iowait', shareOf(grown('iowait', ticks.iowait) || 0, all));
+      } else if (!Number.isNaN(share)) {
+        shares.push(share);
+        if (hasPlace(core)) level('host_cpu_core', share, { core });
+      }
+    }
+    if (shares.length > 0) level('host_cpu_busiest', Math.max(...shares));
+    level('host_load', Number.parseFloat(kernel.read('/proc/loadavg')));
+  };
+}
+
+export function memoryMeter(kernel: Kernel): Meter {
+  return ({ level, count, grown }) => {
+    const sizes = kernel.read('/proc/meminfo');
+    const bytes = (name: string): number => numberAfter(sizes, `${name}:`) * KIB;
+    level('host_memory', 1 - shareOf(bytes('MemAvailable'), bytes('MemTotal')));
+    level('host_memory_available', bytes('MemAvailable'));
+    level('host_swap', bytes('SwapTotal') - bytes('SwapFree'));
+    const events = kernel.read('/proc/vmstat');
+    const happened = (name: string): number => grown(name, numberAfter(events, `${name} `));
+    count('host_swapped_pages', happened('pswpin') + happened('pswpout'));
+    count('host_oom_kills', happened('oom_kill'));
+  };
+}
+
+/** From the totals: the kernel's own averages are over ten seconds at least, which would blur when a fault began. */
+export function pressureMeter(kernel: Kernel): Meter {
+  const stalledUs = (resource: string): number => stalledUsIn(kernel.read(`/proc/pressure/${resource}`));
+  const resources = ['cpu', 'memory', 'io'].filter((resource) => stalledUs(resource) >= 0);
+  return ({ level, grown, elapsedMs }) => {
+    for (const resource of resources)
+      level('host_pressure', shareOf(grown(`stalled ${resource}`, stalledUs(resource)) / 1000, elapsedMs), { resource });
+  };
+}

@@ -1,0 +1,72 @@
+// All processes of one name of `scout.yaml`, added up. Searching reads a file for each process of the host, so what was
+// found is kept: an end is seen in the same second, and so is the return after it; a further process within five.
+
+import type { FoundProcess } from '../processes.ts';
+import { type Complain, type Kernel, type Meter, sumOf } from './meter.ts';
+import { numberAfter, type ProcessCounts, processIn } from './proc-text.ts';
+
+export interface ProcessMeterInit {
+  readonly name: string;
+  /** Oldest first. */
+  readonly find: () => readonly FoundProcess[];
+  readonly kernel: Kernel;
+  readonly complain: Complain;
+}
+
+interface Living extends FoundProcess {
+  readonly id: string;
+  readonly counts: ProcessCounts;
+}
+
+const SEARCH_EVERY_LOOKS = 5;
+/** Each costs three readings a second. */
+const PROCESSES_MAX = 512;
+/** USER_HZ is 100 wherever Node runs. */
+const MS_PER_TICK = 10;
+
+function livingOf(kernel: Kernel, processes: readonly FoundProcess[]): Living[] {
+  return processes.flatMap(({ pid, startTicks }) => {
+    const counts = processIn(kernel.read(`/proc/${pid}/stat`));
+    return counts?.startTicks === Number(startTicks) ? { pid, startTicks, id: `${pid} ${startTicks}`, counts } : [];
+  });
+}
+
+export function processMeter({ name, find, kernel, complain }: ProcessMeterInit): Meter {
+  const tags = { process: name };
+  let living: Living[] = [];
+  let wasSeen = false;
+  let looks = 0;
+
+  const search = (): Living[] => {
+    const found = find();
+    if (found.length === 0 && !wasSeen) complain(`process ${name}: none is running`);
+    if (found.length > PROCESSES_MAX) complain(`process ${name}: only the oldest ${PROCESSES_MAX} are measured`);
+    return livingOf(kernel, found.slice(0, PROCESSES_MAX));
+  };
+
+  return ({ level, count, grown, elapsedMs }) => {
+    const before = living;
+    living = livingOf(kernel, before);
+    const isMissed = living.length < before.length || (wasSeen && living.length === 0);
+    if (looks++ % SEARCH_EVERY_LOOKS === 0 || isMissed) living = search();
+    const [oldest] = living;
+    level('process_count', living.length, tags);
+    count('process_restarts', wasSeen && oldest !== undefined && before.every(({ id }) => id !== oldest.id) ? 1 : 0, tags);
+    if (oldest === undefined) return;
+    wasSeen = true;
+
+    /** Of those that tell: one may be new, or end just now. */
+    const total = (read: (one: Living) => number): number => {
+      const known = living.map(read).filter(Number.isFinite);
+      return known.length === 0 ? Number.NaN : sumOf(known);
+    };
+    const busyMs = total(({ id, counts }) => grown(`process ${id}`, counts.busyTicks)) * MS_PER_TICK;
+    const bytes = total(({ pid }) => numberAfter(kernel.read(`/proc/${pid}/status`), 'VmRSS:')) * 1024;
+    const threads = total(({ counts }) => counts.threads);
+    const descriptors = total(({ pid }) => kernel.descriptorCount(pid));
+    level('process_cpu', busyMs / elapsedMs, tags);
+    level('process_memory', bytes, tags);
+    level('process_threads', threads, tags);
+    level('process_descriptors', descriptors, tags);
+  };
+}

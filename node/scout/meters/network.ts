@@ -1,0 +1,41 @@
+// Traffic by interface, and what TCP and UDP lost, in the scout's own network namespace. Sockets are the kernel's own
+// counts: the tables of single sockets take seconds to read on a busy server.
+
+import { type Complain, createPlaces, type Kernel, type Meter } from './meter.ts';
+import { interfacesIn, numberAfter, protocolCount } from './proc-text.ts';
+
+const INTERFACES_MAX = 8;
+
+export function interfaceMeter(kernel: Kernel, complain: Complain): Meter {
+  const hasPlace = createPlaces('interfaces in use', INTERFACES_MAX, complain);
+  return ({ level, count, grown, elapsedMs }) => {
+    const busiestFirst = interfacesIn(kernel.read('/proc/net/dev')).sort((a, b) => b.inBytes + b.outBytes - a.inBytes - a.outBytes);
+    for (const { name, inBytes, outBytes, drops } of busiestFirst) {
+      if (inBytes + outBytes === 0 || !hasPlace(name)) continue;
+      const tags = { interface: name };
+      const bps = (bytes: number): number => Math.round((bytes * 8 * 1000) / elapsedMs);
+      level('host_net_in', bps(grown(`in ${name}`, inBytes)), tags);
+      level('host_net_out', bps(grown(`out ${name}`, outBytes)), tags);
+      count('host_net_drops', grown(`drops ${name}`, drops), tags);
+    }
+  };
+}
+
+export function protocolMeter(kernel: Kernel): Meter {
+  const hasIpv6 = kernel.read('/proc/net/snmp6') !== '';
+  return ({ level, count, grown }) => {
+    const counters = kernel.read('/proc/net/snmp');
+    const counters6 = hasIpv6 ? kernel.read('/proc/net/snmp6') : '';
+    // TCP counts both versions of IP together, UDP does not. InErrors has RcvbufErrors in it.
+    const drops6 = numberAfter(counters6, 'Udp6InErrors') + numberAfter(counters6, 'Udp6SndbufErrors') || 0;
+    count('host_udp_drops', grown('udp', protocolCount(counters, 'Udp', 'InErrors', 'SndbufErrors') + drops6));
+    count('host_tcp_retransmits', grown('retransmits', protocolCount(counters, 'Tcp', 'RetransSegs')));
+    count('host_tcp_listen_drops', grown('listen', protocolCount(kernel.read('/proc/net/netstat'), 'TcpExt', 'ListenDrops')));
+
+    const sockets = kernel.read('/proc/net/sockstat') + (hasIpv6 ? kernel.read('/proc/net/sockstat6') : '');
+    const inUse = (name: string): number => numberAfter(sockets, `${name}: inuse`) + (numberAfter(sockets, `${name}6: inuse`) || 0);
+    level('host_sockets', inUse('TCP'), { socket: 'tcp' });
+    level('host_sockets', inUse('UDP'), { socket: 'udp' });
+    level('host_sockets', Number(/ tw (\d+)/.exec(sockets)?.[1]), { socket: 'time-wait' });
+  };
+}
