@@ -5,26 +5,25 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import type { Ticket } from '../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
-import { environmentVariable, forgetVariable } from '../adapters/environment.ts';
+import { environmentVariable } from '../adapters/environment.ts';
 import { NOTICE_VENDORS, type NoticeVendor, watchNotices } from '../adapters/interruption-notice.ts';
 import { err } from '../adapters/terminal.ts';
-import { exitWords, fail, type Problem, type Result } from '../base/errors.ts';
+import type { Problem } from '../base/errors.ts';
 import { words } from '../base/shell-words.ts';
 import type { MachinePrice } from '../report/spending.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { type ArtifactFlags, artifactOptions, openChosenStore, storeProblems } from './parts/artifact-store.ts';
-import { type ComposedNode, composeNode } from './parts/compose-node.ts';
+import { composeNode } from './parts/compose-node.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
+import { readTicket, watchJoining } from './parts/joining.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, consoleWords, openNodeConsole } from './parts/node-console.ts';
 import { labelOption, machineCores, usdArgument, workersFor, workersOption } from './parts/node-options.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
-import { programVersion, SOURCES } from './parts/program-version.ts';
+import { programVersion } from './parts/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from './parts/signals.ts';
-import { ticketIn } from './parts/ticket-in.ts';
 
 interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   data?: string;
@@ -42,17 +41,6 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   asSeed?: true;
   spare?: true;
   withParent?: true;
-}
-
-function readTicket(argument: string | undefined): Result<Ticket> {
-  const given = argument ?? environmentVariable('QUILT_TICKET');
-  // Workers, and the programs that they start for a scenario, have no business with the swarm's key.
-  forgetVariable('QUILT_TICKET');
-  if (given === undefined) {
-    const hint = 'quilt-swarm join TICKET, or join @FILE, or QUILT_TICKET in the environment';
-    return fail({ code: 'QUILT_TICKET_MISSING', message: 'which swarm? A ticket is needed', hint });
-  }
-  return ticketIn(given);
 }
 
 /** Of the time that a notice leaves, for handing over what the endpoints leave behind: last windows, evidence. */
@@ -79,10 +67,8 @@ function sayUnstored(problems: readonly Problem[]): void {
 async function joinSwarm(argument: string | undefined, options: JoinOptions): Promise<void> {
   const wrong = consoleProblems(options);
   if (wrong.length > 0) return finishWithProblems(wrong);
-  const ticket = readTicket(argument);
+  const ticket = readTicket(argument, 'join');
   if (!ticket.ok) return finishWithProblems(ticket.problems);
-  const other = otherProgram(ticket.value.program);
-  if (other !== null) return finishWithProblems([other]);
   const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, joinWithinMs, seeds } = ticket.value;
   // A folder for each process: a machine may run several nodes of one swarm. --data makes a restarted node come back as
   // itself.
@@ -130,65 +116,16 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   const { exit, message } = await exited;
   stopNotices();
   await closeConsole();
-  const problem = watch.stop();
-  err(`left: ${problem === null ? message : `no seed of the swarm was ever reached: ${problem.message}`} (${exitWords(exit)})`);
+  watch.sayLeft({ exit, message });
   const reportFolder = join(dataFolder, 'report');
   if (existsSync(join(reportFolder, RUN_FILES.summary))) err(`report: ${words('quilt-swarm', 'report', reportFolder)}`);
   finish(exit);
-}
-
-/**
- * Nodes of a run compute the same plan each by itself, so they must be the same program. Who runs sources is told, and
- * trusted.
- */
-function otherProgram(wanted: string): Problem | null {
-  const own = programVersion();
-  if (own === wanted) return null;
-  const message = `this program is ${own}, and the swarm runs ${wanted}`;
-  if (own.endsWith(SOURCES) || wanted.endsWith(SOURCES)) {
-    err(`${message}: they must be of the same sources`);
-    return null;
-  }
-  return {
-    code: 'QUILT_PROGRAM_OTHER',
-    message,
-    hint: 'nodes of a run must be the same build: take the one that the seed runs (quilt-swarm bundle packs it)',
-  };
 }
 
 /** Prices travel with the machine: whatever node coordinates can then add them up. */
 function priceOf({ usdPerHour, usdPerGb, paidSince }: JoinOptions): MachinePrice | null {
   if (usdPerHour === undefined && usdPerGb === undefined) return null;
   return { usdPerHour: usdPerHour ?? 0, usdPerGB: usdPerGb ?? 0, paidSinceWallMs: paidSince ?? wallNowMs() };
-}
-
-const WATCH_MS = 500;
-
-/**
- * Says when the swarm is reached, and until then why it is not: a wrong key or a dead seed looks like patience
- * otherwise.
- */
-function watchJoining({ seedState }: ComposedNode, swarmId: string): { stop(): Problem | null } {
-  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  let said = '';
-  let isJoined = false;
-  let cancel = (): void => {};
-  const look = (): void => {
-    const { connected, problem } = seedState();
-    isJoined ||= connected;
-    if (isJoined) return err(`connected to swarm ${swarmId}`);
-    if (problem !== null && problem.message !== said)
-      err(`not connected yet: ${problem.message}  (${problem.hint ?? 'it is tried again'})`);
-    said = problem?.message ?? said;
-    cancel = clock.after(WATCH_MS, look);
-  };
-  look();
-  return {
-    stop() {
-      cancel();
-      return isJoined ? null : seedState().problem;
-    },
-  };
 }
 
 export function command(): Command {

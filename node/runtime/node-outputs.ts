@@ -6,16 +6,19 @@
 import { addNumber, createNumberSet, type NumberSet } from '../base/number-set.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
-import type { NodeState } from '../core/state.ts';
+import { firstManifest, type NodeState } from '../core/state.ts';
+import { nodeName } from '../core/view.ts';
 import type { NodeOutput, OpenNodeOutput, OpenRunOutput, RunOutput } from '../outputs/output.ts';
 import type { Scrape } from '../outputs/scrape.ts';
 import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
+import { absorbHostWindow, HOST_DECLARATIONS } from '../report/host-families.ts';
+import { HOST_METRICS } from '../report/host-metrics.ts';
 import { absorbWindow, createFamilies, type Family } from '../report/metric-families.ts';
 import type { MetricSnapshot, MetricSource } from '../report/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../report/stats-types.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
-import { type EventNote, nodeName } from './node-names.ts';
+import type { EventNote } from './node-names.ts';
 import type { StatusView } from './node-status.ts';
 import { statusFamilies } from './status-families.ts';
 
@@ -117,7 +120,7 @@ class Running implements NodeOutputs {
     return {
       families: this.#allFamilies(),
       source: sourceOf(self, nodeName(this.#components.state, self), capabilities.labels),
-      run: this.#components.run()?.manifest.runId ?? '',
+      run: (this.#isScout() ? firstManifest(this.#components.state) : this.#components.run())?.manifest.runId ?? '',
       version,
       startWallMs: this.#startWallMs,
       wallMs: this.#clock.wallMs(),
@@ -130,15 +133,25 @@ class Running implements NodeOutputs {
     return [...families.values(), ...statusFamilies(this.#components.status()).filter(({ name }) => !families.has(name))];
   }
 
+  /** It knows the manifest, and never the scenario. */
+  #isScout(): boolean {
+    return this.#config.role === 'scout';
+  }
+
   #declared(): ReadonlyMap<string, MetricDeclaration> {
+    if (this.#isScout()) return HOST_DECLARATIONS;
     const run = this.#components.run();
     if (run === null) return new Map();
-    this.#declarations ??= new Map([...run.types.flatMap(({ metrics }) => metrics), ...BUILTIN_METRICS].map((each) => [each.name, each]));
+    this.#declarations ??= new Map(
+      [...HOST_METRICS, ...run.types.flatMap(({ metrics }) => metrics), ...BUILTIN_METRICS].map((each) => [each.name, each]),
+    );
     return this.#declarations;
   }
 
   own(window: Window): void {
-    if (!this.#isFinished) absorbWindow(this.#families, window);
+    if (this.#isFinished) return;
+    if (this.#isScout()) absorbHostWindow(this.#families, window);
+    else absorbWindow(this.#families, window);
   }
 
   merged(node: NodeId, window: Window): void {

@@ -22,7 +22,7 @@ import { type ControlServer, serveControl, socketPathOf } from '../../runtime/co
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
-import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
+import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-contract.ts';
 import type { OutputsChoice } from '../../runtime/node-outputs.ts';
 import { startNode } from '../../runtime/node-process.ts';
 import { endpointTypeNames } from '../../runtime/registry.ts';
@@ -79,6 +79,8 @@ export interface ComposeInit {
   readonly extrasFolder?: string | null | undefined;
   readonly artifacts?: ArtifactsChoice;
   readonly outputs?: OutputsChoice | undefined;
+  /** Of a scout: what measures its host, and what breaks it. */
+  readonly host?: Required<Pick<NodeProcessInit, 'ownSeries' | 'scout'>>;
 }
 
 export interface ComposedNode {
@@ -223,6 +225,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     ownSeries: init.price === null ? () => [] : createSpendMeter({ price: init.price, wallNowMs, sentBytes: readSentBytes }),
     artifacts: init.artifacts,
     outputs: init.outputs,
+    ...init.host,
   });
   handlers.bind(node.handlers);
   const control = await openControl(dataFolder, node);
