@@ -6,7 +6,7 @@ import { assignmentOf, chainOf, coordinatorIn, electorateOf } from './chain.ts';
 import type { Effects } from './events.ts';
 import { absorb, refKey } from './facts.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
-import type { Entry, EntryBodies, EntryDraft, EntryKind, NodeId } from './messages.ts';
+import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isWordEntry, type NodeId } from './messages.ts';
 import { countRefused, type NodeState } from './state.ts';
 import { noteProgress } from './sync.ts';
 
@@ -28,6 +28,7 @@ const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
   'manifest',
   'stop',
   'scale',
+  'fault',
 ]);
 
 /** Who is there to exchange logs with. */
@@ -55,8 +56,9 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
   effects.persist.push(entry);
   noteProgress(state, self, null);
   refreshDerived(state);
-  if (GOSSIPED.has(kind)) gossip(effects, entry);
   const coordinator = state.coordinator?.node;
+  // Hundreds of nodes may answer one cue, and only the coordinator waits for that.
+  if (GOSSIPED.has(kind) && (coordinator === self || !isWordEntry(entry))) gossip(effects, entry);
   if (coordinator !== undefined && coordinator !== self && FOR_COORDINATOR.has(kind)) sendEntries(effects, coordinator, [entry]);
   return entry;
 }

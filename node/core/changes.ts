@@ -118,8 +118,6 @@ function reportDown(state: NodeState, effects: Effects): void {
   for (const node of before) if (!chain.down.has(node)) effects.report.push({ event: 'back', node });
 }
 
-const FAULT_TEXT_MAX = 200;
-
 function reportOrders(state: NodeState, effects: Effects): void {
   const { told, facts, chain } = state;
   const runId = chain.manifest?.runId;
@@ -135,9 +133,6 @@ function reportOrders(state: NodeState, effects: Effects): void {
       const { group, factor, atMs } = order.scale;
       const agoMs = sinceT0Ms === null ? 0 : Math.round(sinceT0Ms - atMs);
       effects.report.push({ event: 'scaled', group, factor, fromMs: atMs, agoMs });
-    }
-    if (order.order === 'fault') {
-      effects.report.push({ event: 'fault-ordered', text: JSON.stringify(order.fault ?? null).slice(0, FAULT_TEXT_MAX) });
     }
   }
 }

@@ -7,10 +7,12 @@ import type { Effects } from './events.ts';
 import { goneNodes, resign } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import { meetingsOf, stopShards } from './owned.ts';
-import { type NodeState, type OwnerState, ordersOf } from './state.ts';
+import { type NodeState, ordersOf } from './state.ts';
 
-const isBusy = (owner: OwnerState): boolean =>
-  owner.leaving.size > 0 || [...owner.owned.values()].some((shard) => shard.stage === 'running' || shard.stage === 'stopping');
+const isBusy = ({ owner, isBreaking }: NodeState): boolean =>
+  isBreaking ||
+  owner.leaving.size > 0 ||
+  [...owner.owned.values()].some((shard) => shard.stage === 'running' || shard.stage === 'stopping');
 
 /** After its last word a node lingers this long, so that the word gets out. */
 export const LINGER_MS = 400;
@@ -27,7 +29,7 @@ export function drain(state: NodeState, effects: Effects): void {
     graceMs,
     `draining: ${chain.endReason}`,
   );
-  if (isBusy(owner)) return;
+  if (isBusy(state)) return;
   const { facts, torndown } = meetingsIn(state);
   let waiting = false;
   for (const shard of owner.owned.values()) {
@@ -60,7 +62,7 @@ function isTaken(state: NodeState): boolean {
   const successor = isStaying ? coordinator.term : null;
   const keepsMore = chain.phase !== 'sealed' && [...goneNodes(state)].some((node) => node !== config.self && (held.get(node) ?? 0) > 0);
   if (keepsMore && owner.custodyTakenTerm !== successor) return false;
-  if (config.role !== 'load') return true;
+  if (config.role === 'witness') return true;
   return owner.windowsAckedTerm === successor && owner.doneWritten && owner.windowsAcked >= owner.windowLast;
 }
 
@@ -75,7 +77,7 @@ export function leave(state: NodeState, effects: Effects): void {
     Math.min(state.plan?.gracefulStopMs ?? 0, state.departure?.graceMsMax ?? Number.POSITIVE_INFINITY),
     reason,
   );
-  if (isBusy(owner)) return;
+  if (isBusy(state)) return;
   if (state.leave === 'wanted') {
     const claims = [...owner.owned.values()].filter((shard) => shard.stage !== 'finished').map((shard) => shard.claim);
     append(state, effects, 'release', { claims, reason });

@@ -55,6 +55,12 @@ export type NodeEvent =
   | { readonly type: 'window-closed'; readonly nowMs: number; readonly window: WindowFrame }
   /** An order from this machine's operator (control socket), or one that a peer forwarded. */
   | { readonly type: 'order'; readonly nowMs: number; readonly order: SignedOrder }
+  /** What this node has to say about faults, for the log (goblin/words.ts). */
+  | { readonly type: 'word'; readonly nowMs: number; readonly word: unknown }
+  /** What the load waits for beside claims and meetings; null = nothing any more. */
+  | { readonly type: 'hold'; readonly nowMs: number; readonly why: string | null }
+  /** Whether a fault of this node's is still to be healed. */
+  | { readonly type: 'breaking'; readonly nowMs: number; readonly isBreaking: boolean }
   /** Coordinator only: merged statistics crossed a threshold with abortOnFail, or a scenario asked to abort. */
   | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
   /** Coordinator only: answer to start 'judge'. */
@@ -158,7 +164,6 @@ export type Report =
   | { readonly event: 'clock-jumped'; readonly byMs: number }
   /** `fromMs` from T0 on, which was `agoMs` ago. */
   | { readonly event: 'scaled'; readonly group: string; readonly factor: number; readonly fromMs: number; readonly agoMs: number }
-  | { readonly event: 'fault-ordered'; readonly text: string }
   | { readonly event: 'problem'; readonly message: string };
 
 export interface Effects {

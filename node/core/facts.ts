@@ -3,7 +3,7 @@
 // update. Who may say what is judged later, from the complete picture (chain.ts): an entry that does not count stays in
 // the log and is ignored by everybody alike.
 
-import type { DecisionRef, Entry, EntryBodies, EntryOf, NodeId, SignedOrder } from './messages.ts';
+import { type DecisionRef, type Entry, type EntryBodies, type EntryOf, isWordEntry, type NodeId, type SignedOrder } from './messages.ts';
 
 /** Entries of kinds that a coordinator uses to decide; only those on the effective chain count. */
 export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'phase'>;
@@ -28,6 +28,8 @@ export interface Facts {
   readonly done: Map<NodeId, EntryBodies['done']>;
   /** Orders whose operator signature holds, in (lamport, author, seq) order. */
   readonly orders: { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedOrder }[];
+  /** What nodes said about faults, in any order: whose word counts is for goblin/book.ts to say. */
+  readonly words: EntryOf<'fault'>[];
   /** Nodes that gave their claims back in order to leave. */
   readonly leaving: Set<NodeId>;
   readonly byes: Set<NodeId>;
@@ -48,6 +50,7 @@ export const createFacts = (): Facts => ({
   ready: new Map(),
   done: new Map(),
   orders: [],
+  words: [],
   leaving: new Set(),
   byes: new Set(),
   version: 0,
@@ -153,6 +156,8 @@ export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder)
     case 'bye':
       facts.byes.add(entry.author);
       return;
+    case 'fault':
+      return isWordEntry(entry) ? void facts.words.push(entry) : absorbOrder(facts, entry, isOrder);
     default:
       return absorbOrder(facts, entry, isOrder);
   }

@@ -86,7 +86,8 @@ function localLimits(state: NodeState): void {
   const wallMs = chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY;
   if (nowMs - state.manifestSeenMs > wallMs + hardLimitMs(state))
     leaveWith(state, 'budgetReached', 'the limit of the run has passed', nowMs);
-  if (chain.phase === 'draining' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
+  // A scout does not know the plan, and so not how long a drain may take.
+  if (chain.phase === 'draining' && config.role !== 'scout' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
     const exit = EXIT_OF_REASON[chain.endReason ?? 'quorum-lost'];
     leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, 'the run was drained but nobody sealed it', nowMs);
   }

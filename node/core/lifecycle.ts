@@ -185,7 +185,7 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
   if (assignment.unplaceable.length > 0) return { reason: 'unplaceable', message: misfitText(state, plan, assignment.unplaceable) };
   const tip = decisiveTip(state);
   if (tip === null) return 'waiting';
-  let waiting = meetingsIn(state).facts.size < plan.meetingCount;
+  let waiting = state.hold !== null || meetingsIn(state).facts.size < plan.meetingCount;
   const key = refKey(tip);
   for (const node of liveLoadNodes(state)) {
     const problem = state.facts.ready.get(node)?.get(key);
@@ -215,7 +215,8 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
-    end(state, effects, leader, 'setup-failed', `not everything was ready within ${Math.round(manifest.setupMsMax / 1000)} s`);
+    const why = state.hold === null ? '' : `: ${state.hold}`;
+    end(state, effects, leader, 'setup-failed', `not everything was ready within ${Math.round(manifest.setupMsMax / 1000)} s${why}`);
   }
 }
 
@@ -305,7 +306,7 @@ function windowsMissing(state: NodeState, leader: LeaderState): { node: NodeId; 
   const late = state.nowMs - leader.drainSinceMs > waitMs;
   const missing: { node: NodeId; from: number; to: number | null }[] = [];
   for (const member of state.chain.roster.values()) {
-    if (member.role !== 'load') continue;
+    if (member.role === 'witness') continue;
     const held = state.held.get(member.node) ?? 0;
     const done = state.facts.done.get(member.node);
     const gone = state.chain.down.has(member.node) || state.facts.byes.has(member.node);

@@ -15,7 +15,7 @@ export type EntryHash = string;
 
 /**
  * What a node is in the run for. Load nodes claim shards. Witnesses (seeds) claim none, and vote. Scouts stand inside the
- * system under test: they claim none either, and vote only when they are asked to. On the wire: wire/node-role.ts.
+ * system under test: they claim none either, have windows, and never vote. On the wire: wire/node-role.ts.
  */
 export type NodeRole = 'load' | 'witness' | 'scout';
 
@@ -80,6 +80,16 @@ export interface SignedOrder {
   readonly order: Order;
   readonly signature: Uint8Array;
 }
+
+/**
+ * What a node itself says about faults travels as a `fault` order with a signature of zeros. So it fits version 1, where
+ * an order that the operator did not sign is passed on and changes nothing.
+ */
+export const asWord = (runId: string, fault: unknown): SignedOrder => ({
+  order: { order: 'fault', runId, fault },
+  signature: new Uint8Array(64),
+});
+export const isWordEntry = (entry: Entry): boolean => entry.kind === 'fault' && entry.body.signature.every((byte) => byte === 0);
 
 /** Phases in the order they are passed; 'forming' is the absence of a roster. */
 export const PHASES = ['forming', 'claiming', 'running', 'draining', 'sealed'] as const;

@@ -19,7 +19,7 @@ import { forgive, guardTick } from './guards.ts';
 import { acceptWindows, goneNodes, leaderTick, onPulse } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
-import type { Gossip, Message, NodeId, SignedOrder } from './messages.ts';
+import { asWord, type Gossip, type Message, type NodeId, type SignedOrder } from './messages.ts';
 import { createOwner, lapseIfDue } from './owned.ts';
 import { onLocal, ownerTick } from './owner.ts';
 import { onPulseAck, pulseNow, pulseTick } from './pulse.ts';
@@ -81,6 +81,8 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     plan: null,
     planRequestedHash: '',
     planFailed: null,
+    hold: null,
+    isBreaking: false,
     bootedMs: nowMs,
     manifestSeenMs: Number.POSITIVE_INFINITY,
     drainingSinceMs: Number.POSITIVE_INFINITY,
@@ -219,6 +221,15 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       return;
     case 'order':
       return onOrder(state, effects, event.order);
+    case 'word':
+      append(state, effects, 'fault', asWord(state.chain.manifest?.runId ?? '', event.word));
+      return;
+    case 'hold':
+      state.hold = event.why;
+      return;
+    case 'breaking':
+      state.isBreaking = event.isBreaking;
+      return;
     case 'abort-wanted':
       if (state.leader !== null) state.leader.abort = { reason: event.reason, message: event.message };
       return;
@@ -279,7 +290,7 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   const reviewMs = lifecycleTick(state, effects);
   reportChanges(state, effects);
   const pulseMs = pulseTick(state, effects);
-  if (state.config.role === 'load') ownerTick(state, effects);
+  if (state.config.role !== 'witness') ownerTick(state, effects);
   else if (state.leave === 'wanted' || state.leave === 'released') leave(state, effects);
   const syncMs = syncTick(state, effects);
   const guardMs = guardTick(state, effects);

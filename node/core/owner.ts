@@ -201,7 +201,7 @@ function stopVoidStart(state: NodeState, effects: Effects): void {
   stopShards(state, effects, running, 0, 'another coordinator starts the run');
 }
 
-/** Periodic part for nodes that claim load. */
+/** Periodic part for nodes that have windows. A scout owns nothing, and drains like the others. */
 export function ownerTick(state: NodeState, effects: Effects): void {
   const { phase } = state.chain;
   if (state.leave !== 'no') return leave(state, effects);

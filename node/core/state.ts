@@ -233,6 +233,10 @@ export interface NodeState {
   plan: Plan | null;
   planRequestedHash: string;
   planFailed: string | null;
+  /** Why the load may not start although all is claimed: scouts are missing. */
+  hold: string | null;
+  /** A node is not done before it has said how its faults ended. */
+  isBreaking: boolean;
   readonly bootedMs: number;
   manifestSeenMs: number;
   drainingSinceMs: number;

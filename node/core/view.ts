@@ -27,6 +27,20 @@ export function isActing(state: NodeState, nowMs: number): boolean {
   return acting;
 }
 
+const ID_TAIL_LENGTH = 6;
+
+/** For people: what --label name=... said, a scout's host, else the end of the id, which is where PeerIds differ. */
+export function nodeName(state: NodeState, node: NodeId): string {
+  const hello = state.facts.hellos.get(node)?.body;
+  const { name, host } = hello?.capabilities.labels ?? {};
+  return name ?? (hello?.role === 'scout' ? host : undefined) ?? node.slice(-ID_TAIL_LENGTH);
+}
+
+/** Whether the voters that are up have a majority without this node. */
+export function isDispensable({ chain, electorate, config }: NodeState): boolean {
+  return [...chain.voters].filter((node) => node !== config.self && !chain.down.has(node)).length >= electorate.quorum;
+}
+
 export const phaseOf = (state: NodeState): Phase => state.chain.phase;
 export const manifestOf = (state: NodeState): Manifest | null => state.chain.manifest;
 

@@ -3,12 +3,12 @@
 // know the same. What a fault does to a host is node/faults; who keeps it from lasting is node/scout.
 
 import type { NodeId } from '../core/messages.ts';
-import type { Fault, Labels } from '../plan/fault-types.ts';
+import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
 
 /** In the field `fault` of an operator's order. */
 export type FaultOrder =
-  /** Given with the manifest, for each fault of the scenario. The bounds are those of its search. */
-  | { readonly do: 'permit'; readonly fault: Fault; readonly roundsMax: number }
+  /** Given with the manifest, for each fault of the scenario. */
+  | { readonly do: 'permit'; readonly fault: Fault; readonly search: FaultSearch | null }
   /** Now, whatever the steady state is: a fault of the scenario by its name, or a new one. `id` is random. */
   | { readonly do: 'break'; readonly id: string; readonly fault: string | Fault }
   /** Ends what has been cued so far: the faults of this name, or all. */

@@ -8,10 +8,10 @@ import { highestNumber } from '../base/number-set.ts';
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId, WindowFrame } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
+import { nodeName } from '../core/view.ts';
 import { type Aggregate, absorb, createAggregate, hasStaleClaims, hasWindow } from '../report/aggregate.ts';
 import { boardView } from '../report/board-view.ts';
 import { createBreaches, noteBreaches, noteFound } from '../report/breaches.ts';
-import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
 import { STILL_MS_MIN, stoodStill } from '../report/mishaps.ts';
 import type { Note } from '../report/notes.ts';
 import { latencyMetrics, type PlaceLatency, type PlaceRules, placeLatencies, placeMetrics } from '../report/places.ts';
@@ -27,9 +27,9 @@ import { formatMeasured, formatUsd } from '../report/units.ts';
 import { decodeWindow } from '../report/window-codec.ts';
 import { isClaimWinner } from './claim-winner.ts';
 import type { RuntimeClock, RuntimeLog, RuntimeStore } from './components.ts';
-import type { LoadedRun } from './load-run.ts';
+import { type LoadedRun, metricsOf } from './load-run.ts';
 import type { EventDraft } from './loop.ts';
-import { type EventNote, nodeName } from './node-names.ts';
+import type { EventNote } from './node-names.ts';
 import { boardFacts, plannedOf, summaryFacts } from './run-facts.ts';
 import { RUN_FILES, type RunFolder } from './run-folder.ts';
 
@@ -201,7 +201,7 @@ class Collecting implements Collector {
     const { t0SwarmMs } = this.#init.state.chain;
     // As far as windows have come: seconds of which nothing is known yet would lower every rate.
     const elapsedMs = t0SwarmMs === null ? 0 : Math.max(0, this.#aggregate.newestStartMs + WINDOW_MS - t0SwarmMs);
-    return { elapsedMs, metrics: [...run.types.flatMap(({ metrics }) => metrics), ...BUILTIN_METRICS] };
+    return { elapsedMs, metrics: metricsOf(run) };
   }
 
   #spending({ manifest }: LoadedRun): Spending | null {

@@ -9,7 +9,9 @@ import type { Manifest, NodeId } from '../core/messages.ts';
 import { makePlan, withoutRows } from '../plan/plan.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
-import type { TypeMetrics } from '../report/stats-types.ts';
+import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
+import { HOST_METRICS } from '../report/host-metrics.ts';
+import type { MetricDeclaration, TypeMetrics } from '../report/stats-types.ts';
 import type { Blobs } from './blobs.ts';
 import { type Bundle, decodeBundle, unpackBundle } from './bundle.ts';
 import type { RuntimeClock } from './components.ts';
@@ -24,6 +26,13 @@ export interface LoadedRun {
   readonly plan: Plan;
   readonly types: readonly TypeMetrics[];
 }
+
+/** What thresholds can ask for while the load runs. */
+export const metricsOf = ({ types }: LoadedRun): MetricDeclaration[] => [
+  ...types.flatMap(({ metrics }) => metrics),
+  ...BUILTIN_METRICS,
+  ...HOST_METRICS,
+];
 
 /** The parser with what it asks of this machine (commands/parts/read-scenario.ts). */
 export type ReadScenario = (source: {

@@ -19,6 +19,8 @@ export interface LoopInit {
   readonly wakeAtMs: () => number;
   /** Resolves when every effect is handed over (own entries synced, messages queued). */
   readonly perform: (effects: Effects) => Promise<void>;
+  /** Left out: TICK_MS_MAX. */
+  readonly tickMsMax?: number | undefined;
   readonly onFault: (error: unknown) => void;
 }
 
@@ -27,6 +29,8 @@ export interface Loop {
   readonly push: (event: EventDraft) => boolean;
   readonly dropped: () => number;
   readonly waiting: () => number;
+  /** Steps nothing for so long, and hears nobody: as if the process stood still. */
+  readonly standStill: (forMs: number) => void;
   readonly stop: () => void;
 }
 
@@ -47,11 +51,12 @@ const JUMP_MS_MIN = 500;
 const isDroppable = (event: EventDraft): boolean => event.type === 'gossip' || event.type === 'message';
 
 export function createLoop(init: LoopInit): Loop {
-  const { clock } = init;
+  const { clock, tickMsMax = TICK_MS_MAX } = init;
   let inbox: EventDraft[] = [];
   let droppedCount = 0;
   let isPumping = false;
   let isStopped = false;
+  let isStill = false;
   let tickedAtMs = clock.nowMs();
   let cancelTick: () => void = () => {};
   let wallStepMs = clock.wallMs() - clock.nowMs();
@@ -78,7 +83,7 @@ export function createLoop(init: LoopInit): Loop {
 
   const scheduleTick = (): void => {
     cancelTick();
-    const waitMs = Math.min(TICK_MS_MAX, Math.max(TICK_MS_MIN, init.wakeAtMs() - clock.nowMs()));
+    const waitMs = Math.min(tickMsMax, Math.max(TICK_MS_MIN, init.wakeAtMs() - clock.nowMs()));
     cancelTick = clock.after(waitMs, () => {
       noteClockJump();
       inbox.push({ type: 'tick' });
@@ -93,7 +98,7 @@ export function createLoop(init: LoopInit): Loop {
   };
 
   /** Under a flood the timer's tick would wait behind the flood, and leases with it. */
-  const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > TICK_MS_MAX;
+  const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > tickMsMax;
 
   const drain = async (): Promise<void> => {
     let stepped = 0;
@@ -109,7 +114,7 @@ export function createLoop(init: LoopInit): Loop {
   };
 
   const pump = (): void => {
-    if (isPumping || isStopped) return;
+    if (isPumping || isStopped || isStill) return;
     isPumping = true;
     drain()
       .catch(fault)
@@ -122,7 +127,7 @@ export function createLoop(init: LoopInit): Loop {
   scheduleTick();
   return {
     push(event) {
-      if (isStopped) return false;
+      if (isStopped || (isStill && isDroppable(event))) return false;
       if (inbox.length >= INBOX_MAX && isDroppable(event)) {
         droppedCount++;
         return false;
@@ -133,6 +138,13 @@ export function createLoop(init: LoopInit): Loop {
     },
     dropped: () => droppedCount,
     waiting: () => inbox.length,
+    standStill(forMs) {
+      isStill = true;
+      clock.after(forMs, () => {
+        isStill = false;
+        pump();
+      });
+    },
     stop,
   };
 }

@@ -1,9 +1,7 @@
-// Names of nodes for people: what --label name=... said, else the end of the id, which is where PeerIds differ. And the
-// core's reports as sentences.
+// The core's reports as sentences, with the names that people know nodes by.
 
 import type { Report } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
-import type { NodeState } from '../core/state.ts';
 import type { Note, SpanMark } from '../report/notes.ts';
 import { orderText } from '../report/order-words.ts';
 import { plural } from '../report/units.ts';
@@ -12,13 +10,6 @@ export interface EventNote extends Note {
   readonly atSwarmMs: number;
   /** Counts this node's notes, from 1. */
   readonly number: number;
-}
-
-const ID_TAIL_LENGTH = 6;
-
-export function nodeName(state: NodeState, node: NodeId): string {
-  const name = state.facts.hellos.get(node)?.body.capabilities.labels.name;
-  return name ?? node.slice(-ID_TAIL_LENGTH);
 }
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
@@ -128,8 +119,6 @@ export function noteOf(report: Report, name: (node: NodeId) => string, self: Nod
     }
     case 'scaled':
       return scaledNote(report);
-    case 'fault-ordered':
-      return { kind: 'fault', level: 'warning', text: `order: fault ${report.text}` };
     case 'problem':
       return { kind: 'trouble', level: 'error', text: report.message };
   }

@@ -9,25 +9,29 @@ import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
-import { meetingFactsOf } from '../core/view.ts';
+import { isDispensable, meetingFactsOf, nodeName } from '../core/view.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
 import type { Note } from '../report/notes.ts';
 import { blobsFolderOf, createBlobs } from './blobs.ts';
+import { createCallerHands } from './caller-hands.ts';
 import { type Collector, createCollector, type RunReport } from './collector.ts';
+import type { LogFields } from './components.ts';
 import { type ControlAnswer, type ControlRequest, parseControlRequest } from './control.ts';
 import { createHealthMonitor } from './health.ts';
 import { inTurn } from './in-turn.ts';
 import { createInbound } from './inbound.ts';
-import { type LoadedRun, loadRun } from './load-run.ts';
+import { type LoadedRun, loadRun, metricsOf } from './load-run.ts';
 import { createLoop, type EventDraft, type Loop } from './loop.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
-import { nodeName, noteOf } from './node-names.ts';
+import { NodeGoblin } from './node-goblin.ts';
+import { noteOf } from './node-names.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
 import { answerControl, type StatusView, statusOf } from './node-status.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform.ts';
 import { type FilePart, fetchFiles, LEND_MS_MAX, Lender, readFilePart } from './run-files.ts';
+import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
 import { createWorkerPool, type WorkerPool } from './workers.ts';
@@ -36,6 +40,8 @@ import { createWorkerPool, type WorkerPool } from './workers.ts';
 const WALL_SLACK_MS = 120_000;
 /** 'now' means now: seconds, also when the disk or the mesh hangs. */
 const LEAVE_MS_MAX = 5_000;
+/** A scout has no load to stop on time, and each waking is paid by a host under test. */
+const SCOUT_TICK_MS_MAX = 250;
 
 /** Why a run ended, for a node that leaves without a sealed verdict. */
 const END_REASON_OF: Partial<Record<ExitName, EndReason>> = {
@@ -56,6 +62,7 @@ class Running {
   readonly #state: NodeState;
   readonly #loop: Loop;
   readonly #collector: Collector;
+  readonly #goblin: NodeGoblin;
   readonly #health;
   readonly #windows;
   readonly #inbound;
@@ -99,6 +106,7 @@ class Running {
       step: (event) => step(this.#state, event),
       wakeAtMs: () => this.#state.wakeAtMs,
       perform,
+      tickMsMax: config.role === 'scout' ? SCOUT_TICK_MS_MAX : undefined,
       onFault: (error) => this.#onFault(error),
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, push: (event) => this.#loop.push(event) });
@@ -129,7 +137,10 @@ class Running {
       runFolder: init.runFolder,
       state: this.#state,
       run,
-      onMerged: (node, window) => this.#outputs?.merged(node, window),
+      onMerged: (node, window) => {
+        this.#outputs?.merged(node, window);
+        this.#goblin.window(node, window);
+      },
       notes: this.#notes.notes,
       lostAtMs: this.#lostAtMs,
       version: config.version,
@@ -139,7 +150,29 @@ class Running {
       emit: (event) => this.#push(event),
     });
     this.#artifacts = createNodeArtifacts(init, note);
+    this.#goblin = this.#createGoblin();
     init.runFolder.appendEntries(init.restored.entries);
+  }
+
+  #createGoblin(): NodeGoblin {
+    const { clock, scout } = this.#init;
+    const hands =
+      scout?.hands ??
+      createSwarmHands({
+        clock,
+        callers: createCallerHands({ clock, pool: () => this.#pool, scenario: () => this.#run?.scenario ?? null }),
+        isDispensable: () => isDispensable(this.#state),
+        vanish: (fault) => this.#end({ exit: 'stoppedByOperator', message: `lost on purpose, by the fault ${fault}` }),
+        standStill: (forMs) => this.#loop.standStill(forMs),
+      });
+    return new NodeGoblin({
+      clock,
+      state: this.#state,
+      hands,
+      addresses: scout?.addresses ?? [],
+      emit: (event) => this.#push(event),
+      note: (note) => this.#note(note),
+    });
   }
 
   handle(): NodeProcess {
@@ -172,7 +205,8 @@ class Running {
       case 'load-plan':
         this.#guardWall(start.manifest);
         this.#artifacts?.start(start.manifest.runId);
-        if (this.#init.config.role === 'load') this.#windows.start();
+        if (this.#init.config.role !== 'witness') this.#windows.start();
+        if (this.#init.config.role === 'scout') return this.#beginScouting();
         this.#loadPlan(start.manifest, start.from).catch((error) =>
           this.#push({ type: 'plan-failed', message: `the scenario could not be kept: ${(error as Error).message}` }),
         );
@@ -201,6 +235,12 @@ class Running {
     }
   }
 
+  /** Without the scenario: its secrets and its data have no business on a host under test. */
+  #beginScouting(): void {
+    this.#outputs?.begin();
+    this.#goblin.wake();
+  }
+
   async #loadPlan(manifest: Manifest, from: readonly NodeId[]): Promise<void> {
     const { dataFolder, readScenario, runFolder, log, clock, mesh } = this.#init;
     const loaded: Result<LoadedRun> = await loadRun({
@@ -224,7 +264,14 @@ class Running {
     runFolder.writeScenario(loaded.value.bundle);
     runFolder.writePlan(loaded.value.plan);
     if (this.#init.config.role === 'load') this.#startWorkers(loaded.value);
-    this.#push({ type: 'plan-loaded', plan: loaded.value.plan });
+    const { scenario, plan } = loaded.value;
+    this.#goblin.begin({
+      timetable: scenario.timetable,
+      seed: scenario.seed,
+      durationMs: plan.durationMs,
+      metrics: metricsOf(loaded.value),
+    });
+    this.#push({ type: 'plan-loaded', plan });
   }
 
   #measuresBetweenNodes(): boolean {
@@ -278,6 +325,7 @@ class Running {
     for (const entry of entries) {
       // Facts count once their author is known to be in the run: the roster may come later than they.
       if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#passMeetings();
+      if (entry.kind === 'fault') this.#goblin.wake();
       if (entry.kind === 'done' && entry.author === this.#init.config.self) this.#windows.stop();
     }
   }
@@ -290,12 +338,16 @@ class Running {
     if (added.length > 0) this.#pool.meetings(added);
   }
 
+  #note(note: Note, fields: LogFields = {}): void {
+    this.#init.log[note.level === 'warning' ? 'warn' : note.level](fields, note.text);
+    this.#notes.add(note);
+  }
+
   #onReport(report: Report): void {
     const note = noteOf(report, (node) => nodeName(this.#state, node), this.#init.config.self);
-    this.#init.log[note.level === 'warning' ? 'warn' : note.level](report, note.text);
-    this.#notes.add(note);
+    this.#note(note, report);
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
-    const isWatcher = this.#init.config.role !== 'load';
+    const isWatcher = this.#init.config.role === 'witness';
     if (report.event === 'phase' && report.phase === 'sealed' && isWatcher) this.#adopting = this.#adoptReport();
   }
 
@@ -322,7 +374,7 @@ class Running {
   #areFilesMoving(): boolean {
     const { coordinator, chain } = this.#state;
     const isWatcher = ({ node, role }: { readonly node: NodeId; readonly role: string }): boolean =>
-      role !== 'load' && node !== coordinator?.node && !chain.down.has(node);
+      role === 'witness' && node !== coordinator?.node && !chain.down.has(node);
     const watchers = [...chain.roster.values()].filter(isWatcher);
     const { self } = this.#init.config;
     return chain.phase === 'sealed' && watchers.some(({ node }) => node === self || coordinator?.node === self);
@@ -392,7 +444,7 @@ class Running {
     this.#end({ exit: 'internalFault', message: error instanceof Error ? error.message : String(error) });
   }
 
-  /** Exit order: load, then what is still to be written, then the ways out. Called once by whoever is first. */
+  /** Exit order: load and faults, then what is still to be written, then the ways out. Called once by whoever is first. */
   #end(exit: NodeExit): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -418,7 +470,7 @@ class Running {
       () => this.#surveyArtifacts(),
       () => (isLending ? this.#lender.untilNobodyAsks() : undefined),
     ];
-    void inTurn(log, [...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(this.#done);
+    void inTurn(log, [() => this.#goblin.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(this.#done);
   }
 
   /**

@@ -6,14 +6,15 @@ import { decode } from '@ipld/dag-cbor';
 import type { Result } from '../base/errors.ts';
 import type { NodeId, NodeRole, Phase, SignedOrder } from '../core/messages.ts';
 import { type NodeState, ordersOf } from '../core/state.ts';
-import { coordinatorSilentMs, isActing, nodesOf } from '../core/view.ts';
+import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
+import { playsOf } from '../goblin/plays.ts';
 import type { Play } from '../goblin/types.ts';
 import type { ScaleOrder } from '../plan/plan-types.ts';
 import type { PlaceLatency } from '../report/places.ts';
 import type { BoardView, ThresholdResult } from '../report/summary-types.ts';
 import type { Collector, LiveFacts, NodeHealth } from './collector.ts';
 import type { ControlAnswer, ControlRequest } from './control.ts';
-import { type EventNote, nodeName } from './node-names.ts';
+import type { EventNote } from './node-names.ts';
 import type { FilePart } from './run-files.ts';
 
 export interface StatusNode {
@@ -97,6 +98,7 @@ const NOTES_SHOWN = 50;
 export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
+  const plays = playsOf(state);
   const silentMs = coordinatorSilentMs(state, nowMs);
   return {
     statusVersion: 1,
@@ -131,6 +133,7 @@ export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids
     latencyByPlace: live.latencyByPlace,
     shardMap: shardMapOf(state, nowMs),
     scales: ordersOf(state, chain.manifest?.runId ?? '').scales,
+    ...(plays.length === 0 ? {} : { plays }),
     notes: notes.slice(-NOTES_SHOWN),
     workerPids,
     counters,

@@ -7,6 +7,9 @@ import { hasLeft } from '../core/leader.ts';
 import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, NodeId, Phase } from '../core/messages.ts';
 import { type NodeState, ordersOf, swarmNow } from '../core/state.ts';
+import { nodeName } from '../core/view.ts';
+import { brokenNow } from '../goblin/play-notes.ts';
+import { playsOf } from '../goblin/plays.ts';
 import { forEachLife, WHOLE } from '../plan/lives.ts';
 import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
 import { curve, plannedActive } from '../plan/planned.ts';
@@ -22,7 +25,7 @@ import type { FileSummary, ThresholdResult } from '../report/summary-types.ts';
 import { TIMELINE_BOUNDS } from '../report/timeline.ts';
 import type { PlannedAt } from '../report/timeline-report.ts';
 import type { LoadedRun } from './load-run.ts';
-import { type EventNote, nodeName } from './node-names.ts';
+import type { EventNote } from './node-names.ts';
 
 /** Moments of the planned curve: one a second, of long runs as many as a timeline keeps. */
 const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_BOUNDS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
@@ -100,6 +103,7 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
       name: nodeName(state, node),
       // Version 1 of the summary has no word for a scout: a witness is whoever carries no load.
       role: role === 'load' ? role : 'witness',
+      ...(role === 'scout' ? { isScout: true } : {}),
       state: isAway ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
       isCoordinator: coordinator?.node === node,
       labels: capabilities.labels,
@@ -144,6 +148,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const endMs = isWhole ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
   const scales = scalesOf(state);
   const seen = shardsSeen(aggregate);
+  const plays = playsOf(state, true);
   let teardownFailures = 0;
   // Whoever holds the ticket can write into the log; only members of the run count.
   for (const [node, done] of state.facts.done) if (state.chain.roster.has(node)) teardownFailures += done.teardownFailures;
@@ -171,7 +176,8 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     events: init.notes,
     contractBreaks: contractBreaks(aggregate),
     teardownFailures,
-    faultsNotReverted: 0,
+    faultsNotReverted: plays.filter(({ hosts }) => hosts.some((host) => host.state === 'stuck')).length,
+    ...(plays.length === 0 ? {} : { plays }),
     startSkewMsP99: startSkewMs(aggregate),
     orders: scales,
     costUsdMax: manifest.costUsdMax ?? null,
@@ -208,6 +214,7 @@ export function boardFacts(
   const members = [...chain.roster.values()].filter(({ role }) => role === 'load');
   const hellos = [...facts.hellos.values()].filter(({ author, body }) => body.role === 'load' && !facts.byes.has(author));
   const live = members.filter(({ node }) => !chain.down.has(node) && !facts.byes.has(node));
+  const notes = [chain.phase === 'claiming' ? state.hold : null, brokenNow(playsOf(state), swarmMs), scaleNote(scales)];
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
     scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
@@ -236,7 +243,7 @@ export function boardFacts(
     nodesLost: members.filter(({ node }) => chain.down.has(node) && !hasLeft(state, node)).map(({ node }) => nodeName(state, node)),
     nodeNames: new Map<NodeId, string>([...facts.hellos.keys()].map((node) => [node, nodeName(state, node)])),
     thresholds,
-    note: scaleNote(scales),
+    note: notes.filter((note) => note !== null).join('; ') || null,
     leftMs: run === null ? null : leftMs(chain.phase, run.plan, sinceT0Ms),
   };
 }

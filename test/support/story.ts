@@ -78,13 +78,13 @@ export interface Story {
   until(ms: number): void;
   give(node: NodeId, event: Local): void;
   kill(node: NodeId): void;
-  join(node: NodeId): void;
+  join(node: NodeId, over?: Partial<NodeConfig>): void;
   /** Messages between these two are lost from now on (both ways), or pass again. */
   cut(a: NodeId, b: NodeId, cut: boolean): void;
 }
 
 export function configOf(self: NodeId, loadNodes: number, over: Partial<NodeConfig> = {}): NodeConfig {
-  const role: NodeRole = self === 'seed' ? 'witness' : self === 'scout' ? 'scout' : 'load';
+  const role: NodeRole = self === 'seed' ? 'witness' : self.startsWith('scout') ? 'scout' : 'load';
   const capabilities = { types: ['http'], cores: 2, memoryMb: 1000, capacityMillicores: role === 'load' ? 2000 : 0, labels: {} };
   const identity = {
     self,
@@ -178,8 +178,8 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     const state = nodes.get(id);
     if (state !== undefined && alive.has(id)) perform(id, step(state, { ...event, nowMs } as NodeEvent));
   };
-  const join = (id: NodeId): void => {
-    nodes.set(id, createNode(configOf(id, loadNodes), nowMs));
+  const join = (id: NodeId, over: Partial<NodeConfig> = {}): void => {
+    nodes.set(id, createNode(configOf(id, loadNodes, over), nowMs));
     alive.add(id);
     if (id === 'seed') return;
     post(1, 'seed', { type: 'peer-up', peer: id });

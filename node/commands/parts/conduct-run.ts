@@ -8,6 +8,7 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, exitWords } from '../../base/errors.ts';
 import type { Order, Phase } from '../../core/messages.ts';
+import { permitOf } from '../../goblin/book.ts';
 import type { Summary } from '../../report/summary-types.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
@@ -79,6 +80,8 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
       wallMsMax: flags.maxWall ?? scenario.deadlineMs,
       costUsdMax: flags.maxCost,
     });
+    // Before the manifest: who has that has them all.
+    for (const fault of scenario.timetable?.faults ?? []) give({ order: 'fault', runId, fault: permitOf(fault) });
     give({ order: 'manifest', manifest });
   }
   const color = wantsColor(flags.color);

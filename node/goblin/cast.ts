@@ -1,0 +1,110 @@
+// Who plays: which nodes match a fault, which of them are picked, whether the load must still wait for scouts, and what
+// a node knows of the others. Picks go by the run's seed and the hosts' names, never by ids, which are new in each run;
+// and a larger pick holds the smaller one.
+
+import { hashString } from '../base/rng.ts';
+import { hasLeft } from '../core/leader.ts';
+import type { NodeId, RosterMember } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { nodeName } from '../core/view.ts';
+import { countOfPick, type Fault, hasLabels, isWhere, type Labels, type Timetable } from '../plan/fault-types.ts';
+import { bookOf } from './book.ts';
+import type { Surroundings } from './types.ts';
+
+const liveMembers = (state: NodeState): RosterMember[] =>
+  [...state.chain.roster.values()].filter(({ node }) => !state.chain.down.has(node) && !hasLeft(state, node));
+
+export const isFor = ({ actor, where }: Fault, { role, capabilities }: Pick<RosterMember, 'role' | 'capabilities'>): boolean =>
+  actor === role && isWhere(capabilities.labels, where);
+
+/** In the order in which they are picked. Asked by the coordinator. */
+export function matching(state: NodeState, fault: Fault, seed: number): NodeId[] {
+  const { self } = state.config;
+  if (fault.actor === 'coordinator') return [self];
+  // Who wants to lose the coordinator says so.
+  const rank = (node: NodeId): number => (node === self ? 2 ** 32 : hashString(nodeName(state, node), seed));
+  return liveMembers(state)
+    .filter((member) => isFor(fault, member))
+    .map(({ node }) => node)
+    .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
+}
+
+export const refusalBy = (state: NodeState, node: NodeId, { name }: Fault): string | undefined =>
+  bookOf(state)
+    .answers.get(node)
+    ?.refusals.find((refusal) => refusal.name === name)?.why;
+
+export function whoText({ actor }: Fault, where: readonly Labels[]): string {
+  const labels = where.map((each) => Object.entries(each).map((pair) => pair.join('='))).filter((pairs) => pairs.length > 0);
+  const who = actor === 'scout' ? 'scout' : 'load node';
+  return labels.length === 0 ? who : `${who} with ${labels.map((pairs) => pairs.join(', ')).join(' or ')}`;
+}
+
+export interface Obstacle {
+  readonly text: string;
+  /** Everybody is there, and the answer is no. */
+  readonly isRefusal: boolean;
+}
+
+function refused(state: NodeState, fault: Fault): string[] {
+  if (fault.actor === 'coordinator') {
+    return state.electorate.quorum < state.chain.voters.size ? [] : [`${fault.name}: a successor needs two more nodes that vote`];
+  }
+  const nodes = matching(state, fault, 0);
+  if (nodes.length === 0) return [`${fault.name}: there is no ${whoText(fault, fault.where)}`];
+  const unwilling = nodes.filter((node) => refusalBy(state, node, fault) !== undefined);
+  const [first] = unwilling;
+  if (first === undefined || nodes.length - unwilling.length >= countOfPick(fault.pick, nodes.length)) return [];
+  const more = unwilling.length > 1 ? ` and ${unwilling.length - 1} more` : '';
+  return [`${fault.name} is refused by ${nodeName(state, first)}${more}: ${refusalBy(state, first, fault)}`];
+}
+
+/** What keeps the load from starting; null = every fault has who carries it out. */
+export function obstacleOf(state: NodeState, { faults, scoutsExpected }: Timetable): Obstacle | null {
+  const waiting = (text: string): Obstacle => ({ text: `waiting for ${text}`, isRefusal: false });
+  const { answers, planned } = bookOf(state);
+  const scouts = liveMembers(state).filter(({ role }) => role === 'scout');
+  if (state.chain.manifest === null || planned.size < faults.length) return waiting('the swarm');
+  if (scouts.length < scoutsExpected) return waiting(`scouts: ${scouts.length} of ${scoutsExpected} are there`);
+  for (const fault of faults.filter(({ actor }) => actor === 'scout')) {
+    const absent = fault.where.filter((wanted) => !scouts.some(({ capabilities }) => hasLabels(capabilities.labels, wanted)));
+    if (absent.length > 0) return waiting(`a ${whoText(fault, absent.slice(0, 1))}, for ${fault.name}`);
+    const count = matching(state, fault, 0).length;
+    if ('count' in fault.pick && count < fault.pick.count) return waiting(`scouts: ${fault.name} has ${count} of ${fault.pick.count}`);
+  }
+  for (const { node } of scouts) {
+    const answer = answers.get(node);
+    const isCurrent = answer !== undefined && answer.faults === faults.length && answer.scouts >= scouts.length - 1;
+    if (!isCurrent) return waiting(`${nodeName(state, node)} to say what it allows`);
+  }
+  const refusals = faults.flatMap((fault) => refused(state, fault));
+  return refusals.length === 0 ? null : { text: refusals.join('; '), isRefusal: true };
+}
+
+const LISTENER = /^\/(?:ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)/;
+
+function listenersOf(state: NodeState, node: NodeId): Surroundings['lifelines'] {
+  return (state.facts.hellos.get(node)?.body.addresses ?? []).flatMap((text) => {
+    const [, address, port] = text.includes('/p2p-circuit') ? [] : (LISTENER.exec(text) ?? []);
+    return address === undefined ? [] : [{ address, port: Number(port) }];
+  });
+}
+
+const isOutward = (address: string): boolean => /^[\d.]+$|:/.test(address) && !/^127\.|^::1$/.test(address);
+
+/** A host whose scout is lost may well be up, so it stays a peer. */
+export function surroundingsOf(state: NodeState): Surroundings {
+  const { chain, config } = state;
+  const { addresses } = bookOf(state);
+  const others = [...chain.roster.values()].filter(({ node }) => node !== config.self);
+  const addressesOf = (node: NodeId): string[] =>
+    (addresses.get(node) ?? listenersOf(state, node).map(({ address }) => address)).filter(isOutward);
+  return {
+    runId: chain.manifest?.runId ?? '',
+    labels: config.capabilities.labels,
+    peers: others
+      .filter(({ role }) => role !== 'witness')
+      .map(({ node, capabilities }) => ({ labels: capabilities.labels, addresses: addressesOf(node) })),
+    lifelines: others.flatMap(({ node }) => listenersOf(state, node)),
+  };
+}

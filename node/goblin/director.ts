@@ -1,0 +1,148 @@
+// The coordinator's part: which fault is due, whether the steady state lets it begin, whether it came back, and whether
+// a search goes on. It works from the log, so a successor goes on where its predecessor stopped. Cues are given a little
+// ahead, for one moment of swarm time, so that all hosts act together.
+
+import { hashString } from '../base/rng.ts';
+import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { countOfPick, type PlannedFault, type Timetable } from '../plan/fault-types.ts';
+import type { Threshold } from '../report/threshold-syntax.ts';
+import { bookOf, isHealedBy, type Page } from './book.ts';
+import { matching, refusalBy, whoText } from './cast.ts';
+import { endOf, playOf, wasApplied } from './plays.ts';
+import { type Judgement, type Recent, WINDOW_LAG_MS } from './recent.ts';
+import type { Play } from './types.ts';
+import type { Cue, Settled } from './words.ts';
+
+/** For the cue to reach the hosts, and for them to write the undo down and start its watchdog. */
+export const LEAD_MS = 2000;
+/** The director is asked at least this often; a fault is cued so much earlier, or it would be late. */
+export const DIRECT_MS = 1000;
+/** Until a successor has the windows of the last seconds. */
+const GATHER_MS = 10_000;
+
+export interface Direction {
+  readonly state: NodeState;
+  readonly timetable: Timetable;
+  readonly seed: number;
+  readonly durationMs: number;
+  readonly recent: Recent;
+  /** Since when the thresholds hold that a fault waits for. Not in the log: a successor waits for them anew. */
+  readonly heldSinceMs: Map<string, number>;
+}
+
+/** All times are swarm time. */
+interface Moment extends Direction {
+  readonly nowMs: number;
+  readonly t0Ms: number;
+  readonly term: number;
+  /** The last seconds of which all windows have come. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** Missing samples say nothing yet. */
+  readonly isEarly: boolean;
+}
+
+const judge = ({ recent, fromMs, untilMs }: Moment, thresholds: readonly Threshold[]): Judgement =>
+  recent.judge(thresholds, fromMs, untilMs);
+
+const seedOf = ({ seed }: Moment, { fault }: Page): number => hashString(fault.name, seed);
+
+/** Those that have said that they would not are taken last. */
+function candidates(moment: Moment, page: Page): NodeId[] {
+  const isUnwilling = (node: NodeId): number => Number(refusalBy(moment.state, node, page.fault) !== undefined);
+  return matching(moment.state, page.fault, seedOf(moment, page)).sort((a, b) => isUnwilling(a) - isUnwilling(b));
+}
+
+function cueOf(moment: Moment, page: Page, dueMs: number, unsteady: string | null, hostsMore = 0): Cue {
+  const { id, fault } = page;
+  const all = candidates(moment, page);
+  const nobody: Play['skipped'] = all.length > 0 ? null : { cause: 'nobody', why: `there is no ${whoText(fault, fault.where)}` };
+  const skipped: Play['skipped'] = unsteady === null ? nobody : { cause: 'unsteady', why: unsteady };
+  const nodes = skipped === null ? all.slice(0, countOfPick(fault.pick, all.length) + hostsMore) : [];
+  const atSwarmMs = Math.round(Math.max(dueMs, moment.nowMs + LEAD_MS));
+  return { say: 'cue', term: moment.term, id, atSwarmMs, nodes, seed: seedOf(moment, page), skipped };
+}
+
+/** When a round was over, with the wait for the steady state; null = not yet. */
+function overMs({ state, timetable }: Moment, page: Page): number | null {
+  const play = playOf(state, page);
+  return timetable.steady.length > 0 && wasApplied(play) ? (play.settled?.atSwarmMs ?? null) : endOf(play);
+}
+
+/** A search ends with what it looks for, at its bound, with the run, and when anybody or anything interfered. */
+function goesOn(moment: Moment, { search }: PlannedFault, last: Page, next: Page): boolean {
+  const { state, timetable, nowMs, t0Ms, durationMs } = moment;
+  const isWhole = playOf(state, last).hosts.every((host) => host.state === 'healed');
+  if (last.settled?.isSteady !== true || !isWhole) return false;
+  if ([...bookOf(state).heals.values()].some((heal) => isHealedBy(last, heal))) return false;
+  if (nowMs + LEAD_MS + next.fault.forMs + timetable.steadyOverMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
+  return search?.grow !== 'hosts' || last.nodes.size < countOfPick(search.pickMax, candidates(moment, next).length);
+}
+
+/** The round that was cued last, and the one that may be cued next. */
+function roundsOf(moment: Moment, fault: PlannedFault): { last: Page | undefined; next: Page | undefined } {
+  const pages = bookOf(moment.state).planned.get(fault.name) ?? [];
+  const index = pages.findLastIndex(({ cue }) => cue !== null);
+  const [last, next] = [pages[index], pages[index + 1]];
+  return { last, next: last === undefined || next === undefined || goesOn(moment, fault, last, next) ? next : undefined };
+}
+
+function firstDueMs(moment: Moment, { name, when }: PlannedFault): number | null {
+  const { timetable, heldSinceMs, t0Ms } = moment;
+  if (when.kind === 'at') return t0Ms + when.atMs;
+  if (when.kind === 'after-thresholds') {
+    const isNew = !heldSinceMs.has(name) && moment.fromMs > t0Ms && judge(moment, when.thresholds).broken === null;
+    if (isNew) heldSinceMs.set(name, moment.nowMs);
+    const sinceMs = heldSinceMs.get(name);
+    return sinceMs === undefined ? null : sinceMs + when.waitMs;
+  }
+  const before = timetable.faults.find((other) => other.name === when.fault);
+  const rounds = before === undefined ? null : roundsOf(moment, before);
+  const endedMs = rounds?.last === undefined || rounds.next !== undefined ? null : overMs(moment, rounds.last);
+  return endedMs === null ? null : endedMs + when.waitMs;
+}
+
+function maybeCue(moment: Moment, fault: PlannedFault): Cue[] {
+  const { last, next } = roundsOf(moment, fault);
+  if (next === undefined) return [];
+  const dueMs = last === undefined ? firstDueMs(moment, fault) : moment.nowMs;
+  if (dueMs === null || dueMs > moment.nowMs + LEAD_MS + DIRECT_MS) return [];
+  const { broken } = judge(moment, moment.timetable.steady);
+  if (broken !== null && moment.isEarly) return [];
+  return [cueOf(moment, next, dueMs, broken, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
+}
+
+/** Judged on seconds after the healing alone. The end of the run is the last chance. */
+function maybeSettle(moment: Moment, fault: PlannedFault): Settled[] {
+  const { state, timetable, fromMs, term } = moment;
+  const { last } = roundsOf(moment, fault);
+  if (last === undefined || last.settled !== null || timetable.steady.length === 0) return [];
+  const play = playOf(state, last);
+  const endMs = endOf(play);
+  if (endMs === null || fromMs < endMs || !wasApplied(play)) return [];
+  const { broken, isSilent } = judge(moment, timetable.steady);
+  const isLast = fromMs >= endMs + fault.recoverMsMax || state.chain.endReason === 'completed';
+  if (broken !== null && (!isLast || (isSilent && moment.isEarly))) return [];
+  return [{ say: 'settled', term, id: last.id, isSteady: broken === null, atSwarmMs: Math.round(fromMs), why: broken ?? '' }];
+}
+
+/** What an acting coordinator has to say now; the same again until it is in the log. */
+export function direct(direction: Direction, nowMs: number): (Cue | Settled)[] {
+  const { state, timetable } = direction;
+  const { leader, chain, clock } = state;
+  const t0Ms = chain.t0SwarmMs;
+  if (leader === null || t0Ms === null || chain.phase === 'sealed') return [];
+  const untilMs = nowMs - WINDOW_LAG_MS;
+  const fromMs = Math.max(t0Ms, untilMs - timetable.steadyOverMs);
+  const ledSinceMs = leader.sinceMs + clock.offsetMs;
+  const isEarly = fromMs === t0Ms || (ledSinceMs > t0Ms && nowMs < ledSinceMs + GATHER_MS);
+  const moment: Moment = { ...direction, nowMs, t0Ms, term: leader.term, fromMs, untilMs, isEarly };
+  const settled = timetable.faults.flatMap((fault) => maybeSettle(moment, fault));
+  if (chain.phase !== 'running') return settled;
+  const pages = [...bookOf(state).pages.values()];
+  const byHand = pages.filter(({ isByHand, cue }) => isByHand && cue === null).map((page) => cueOf(moment, page, nowMs, null));
+  // Nothing more is broken by itself on top of what could not be healed.
+  const isStuck = pages.some(({ nodes }) => [...nodes.values()].some((said) => said.at(-1)?.outcome.is === 'stuck'));
+  return [...settled, ...byHand, ...(isStuck ? [] : timetable.faults.flatMap((fault) => maybeCue(moment, fault)))];
+}

@@ -1,0 +1,80 @@
+// A node's own part: which cues it carries out, which it turns down, and when it heals before the time. A fault is begun
+// once, on time, under a lease and while the load runs; it ends with any of these, and at the operator's word.
+
+import type { NodeState } from '../core/state.ts';
+import { bookOf, isHealedBy, type Page } from './book.ts';
+import { isFor, surroundingsOf } from './cast.ts';
+import type { Outcome, Task } from './types.ts';
+import type { Cue } from './words.ts';
+
+/** A cue that is heard later than this after its moment would break things when nobody expects it. */
+const LATE_MS_MAX = 5000;
+
+/** Of this process: one that is started again begins with none. */
+export interface Duties {
+  readonly taken: Set<string>;
+  /** Names of the faults that are with the hands and were not told to heal, by id. */
+  readonly open: Map<string, string>;
+  readonly heals: Set<string>;
+}
+
+export const createDuties = (): Duties => ({ taken: new Set(), open: new Map(), heals: new Set() });
+
+export type Duty =
+  | { readonly do: 'carry-out'; readonly task: Task }
+  | { readonly do: 'heal'; readonly id: string; readonly why: string }
+  | { readonly do: 'tell'; readonly id: string; readonly outcome: Outcome };
+
+const BY_OPERATOR = 'the operator said heal';
+
+function whyNone({ chain, leave }: NodeState): string | null {
+  if (leave !== 'no') return 'this node leaves';
+  return chain.phase === 'running' ? null : 'the load has ended';
+}
+
+function whyNot(state: NodeState, page: Page, lateMs: number, nowMs: number): string | null {
+  const { config, coordinator, owner } = state;
+  const isMeant = page.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFor(page.fault, config);
+  if (!isMeant) return 'the operator did not mean this node';
+  if ([...bookOf(state).heals.values()].some((heal) => isHealedBy(page, heal))) return BY_OPERATOR;
+  if (lateMs > LATE_MS_MAX) return `this node heard of it ${Math.round(lateMs / 1000)} s too late`;
+  return whyNone(state) ?? (nowMs < owner.grantUntilMs ? null : 'this node does not hear the coordinator');
+}
+
+function take(state: NodeState, page: Page, cue: Cue, nowMs: number): Duty[] {
+  const { id, fault } = page;
+  const before = page.nodes.get(state.config.self)?.at(-1)?.outcome.is;
+  // Of an earlier life of this node, which does not come up before its journal is clear.
+  if (before === 'applied') return [{ do: 'tell', id, outcome: { is: 'healed', why: 'this node was started again' } }];
+  if (before !== undefined) return [];
+  const atMs = cue.atSwarmMs - state.clock.offsetMs;
+  const why = whyNot(state, page, nowMs - atMs, nowMs);
+  if (why !== null) return [{ do: 'tell', id, outcome: { is: 'refused', why } }];
+  return [{ do: 'carry-out', task: { id, fault, atMs, seed: cue.seed, surroundings: surroundingsOf(state) } }];
+}
+
+function healings(state: NodeState, { open, heals }: Duties): Duty[] {
+  const fresh = [...bookOf(state).heals].filter(([id]) => !heals.has(id));
+  for (const [id] of fresh) heals.add(id);
+  return [...open].flatMap(([id, name]): Duty[] => {
+    const why = fresh.some(([, heal]) => (heal.name ?? name) === name) ? BY_OPERATOR : whyNone(state);
+    if (why === null) return [];
+    open.delete(id);
+    return [{ do: 'heal', id, why }];
+  });
+}
+
+/** What is new since it was last asked. `nowMs` is the node's own clock. */
+export function dutiesOf(state: NodeState, duties: Duties, nowMs: number): Duty[] {
+  const due = healings(state, duties);
+  // Swarm time is not known before a coordinator has answered.
+  if (state.clock.term === 0) return due;
+  for (const page of bookOf(state).pages.values()) {
+    if (page.cue === null || !page.nodes.has(state.config.self) || duties.taken.has(page.id)) continue;
+    duties.taken.add(page.id);
+    const taken = take(state, page, page.cue, nowMs);
+    if (taken[0]?.do === 'carry-out') duties.open.set(page.id, page.fault.name);
+    due.push(...taken);
+  }
+  return due;
+}

@@ -1,0 +1,60 @@
+// Faults as lines of a run's events, and with them as bands over its charts: from when the first host applied one until
+// the last had healed it. Every node makes them from its own log.
+
+import type { Note, SpanMark } from '../report/notes.ts';
+import { formatDuration } from '../report/units.ts';
+import { endOf, wasApplied } from './plays.ts';
+import type { Play, PlayHost } from './types.ts';
+
+const NAMES_MAX = 3;
+
+function namesOf(hosts: readonly PlayHost[]): string {
+  const names = hosts.slice(0, NAMES_MAX).map(({ name }) => name);
+  return `${names.join(', ')}${hosts.length > NAMES_MAX ? ` and ${hosts.length - NAMES_MAX} more` : ''}`;
+}
+
+const TROUBLES = [
+  ['refused', 'warning', 'is refused by'],
+  ['stuck', 'error', 'COULD NOT BE HEALED on'],
+  ['unconfirmed', 'warning', 'is not heard of any more from'],
+] as const;
+
+/** All that can be said of it by now, each under a key by which it is said once. */
+export function notesOf(play: Play, nowSwarmMs: number): Map<string, Note> {
+  const { id, name, round, hosts, skipped, settled, forMs } = play;
+  const notes = new Map<string, Note>();
+  const say = (key: string, level: Note['level'], text: string, spans: SpanMark[] = []): void => {
+    notes.set(`${id} ${key}`, { kind: 'fault', level, text: `fault ${name}${round === null ? '' : ` (round ${round})`} ${text}`, spans });
+  };
+  const mark = (is: SpanMark['is'], atMs: number): SpanMark[] => [{ kind: 'fault', key: id, is, agoMs: Math.round(nowSwarmMs - atMs) }];
+  if (skipped !== null) say('skipped', 'warning', `is not applied: ${skipped.cause === 'unsteady' ? 'not steady, ' : ''}${skipped.why}`);
+  if (wasApplied(play)) {
+    const beganMs = Math.min(...hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
+    const where = namesOf(hosts.filter(({ state }) => state !== 'refused'));
+    say('begin', 'warning', `begins on ${where}${forMs > 0 ? `, for ${formatDuration(forMs)}` : ''}: ${play.text}`, mark('begin', beganMs));
+  }
+  for (const [state, level, text] of TROUBLES) {
+    const those = hosts.filter((host) => host.state === state);
+    if (those[0] !== undefined) say(state, level, `${text} ${namesOf(those)}${those[0].why === '' ? '' : `: ${those[0].why}`}`);
+  }
+  const endMs = endOf(play);
+  if (endMs !== null && wasApplied(play) && hosts.every(({ state }) => state !== 'stuck')) {
+    const isHealed = forMs > 0 && hosts.every(({ state }) => state !== 'unconfirmed');
+    const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
+    const text = `is ${isHealed ? 'healed' : 'over'}${why === undefined ? '' : `: ${why}`}`;
+    say('end', 'info', text, mark('end', Math.min(endMs, nowSwarmMs)));
+  }
+  if (settled?.isSteady === false) say('settled', 'error', `is over, and the steady state is not back: ${settled.why}`);
+  return notes;
+}
+
+/** For the live board; null while nothing is broken. */
+export function brokenNow(plays: readonly Play[], nowSwarmMs: number): string | null {
+  const lines = plays.flatMap(({ name, hosts, dueSwarmMs, forMs }) => {
+    const on = (state: PlayHost['state']): PlayHost[] => hosts.filter((host) => host.state === state);
+    if (on('stuck').length > 0) return [`fault ${name} COULD NOT BE HEALED on ${namesOf(on('stuck'))}`];
+    const leftMs = Math.max(0, Math.ceil(((dueSwarmMs ?? 0) + forMs - nowSwarmMs) / 1000) * 1000);
+    return on('applied').length === 0 ? [] : [`fault ${name} on ${namesOf(on('applied'))}, ${formatDuration(leftMs)} left`];
+  });
+  return lines.length === 0 ? null : lines.join('; ');
+}

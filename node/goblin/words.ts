@@ -1,0 +1,120 @@
+// What nodes say about faults in the log, and the shapes by which it is read. To the core and the wire all of it is
+// opaque; what does not have its shape here is ignored by every node alike.
+
+import type { NodeId } from '../core/messages.ts';
+import { FAULT_BOUNDS, type Fault } from '../plan/fault-types.ts';
+import { countShape, nodeShape } from '../wire/entry-shapes.ts';
+import {
+  dataOf,
+  eitherOf,
+  fields,
+  flagShape,
+  integerOf,
+  listOf,
+  nullOr,
+  numberShape,
+  oneOf,
+  optional,
+  recordOf,
+  type Shape,
+  textOf,
+} from '../wire/shape-check.ts';
+import type { FaultOrder, Outcome, Play } from './types.ts';
+
+/** Of the coordinator: these nodes, then. Nobody, when it is skipped. */
+export interface Cue {
+  readonly say: 'cue';
+  readonly term: number;
+  readonly id: string;
+  readonly atSwarmMs: number;
+  readonly nodes: readonly NodeId[];
+  readonly seed: number;
+  readonly skipped: Play['skipped'];
+}
+
+export type Settled = { readonly say: 'settled'; readonly term: number; readonly id: string } & NonNullable<Play['settled']>;
+
+/** Of a scout, again whenever it knows more: which of the scenario's faults it would refuse, and why. */
+export interface Answer {
+  readonly say: 'answer';
+  /** How many faults, and how many other scouts, it knew of. */
+  readonly faults: number;
+  readonly scouts: number;
+  readonly refusals: readonly { readonly name: string; readonly why: string }[];
+}
+
+export interface Done {
+  readonly say: 'done';
+  readonly id: string;
+  readonly atSwarmMs: number;
+  readonly outcome: Outcome;
+}
+
+export type Word = Cue | Settled | Answer | Done | { readonly say: 'here'; readonly addresses: readonly string[] };
+
+/** As much as an entry takes. */
+const text = textOf(64 * 1024);
+const texts = listOf(text, 10_000);
+const id: Shape = (value) => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
+const pick = eitherOf(fields({ count: integerOf(1, 10_000) }), fields({ share: numberShape }));
+const fault = fields<Fault>({
+  name: text,
+  type: text,
+  options: dataOf(6),
+  text,
+  actor: oneOf('scout', 'load', 'coordinator'),
+  where: listOf(recordOf(text, 64), 64),
+  pick,
+  forMs: numberShape,
+});
+const search = eitherOf(fields({ grow: oneOf('for'), forMsMax: numberShape }), fields({ grow: oneOf('hosts'), pickMax: pick }));
+
+const order = eitherOf(
+  fields({ do: oneOf('permit'), fault, search: nullOr(search) }),
+  fields({ do: oneOf('break'), id, fault: eitherOf(text, fault) }),
+  fields({ do: oneOf('heal'), id, name: nullOr(text) }),
+);
+
+const outcome = eitherOf(
+  fields({ is: oneOf('applied'), touched: texts }),
+  fields({ is: oneOf('refused'), why: text }),
+  fields({ is: oneOf('healed'), why: optional(text) }),
+  fields({ is: oneOf('stuck'), why: text, commands: texts }),
+);
+
+const word = eitherOf(
+  fields<Done>({ say: oneOf('done'), id, atSwarmMs: numberShape, outcome }),
+  fields<Cue>({
+    say: oneOf('cue'),
+    term: countShape,
+    id,
+    atSwarmMs: numberShape,
+    nodes: listOf(nodeShape, 10_000),
+    seed: countShape,
+    skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody'), why: text })),
+  }),
+  fields<Settled>({ say: oneOf('settled'), term: countShape, id, isSteady: flagShape, atSwarmMs: numberShape, why: text }),
+  fields<Answer>({
+    say: oneOf('answer'),
+    faults: countShape,
+    scouts: countShape,
+    refusals: listOf(fields({ name: text, why: text }), FAULT_BOUNDS.faultsMax),
+  }),
+  fields({ say: oneOf('here'), addresses: texts }),
+);
+
+export const isFaultOrder = (value: unknown): value is FaultOrder => order(value);
+export const isWord = (value: unknown): value is Word => word(value);
+
+const TEXT_LENGTH_MAX = 2000;
+const TEXTS_MAX = 50;
+
+/** An entry that others cannot take would cut its author's log off there; what programs print has any length. */
+export const clipped = (sentence: string): string => sentence.slice(0, TEXT_LENGTH_MAX).toWellFormed();
+
+export function fitForLog(told: Outcome): Outcome {
+  const some = (all: readonly string[]): string[] => all.slice(0, TEXTS_MAX).map(clipped);
+  if (told.is === 'applied') return { is: 'applied', touched: some(told.touched) };
+  if (told.is === 'stuck') return { is: 'stuck', why: clipped(told.why), commands: some(told.commands) };
+  return told.why === undefined ? { is: 'healed' } : { is: told.is, why: clipped(told.why) };
+}

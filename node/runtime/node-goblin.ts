@@ -1,0 +1,186 @@
+// Goblin in one node: connects what node/goblin decides with the log, the clock and this node's hands. It sleeps in a run
+// without faults and scouts. Whatever it is told to say goes into the log through the core, like all of a node's words.
+
+import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { isActing } from '../core/view.ts';
+import { type Book, bookOf } from '../goblin/book.ts';
+import { isFor, obstacleOf, surroundingsOf } from '../goblin/cast.ts';
+import { DIRECT_MS, type Direction, direct } from '../goblin/director.ts';
+import { createDuties, dutiesOf } from '../goblin/duties.ts';
+import { notesOf } from '../goblin/play-notes.ts';
+import { playsOf } from '../goblin/plays.ts';
+import { createRecent } from '../goblin/recent.ts';
+import type { Hands, Outcome, Task } from '../goblin/types.ts';
+import { type Answer, clipped, fitForLog, type Word } from '../goblin/words.ts';
+import type { Timetable } from '../plan/fault-types.ts';
+import type { Note } from '../report/notes.ts';
+import type { MetricDeclaration, Window } from '../report/stats-types.ts';
+import type { RuntimeClock } from './components.ts';
+import type { EventDraft } from './loop.ts';
+
+export interface NodeGoblinInit {
+  readonly clock: RuntimeClock;
+  readonly state: NodeState;
+  readonly hands: Hands;
+  /** Of a scout's host. */
+  readonly addresses: readonly string[];
+  readonly emit: (event: EventDraft) => void;
+  readonly note: (note: Note) => void;
+}
+
+export interface GoblinRun {
+  readonly timetable: Timetable | undefined;
+  readonly seed: number;
+  readonly durationMs: number;
+  readonly metrics: readonly MetricDeclaration[];
+}
+
+const NO_FAULTS: Timetable = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
+/** Entries of hundreds of nodes come together, and are looked at together. */
+const SOON_MS = 50;
+/** A scout that is still starting may be the one that another misses, or one that is willing. */
+const REFUSED_MS_MIN = 3000;
+
+export class NodeGoblin {
+  readonly #init: NodeGoblinInit;
+  readonly #duties = createDuties();
+  /** Tasks of which the hands have not told the end. */
+  readonly #unhealed = new Set<string>();
+  /** Keys of words and notes. */
+  readonly #said = new Set<string>();
+  #direction: Direction | null = null;
+  #noted: Book | null = null;
+  #obstacle = { text: '', sinceMs: 0 };
+  #isAnswering = false;
+  #dueMs = Number.POSITIVE_INFINITY;
+  #cancelTimer: () => void = () => {};
+  #isClosed = false;
+
+  constructor(init: NodeGoblinInit) {
+    this.#init = init;
+  }
+
+  /** Before the core hears of the plan, so that it does not start without the scouts. */
+  begin({ timetable = NO_FAULTS, seed, durationMs, metrics }: GoblinRun): void {
+    const { state } = this.#init;
+    this.#direction = { state, timetable, seed, durationMs, recent: createRecent(timetable, metrics), heldSinceMs: new Map() };
+    if (timetable !== NO_FAULTS || bookOf(state).pages.size > 0) this.#look();
+  }
+
+  /** The log has something about faults. */
+  wake(): void {
+    this.#lookIn(SOON_MS);
+  }
+
+  window(node: NodeId, window: Window): void {
+    this.#direction?.recent.add(node, window, this.#swarmNowMs());
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelTimer();
+    await this.#init.hands.close();
+  }
+
+  #swarmNowMs(): number {
+    return this.#init.clock.nowMs() + this.#init.state.clock.offsetMs;
+  }
+
+  #lookIn(ms: number): void {
+    const { clock } = this.#init;
+    if (this.#isClosed || this.#dueMs <= clock.nowMs() + ms) return;
+    this.#cancelTimer();
+    this.#dueMs = clock.nowMs() + ms;
+    this.#cancelTimer = clock.after(ms, () => {
+      this.#dueMs = Number.POSITIVE_INFINITY;
+      this.#look();
+    });
+  }
+
+  #look(): void {
+    const { state, clock, hands } = this.#init;
+    this.#lookIn(DIRECT_MS / 2);
+    hands.renew(state.owner.grantUntilMs);
+    if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#answer();
+    if (this.#direction !== null) this.#direct(this.#direction);
+    for (const duty of dutiesOf(state, this.#duties, clock.nowMs())) {
+      if (duty.do === 'carry-out') this.#carryOut(duty.task);
+      else if (duty.do === 'heal') hands.heal(duty.id, duty.why);
+      else this.#tell(duty.id, duty.outcome, clock.nowMs());
+    }
+    this.#note();
+  }
+
+  #isNew(key: string): boolean {
+    if (this.#said.has(key)) return false;
+    this.#said.add(key);
+    return true;
+  }
+
+  #say(word: Word): void {
+    this.#init.emit({ type: 'word', word });
+  }
+
+  #direct(direction: Direction): void {
+    const { state, clock } = this.#init;
+    if (state.chain.t0SwarmMs === null) this.#holdStart(direction.timetable);
+    if (!isActing(state, clock.nowMs())) return;
+    for (const word of direct(direction, this.#swarmNowMs())) if (this.#isNew(`${word.say} ${word.id}`)) this.#say(word);
+  }
+
+  #holdStart(timetable: Timetable): void {
+    const { state, clock, emit } = this.#init;
+    const obstacle = obstacleOf(state, timetable);
+    const text = clipped(obstacle?.text ?? '');
+    if (text !== this.#obstacle.text) {
+      this.#obstacle = { text, sinceMs: clock.nowMs() };
+      emit({ type: 'hold', why: obstacle === null ? null : text });
+    }
+    const isFinal = obstacle?.isRefusal === true && clock.nowMs() - this.#obstacle.sinceMs >= REFUSED_MS_MIN;
+    if (isFinal) emit({ type: 'abort-wanted', reason: 'setup-failed', message: text });
+  }
+
+  /** Of each fault the worst round is asked for. Once the load runs, nobody waits for a better answer. */
+  async #answer(): Promise<void> {
+    const { state, hands, addresses } = this.#init;
+    const book = bookOf(state);
+    if (this.#isNew('here')) this.#say({ say: 'here', addresses });
+    if (this.#isAnswering || (state.chain.phase !== 'claiming' && book.answers.has(state.config.self))) return;
+    const scouts = [...book.addresses.keys()].filter((node) => node !== state.config.self).length;
+    if (!this.#isNew(`answer ${book.planned.size} ${scouts}`)) return;
+    this.#isAnswering = true;
+    const refusals: Answer['refusals'][number][] = [];
+    for (const [name, rounds] of book.planned) {
+      const fault = rounds.at(-1)?.fault;
+      const why = fault !== undefined && isFor(fault, state.config) ? await hands.refusal(fault, surroundingsOf(state)) : null;
+      if (why !== null) refusals.push({ name, why: clipped(why) });
+    }
+    this.#isAnswering = false;
+    this.#say({ say: 'answer', faults: book.planned.size, scouts, refusals });
+  }
+
+  #carryOut(task: Task): void {
+    const { hands, emit } = this.#init;
+    this.#unhealed.add(task.id);
+    emit({ type: 'breaking', isBreaking: true });
+    hands.carryOut(task, (outcome, atMs) => {
+      this.#tell(task.id, outcome, atMs);
+      if (outcome.is === 'applied') return;
+      this.#duties.open.delete(task.id);
+      this.#unhealed.delete(task.id);
+      emit({ type: 'breaking', isBreaking: this.#unhealed.size > 0 });
+    });
+  }
+
+  #tell(id: string, outcome: Outcome, atMs: number): void {
+    this.#say({ say: 'done', id, atSwarmMs: Math.round(atMs + this.#init.state.clock.offsetMs), outcome: fitForLog(outcome) });
+  }
+
+  #note(): void {
+    const { state, note } = this.#init;
+    if (this.#noted === bookOf(state)) return;
+    this.#noted = bookOf(state);
+    for (const play of playsOf(state)) for (const [key, line] of notesOf(play, this.#swarmNowMs())) if (this.#isNew(key)) note(line);
+  }
+}

@@ -1,0 +1,175 @@
+// A story (story.ts) with faults: the real core and the real Goblin in every node, on a virtual clock, with hands that
+// only write down what they are asked, and a target that fails while the test says so.
+
+import type { NodeId } from '../../node/core/messages.ts';
+import type { NodeState } from '../../node/core/state.ts';
+import { permitOf } from '../../node/goblin/book.ts';
+import { playsOf } from '../../node/goblin/plays.ts';
+import type { FaultOrder, Hands, Outcome, Play } from '../../node/goblin/types.ts';
+import type { PlannedFault, Timetable } from '../../node/plan/fault-types.ts';
+import type { NoteRow } from '../../node/report/notes.ts';
+import type { Window } from '../../node/report/stats-types.ts';
+import type { Threshold } from '../../node/report/threshold-syntax.ts';
+import type { RuntimeClock } from '../../node/runtime/components.ts';
+import { NodeGoblin } from '../../node/runtime/node-goblin.ts';
+import { configOf, createStory, manifestOf, planOf, shardOf, signedForTests } from './story.ts';
+
+const STEP_MS = 50;
+
+export const failed = (operator: Threshold['operator']): Threshold => ({
+  metric: 'failed',
+  tags: {},
+  aggregation: { name: 'rate' },
+  operator,
+  limit: 0.01,
+  selectorText: 'failed',
+  expressionText: `rate${operator}0.01`,
+  abortOnFail: false,
+  delayAbortEvalMs: 0,
+});
+
+export const faultOf = (name: string, over: Partial<PlannedFault> = {}): PlannedFault => ({
+  name,
+  type: 'pause',
+  options: 'mixer',
+  text: 'mixer stands still',
+  actor: 'scout',
+  where: [{}],
+  pick: { count: 1 },
+  forMs: 2000,
+  when: { kind: 'at', atMs: 10_000 },
+  search: null,
+  recoverMsMax: 5000,
+  ...over,
+});
+
+/** Times from T0. */
+export interface Deed {
+  readonly node: NodeId;
+  readonly name: string;
+  readonly fromMs: number;
+  toMs: number | null;
+}
+
+export interface GoblinStoryInit extends Partial<Timetable> {
+  /** A letter for the zone of each scout. */
+  readonly zones?: string;
+  readonly seed?: number;
+  readonly durationMs?: number;
+  readonly isFailing?: (atMs: number, deeds: readonly Deed[]) => boolean;
+  readonly refusing?: readonly NodeId[];
+  readonly healing?: Outcome;
+  readonly healMs?: number;
+}
+
+const windowOf = (startMs: number, isFailing: boolean): Window => ({
+  number: 1 + startMs / 1000,
+  startMs,
+  durationMs: 1000,
+  series: [{ metric: 'failed', tags: {}, data: { kind: 'rate', pass: isFailing ? 50 : 0, total: 100 } }],
+  errors: [],
+  load: [],
+  health: { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] },
+});
+
+export function goblinStory(init: GoblinStoryInit) {
+  const { zones = 'ab', seed = 1, durationMs = 30_000, faults = [], steady = [], scoutsExpected = zones.length } = init;
+  const timetable: Timetable = { faults, steady, steadyOverMs: 2000, scoutsExpected };
+  const story = createStory(2, planOf([shardOf(0, { needsMeetings: false, stopMs: durationMs })], durationMs));
+  const timers = new Set<{ readonly node: NodeId; readonly atMs: number; readonly callback: () => void }>();
+  const goblins = new Map<NodeId, NodeGoblin>();
+  const deeds: Deed[] = [];
+  const notes: NoteRow[] = [];
+  const view = story.nodes.get('n0') as NodeState;
+  const fromT0 = (ms: number): number => Math.round(ms - (view.chain.t0SwarmMs ?? Number.POSITIVE_INFINITY));
+
+  const clockOf = (node: NodeId): RuntimeClock => ({
+    nowMs: story.nowMs,
+    wallMs: story.nowMs,
+    turn: async () => {},
+    after(ms, callback) {
+      const timer = { node, atMs: story.nowMs() + ms, callback };
+      timers.add(timer);
+      return () => void timers.delete(timer);
+    },
+  });
+
+  function handsOf(node: NodeId, { after, nowMs }: RuntimeClock): Hands {
+    const ends = new Map<string, () => void>();
+    return {
+      refusal: async () => (init.refusing?.includes(node) ? 'its file does not allow pause' : null),
+      carryOut({ id, fault, atMs }, tell) {
+        const deed: Deed = { node, name: fault.name, fromMs: fromT0(atMs), toMs: null };
+        const end = (endMs: number): void => {
+          for (const cancel of cancels) cancel();
+          deed.toMs = fromT0(endMs);
+          const outcome: Outcome = deeds.includes(deed) ? (init.healing ?? { is: 'healed' }) : { is: 'refused', why: 'called off' };
+          after(init.healMs ?? 0, () => tell(outcome, endMs));
+        };
+        const apply = (): void => {
+          deeds.push(deed);
+          tell({ is: 'applied', touched: [] }, atMs);
+        };
+        const cancels = [after(atMs - nowMs(), apply), after(atMs + fault.forMs - nowMs(), () => end(atMs + fault.forMs))];
+        ends.set(id, () => end(nowMs()));
+      },
+      heal: (id) => ends.get(id)?.(),
+      renew() {},
+      async close() {},
+    };
+  }
+
+  function startGoblin(node: NodeId): void {
+    const state = story.nodes.get(node) as NodeState;
+    const clock = clockOf(node);
+    const goblin = new NodeGoblin({
+      clock,
+      state,
+      hands: handsOf(node, clock),
+      addresses: [`10.0.0.${goblins.size}`],
+      emit: (event) => story.give(node, event),
+      note: (note) => void (state === view && notes.push({ ...note, atMs: fromT0(story.nowMs()) })),
+    });
+    goblins.set(node, goblin);
+    if (state.config.role === 'scout') goblin.wake();
+    else goblin.begin({ timetable, seed, durationMs, metrics: [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }] });
+  }
+
+  function scout(node: NodeId, zone: string): void {
+    story.join(node, { capabilities: { ...configOf(node, 2).capabilities, labels: { host: node, zone } } });
+    startGoblin(node);
+  }
+
+  const order = (fault: FaultOrder): void =>
+    story.give('seed', { type: 'order', order: signedForTests({ order: 'fault', runId: 'run', fault }) });
+
+  async function stepWhile(goesOn: () => boolean): Promise<void> {
+    while (story.alive.size > 0 && goesOn()) {
+      const nowMs = story.nowMs() + STEP_MS;
+      story.until(nowMs);
+      for (const timer of timers) if (timer.atMs <= nowMs && timers.delete(timer) && story.alive.has(timer.node)) timer.callback();
+      await Promise.resolve();
+      if (nowMs % 1000 !== 0) continue;
+      const window = windowOf(nowMs - 1000, init.isFailing?.(fromT0(nowMs - 1000), deeds) ?? false);
+      for (const goblin of goblins.values()) goblin.window('n0', window);
+    }
+  }
+
+  for (const node of story.nodes.keys()) startGoblin(node);
+  for (const [index, zone] of [...zones].entries()) scout(`scout${index}`, zone);
+  for (const fault of faults) order(permitOf(fault));
+  const manifest = manifestOf({ onCoordinatorLoss: 'reelect', wallMsMax: durationMs + 60_000 });
+  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest }) });
+  return {
+    story,
+    view,
+    deeds,
+    notes,
+    scout,
+    order,
+    stepWhile,
+    /** From T0; left out: until everybody has gone. */
+    until: (ms = Number.POSITIVE_INFINITY): Promise<void> => stepWhile(() => fromT0(story.nowMs()) < ms),
+    plays: (): Play[] => playsOf(view),
+  };
+}

@@ -1,0 +1,182 @@
+// Faults through a whole swarm on a virtual clock: who is cued when, what holds a fault or the load back, searches, the
+// operator's hand, and that nobody else breaks anything.
+
+import { describe, expect, it } from 'vitest';
+import { createRng } from '../../node/base/rng.ts';
+import { asWord } from '../../node/core/messages.ts';
+import { permitOf } from '../../node/goblin/book.ts';
+import { surroundingsOf } from '../../node/goblin/cast.ts';
+import { bandsOf } from '../../node/report/notes.ts';
+import { bodyShapes } from '../../node/wire/entry-shapes.ts';
+import { type Deed, failed, faultOf, type GoblinStoryInit, goblinStory } from '../support/goblin-story.ts';
+
+const steady = [failed('<')];
+const ALL = { share: 1 };
+const lengthOf = ({ fromMs, toMs }: Deed): number => (toMs ?? Number.POSITIVE_INFINITY) - fromMs;
+
+async function played(init: GoblinStoryInit): Promise<ReturnType<typeof goblinStory>> {
+  const swarm = goblinStory(init);
+  await swarm.until();
+  return swarm;
+}
+
+describe('a fault of the timetable', () => {
+  it('is applied on all that match at its moment, and is a band', async () => {
+    const { deeds, notes, view } = await played({ zones: 'abb', faults: [faultOf('zone', { where: [{ zone: 'b' }], pick: ALL })] });
+    expect(deeds.map(({ node, fromMs, toMs }) => `${node} ${fromMs} ${toMs}`).sort()).toEqual(['scout1 10000 12000', 'scout2 10000 12000']);
+    expect(bandsOf(notes, new Set(['fault']))).toMatchObject([{ fromMs: 10_000, toMs: 12_000 }]);
+    expect(surroundingsOf(view).peers).toContainEqual({ labels: { host: 'scout0', zone: 'a' }, addresses: ['10.0.0.3'] });
+    expect([...view.facts.done.keys()]).toContain('scout0');
+  });
+
+  it('picks by the seed', async () => {
+    const picked: string[] = [];
+    for (const seed of [1, 1, 2, 3]) {
+      const swarm = goblinStory({
+        zones: 'aaaa',
+        seed,
+        faults: [faultOf('half', { pick: { share: 0.5 }, when: { kind: 'at', atMs: 0 } })],
+      });
+      await swarm.until(2000);
+      expect(swarm.deeds).toHaveLength(2);
+      picked.push(String(swarm.deeds.map(({ node }) => node).sort()));
+    }
+    expect(picked[1]).toBe(picked[0]);
+    expect(new Set(picked).size).toBeGreaterThan(1);
+  });
+
+  it('is not applied to what is not steady', async () => {
+    const { deeds, plays } = await played({ steady, faults: [faultOf('one')], isFailing: () => true });
+    expect(deeds).toEqual([]);
+    expect(plays()[0]?.skipped).toEqual({ cause: 'unsteady', why: expect.stringContaining('failed rate<0.01, observed 50') });
+  });
+
+  it('follows another when the steady state is back', async () => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 8000 } })];
+    const { deeds } = await played({ steady, faults, isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000 });
+    expect(Math.abs((deeds[1]?.fromMs ?? 0) - 23_000)).toBeLessThanOrEqual(1000);
+  });
+
+  it('waits for its threshold', async () => {
+    const faults = [faultOf('one', { when: { kind: 'after-thresholds', thresholds: [failed('>')], waitMs: 0 } })];
+    const { deeds } = await played({ faults, isFailing: (atMs) => atMs >= 12_000 });
+    expect(deeds[0]?.fromMs).toBeGreaterThan(12_000);
+    expect(deeds[0]?.fromMs).toBeLessThan(18_100);
+    expect((await played({ faults })).plays()).toMatchObject([{ dueSwarmMs: null }]);
+  });
+
+  it('has not recovered when the run ends before it did', async () => {
+    const { plays } = await played({ steady, faults: [faultOf('one', { recoverMsMax: 60_000 })], isFailing: (atMs) => atMs > 10_000 });
+    expect(plays()[0]?.settled).toMatchObject({ isSteady: false });
+  });
+
+  it('is healed at the end of the load, and the verdict waits for that', async () => {
+    const swarm = goblinStory({ faults: [faultOf('long', { forMs: 90_000 })], healMs: 5000 });
+    await swarm.stepWhile(() => swarm.view.chain.phase !== 'sealed');
+    expect(swarm.deeds[0]?.toMs).toBeLessThan(31_000);
+    expect(swarm.plays()[0]?.hosts).toMatchObject([{ state: 'healed' }]);
+  });
+
+  it('is the last one when it cannot be healed', async () => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 20_000 } })];
+    const { plays } = await played({ faults, healing: { is: 'stuck', why: 'no', commands: ['kill -CONT 7'] } });
+    expect(plays()).toMatchObject([{ hosts: [{ state: 'stuck', commands: ['kill -CONT 7'] }] }, { dueSwarmMs: null }]);
+  });
+
+  it('is unconfirmed when its host dies, and the run goes on', async () => {
+    const swarm = goblinStory({ zones: 'a', faults: [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 25_000 } })] });
+    await swarm.until(11_000);
+    swarm.story.kill('scout0');
+    await swarm.until();
+    expect(swarm.plays()).toMatchObject([{ hosts: [{ state: 'unconfirmed' }] }, { skipped: { cause: 'nobody' } }]);
+    expect(swarm.view.chain.endReason).toBe('completed');
+  });
+
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])('is played once whenever the coordinator dies (seed %i)', async (seed) => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 0 } })];
+    const swarm = goblinStory({ seed, steady, faults, durationMs: 40_000 });
+    await swarm.until(5000 + createRng(seed).below(15_000));
+    swarm.story.kill('seed');
+    await swarm.until();
+    expect(swarm.deeds.map((deed) => `${deed.name} ${lengthOf(deed)}`)).toEqual(['one 2000', 'two 2000']);
+  });
+});
+
+describe('a search', () => {
+  it('doubles the length until the target does not come back', async () => {
+    const faults = [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })];
+    const isFailing = (_atMs: number, deeds: readonly Deed[]): boolean => deeds.some((deed) => lengthOf(deed) > 5000);
+    const { deeds, plays } = await played({ steady, faults, isFailing, durationMs: 90_000 });
+    expect(deeds.map(lengthOf)).toEqual([2000, 4000, 8000]);
+    expect(plays().map(({ settled }) => settled?.isSteady)).toEqual([true, true, false]);
+  });
+
+  it('adds hosts up to its bound', async () => {
+    const faults = [faultOf('more', { search: { grow: 'hosts', pickMax: ALL } })];
+    const { plays } = await played({ zones: 'aaa', steady, faults, durationMs: 60_000 });
+    expect(plays().map(({ hosts }) => hosts.length)).toEqual([1, 2, 3]);
+  });
+
+  it('ends when the operator heals', async () => {
+    const swarm = goblinStory({ steady, faults: [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })] });
+    await swarm.until(10_500);
+    swarm.order({ do: 'heal', id: 'h', name: null });
+    await swarm.until();
+    expect(swarm.deeds.map((deed) => lengthOf(deed) < 1500)).toEqual([true]);
+  });
+});
+
+describe('the load', () => {
+  it('waits for the scout that a fault needs', async () => {
+    const swarm = goblinStory({ zones: 'a', faults: [faultOf('one', { where: [{ zone: 'b' }] })] });
+    await swarm.stepWhile(() => swarm.story.nowMs() < 10_000);
+    expect(swarm.view).toMatchObject({ hold: 'waiting for a scout with zone=b, for one', chain: { phase: 'claiming' } });
+    swarm.scout('scout-late', 'b');
+    await swarm.until();
+    expect(swarm.deeds).toMatchObject([{ node: 'scout-late' }]);
+  });
+
+  it.each([
+    [{ scoutsExpected: 3 }, 'not everything was ready within 20 s: waiting for scouts: 2 of 3 are there'],
+    [{ refusing: ['scout1'] }, 'one is refused by scout1: its file does not allow pause'],
+  ])('does not start with %j', async (init, message) => {
+    const { story, view } = await played({ ...init, faults: [faultOf('one', { pick: ALL })] });
+    expect(view.chain).toMatchObject({ t0SwarmMs: null, endReason: 'setup-failed' });
+    expect(story.lines.join('\n')).toContain(message);
+  });
+
+  it.each(['scout0', 'scout1'])('starts when %s refuses what another allows', async (node) => {
+    const { deeds } = await played({ refusing: [node], faults: [faultOf('one')] });
+    expect(deeds.map((deed) => deed.node !== node)).toEqual([true]);
+  });
+});
+
+describe('authority', () => {
+  const far = faultOf('far', { where: [{ zone: 'a' }], when: { kind: 'at', atMs: 99_000 } });
+
+  it('is the operator’s, once for each order', async () => {
+    const swarm = goblinStory({ faults: [far] });
+    for (const atMs of [1000, 10_000]) {
+      await swarm.until(atMs);
+      swarm.order({ do: 'break', id: 'b', fault: 'far' });
+    }
+    await swarm.until();
+    expect(swarm.deeds).toMatchObject([{ name: 'far', node: 'scout0' }]);
+  });
+
+  it('is not a member’s, and a coordinator’s only for whom the operator meant', async () => {
+    const swarm = goblinStory({ faults: [far] });
+    await swarm.until(1000);
+    const cue = { say: 'cue', term: 1, id: swarm.plays()[0]?.id, atSwarmMs: swarm.story.nowMs() + 2000, seed: 0, skipped: null };
+    swarm.story.give('n1', { type: 'word', word: { ...cue, nodes: ['scout0'] } });
+    swarm.story.give('seed', { type: 'word', word: { do: 'break', id: 'b', fault: 'far' } });
+    swarm.story.give('seed', { type: 'word', word: { ...cue, nodes: ['scout1'] } });
+    await swarm.until();
+    expect(swarm.deeds).toEqual([]);
+    expect(swarm.plays()).toMatchObject([{ hosts: [{ node: 'scout1', why: 'the operator did not mean this node' }] }]);
+  });
+
+  it('needs nothing that wire version 1 lacks', () => {
+    expect(bodyShapes.fault(asWord('run', permitOf(far)))).toBe(true);
+  });
+});
