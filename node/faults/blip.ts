@@ -1,0 +1,34 @@
+// blip: two zones or regions lose each other. Every scout on either side cuts its host off from the nodes of the other,
+// at the same swarm time. With the same side twice it is a blip inside a data centre: its hosts lose each other.
+
+import { z } from 'zod';
+import { hasLabels, type Labels } from '../plan/fault-types.ts';
+import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
+import { labelsShape, labelsText, narrowingKeys, reachOf, serviceText } from '../scout/network/options.ts';
+import type { HostFault } from './fault.ts';
+
+const sideShape = z
+  .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsShape])
+  .meta({ description: 'The value of the label zone, or labels such as { region: eu }.' });
+
+const options = z.strictObject({ between: z.tuple([sideShape, sideShape]), ...narrowingKeys });
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'blip',
+  actor: 'scout',
+  summary: 'two zones or regions lose each other',
+  options,
+  example: { between: ['a', 'b'] },
+  describe(blip) {
+    const [one, other] = blip.between.map(labelsText);
+    const service = serviceText(blip);
+    return `nothing passes ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}`;
+  },
+  reach: (blip) => reachOf({ ...blip, peers: blip.between }),
+  where: ({ between }) => between,
+  lacks: (host) => lacksForDrops(host),
+  changes({ between: [one, other], ...traffic }, context) {
+    if (!hasLabels(context.labels, one)) return dropOnPath({ ...traffic, peers: [one] }, context);
+    return dropOnPath({ ...traffic, peers: hasLabels(context.labels, other) ? [one, other] : [other] }, context);
+  },
+};

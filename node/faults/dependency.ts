@@ -1,0 +1,69 @@
+// dependency: a store or broker is gone, by its name. On a client's host it is gone for that host, on its own host for
+// all its clients. The known ports are those of clients, plain and with TLS; its members go on talking on their own ports.
+
+import { z } from 'zod';
+import { suggestion } from '../base/suggest.ts';
+import { nameShape } from '../plan/option-shapes.ts';
+import { cutService, lacksForMode } from '../scout/network/drops.ts';
+import {
+  modeShape,
+  modeText,
+  peersShape,
+  peersText,
+  portsShape,
+  protocolShape,
+  reachOf,
+  serviceText,
+  withShortForm,
+} from '../scout/network/options.ts';
+import type { HostFault } from './fault.ts';
+
+const KNOWN_PORTS = new Map<string, (number | string)[]>([
+  ['cassandra', [9042, 9142, 9160]],
+  ['consul', ['8500-8503']],
+  ['couchbase', ['8091-8097', 11207, 11210, '18091-18097']],
+  ['elasticsearch', [9200]],
+  ['etcd', [2379]],
+  ['kafka', [9092, 9093]],
+  ['memcached', [11211]],
+  ['mongodb', [27017]],
+  ['mysql', [3306]],
+  ['nats', [4222]],
+  ['postgres', [5432]],
+  ['rabbitmq', [5671, 5672]],
+  ['redis', [6379]],
+  ['zookeeper', [2181, 2281]],
+]);
+
+const options = withShortForm(
+  'name',
+  z.string(),
+  z.strictObject({
+    name: nameShape.meta({ description: `${[...KNOWN_PORTS.keys()].join(', ')}; or any name, with ports.` }),
+    ports: portsShape.optional(),
+    protocol: protocolShape.default('tcp'),
+    peers: peersShape.prefault('all'),
+    mode: modeShape.default('silent'),
+  }),
+).transform((written, context) => {
+  const { name } = written;
+  const ports = written.ports ?? portsShape.safeParse(KNOWN_PORTS.get(name.toLowerCase())).data;
+  if (ports !== undefined) return { ...written, ports };
+  context.addIssue(`the ports of ${name} are not known: write { name: ${name}, ports: ... }; ${suggestion(name, [...KNOWN_PORTS.keys()])}`);
+  return z.NEVER;
+});
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'dependency',
+  actor: 'scout',
+  summary: 'a store or broker, by its name, does not answer or refuses',
+  options,
+  example: 'zookeeper',
+  describe(service) {
+    const at = service.peers === 'all' ? '' : ` at ${peersText(service.peers)}`;
+    return `${service.name} (${serviceText(service)}${at}) ${modeText(service.mode)}`;
+  },
+  reach: reachOf,
+  lacks: lacksForMode,
+  changes: (service, context) => cutService(service, service.mode, context),
+};

@@ -1,0 +1,31 @@
+// loss: a share of a host's packets vanishes, in each direction that is asked for. The kernel draws for each packet, so
+// the run's seed does not repeat which ones.
+
+import { z } from 'zod';
+import { shareShape } from '../plan/option-shapes.ts';
+import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
+import { directionShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import type { HostFault } from './fault.ts';
+
+const options = withShortForm(
+  'share',
+  z.string(),
+  z.strictObject({
+    share: shareShape.refine((share) => share >= 1e-5, 'at least 0.001%'),
+    peers: peersShape.optional(),
+    direction: directionShape,
+    ...narrowingKeys,
+  }),
+);
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'loss',
+  actor: 'scout',
+  summary: "loses a share of a host's packets",
+  options,
+  example: '10%',
+  describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,
+  reach: reachOf,
+  lacks: (host, { share }) => lacksForDrops(host, share),
+  changes: (loss, context) => dropOnPath(loss, context, loss.share),
+};

@@ -1,0 +1,92 @@
+// Faults that hold packets back on their way out. Each interface gets an htb with one class, and the task's nft table
+// writes that class into the priority of the packets that are meant; htb sends all others on at once. So queues know the
+// same peers, lifelines and time-out as drops do. Only the kernel's default qdisc is displaced, which the kernel itself puts
+// back: one that somebody set up cannot be made again from what tc shows of it.
+
+import { z } from 'zod';
+import { ok, type Result } from '../../base/errors.ts';
+import type { Change, Host, HostContext } from '../../faults/fault.ts';
+import { pathMatches } from './matches.ts';
+import type { Traffic } from './options.ts';
+import { askRows, refuse, siteOf } from './site.ts';
+import { handleOf, lacksNft, tableChange } from './table.ts';
+
+export interface Queue {
+  readonly rateBps: number;
+  /** In which the packets wait, in the words of tc. */
+  readonly qdisc: string;
+}
+
+/** What a class may make up for after a late timer. With less it stays below its rate. */
+const BURST_MS = 10;
+export const FRAME_BYTES = 1514;
+/** For packets that are not meant. It would be the interface's txqueuelen, which is 0 on some. */
+const DIRECT_PACKETS = 10_000;
+
+export const bytesIn = (ms: number, rateBps: number): number => Math.round((rateBps / 8) * (ms / 1000));
+
+const qdiscShape = z.object({ kind: z.string(), handle: z.string(), dev: z.string() });
+type Qdisc = z.output<typeof qdiscShape>;
+
+/** `defaultKind` is empty where it cannot be read, as in containers. */
+function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
+  if (kind === 'ingress' || kind === 'clsact') return false;
+  return handle !== '0:' || (defaultKind !== '' && !['noqueue', 'mq', defaultKind].includes(kind));
+}
+
+function queueChange(name: string, handle: string, { rateBps, qdisc }: Queue): Change {
+  const burst = Math.max(FRAME_BYTES, bytesIn(BURST_MS, rateBps));
+  const rate = `rate ${Math.round(rateBps)}bit burst ${burst} cburst ${burst} quantum ${FRAME_BYTES}`;
+  // `add` fails, and `del` with a handle does, when another qdisc has come in the meantime.
+  const batch = [
+    `qdisc add dev ${name} root handle ${handle}: htb direct_qlen ${DIRECT_PACKETS}`,
+    `class add dev ${name} parent ${handle}: classid ${handle}:1 htb ${rate}`,
+    `qdisc add dev ${name} parent ${handle}:1 ${qdisc}`,
+  ];
+  return {
+    what: `qdisc ${handle}: on ${name}`,
+    holds: `the root qdisc of ${name}`,
+    make: [{ run: ['tc', '-batch', '-'], input: `${batch.join('\n')}\n` }],
+    undo: [{ run: ['tc', 'qdisc', 'del', 'dev', name, 'root', 'handle', `${handle}:`] }],
+    isGone: { run: ['tc', 'qdisc', 'show'], lacks: `htb ${handle}: dev ${name} ` },
+  };
+}
+
+export async function holdBack(traffic: Traffic, queue: Queue, context: HostContext): Promise<Result<readonly Change[]>> {
+  const [site, qdiscs, defaultKind] = await Promise.all([
+    siteOf(traffic, context),
+    askRows(context.host, ['tc', '-j', 'qdisc', 'show'], qdiscShape),
+    context.host.ask({ run: ['cat', '/proc/sys/net/core/default_qdisc'] }),
+  ]);
+  if (!site.ok) return site;
+  if (!qdiscs.ok) return qdiscs;
+  const matches = pathMatches({ ...traffic, direction: 'out' }, site.value);
+  if (!matches.ok) return matches;
+  const interfaces = new Set(site.value.interfaces);
+  const foreign = qdiscs.value.find((qdisc) => interfaces.has(qdisc.dev) && wouldBeLost(qdisc, defaultKind.out.trim()));
+  if (foreign !== undefined) {
+    return refuse(
+      `${foreign.dev} has a qdisc that would be lost (${foreign.kind} ${foreign.handle})`,
+      'name other `interfaces`, or slow the hosts at the other end; an interface takes one delay or bandwidth at a time',
+    );
+  }
+  const handle = handleOf(context.tag);
+  return ok([
+    ...[...interfaces].map((name) => queueChange(name, handle, queue)),
+    tableChange({ traffic, site: site.value, matches: matches.value, fate: [`meta priority set ${handle}:1`], isEarly: true }, context),
+  ]);
+}
+
+/** A kernel tells which qdiscs it has only by making one: so in a namespace that ends at once. Where there is none, the fault will tell. */
+async function isUnknown(host: Host, kind: string): Promise<boolean> {
+  const { err } = await host.ask({ run: ['unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', kind] });
+  return /qdisc (kind is unknown|not found)|RTNETLINK answers: No such file/.test(err);
+}
+
+export async function lacksForQueues(host: Host, ...kinds: string[]): Promise<string | null> {
+  if ((await host.ask({ run: ['tc', '-V'] })).code !== 0) return 'tc is missing: install iproute2 (iproute-tc on Red Hat)';
+  for (const kind of [...kinds, 'htb']) {
+    if (await isUnknown(host, kind)) return `this kernel has no ${kind}: install its module sch_${kind} (kernel-modules-extra on Red Hat)`;
+  }
+  return lacksNft(host);
+}

@@ -1,0 +1,98 @@
+// What a fault's words mean on this host, now: which addresses its peers have, where the swarm's lifelines lead, and which
+// interfaces there are. It only looks. Addresses that other nodes tell are checked like those that a person wrote.
+
+import { z } from 'zod';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import type { Host, HostContext } from '../../faults/fault.ts';
+import { hasLabels, type Labels } from '../../plan/fault-types.ts';
+import { familyOf, INTERFACE_NAME, labelsText, type Traffic } from './options.ts';
+
+export interface Site {
+  /** Addresses and networks. */
+  readonly peers: readonly string[] | 'all';
+  /** Without host names. */
+  readonly lifelines: HostContext['lifelines'];
+  readonly ownAddresses: readonly string[];
+  /** Those that the fault names, else those that lead to other hosts. */
+  readonly interfaces: readonly string[];
+}
+
+/** Interfaces behind which containers and virtual machines of this host live, as their makers name them. */
+const INWARD = /^(lo$|docker|br-[\da-f]{12}|podman|cni|veth|cali|cilium_(host|net)|lx[cd]|virbr|kube-|nodelocaldns)/;
+
+const linkShape = z.object({
+  ifname: z.string().default(''),
+  addr_info: z.array(z.object({ local: z.string().default(''), scope: z.string().optional() })).default([]),
+});
+type Link = z.output<typeof linkShape>;
+
+export const refuse = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_NETWORK', message, hint });
+
+/** The rows that `ip -j` or `tc -j` prints. */
+export async function askRows<Row>(host: Host, run: readonly string[], row: z.ZodType<Row>): Promise<Result<Row[]>> {
+  const { out, err } = await host.ask({ run });
+  try {
+    return ok(z.array(row).parse(JSON.parse(out)));
+  } catch {
+    return refuse(`${run.join(' ')} gave no list: ${err.trim()}`, 'install iproute2, version 5 or later');
+  }
+}
+
+/** By the host's own resolver, so that a name means what it means to the service. */
+async function lookUp(host: Host, place: string): Promise<Result<string[]>> {
+  if (familyOf(place) !== 0) return ok([place]);
+  const { out } = await host.ask({ run: ['getent', 'ahosts', '--', place] });
+  const found = (out.match(/^[^\s%]+/gm) ?? []).filter((word) => familyOf(word) !== 0);
+  return found.length > 0
+    ? ok([...new Set(found)])
+    : refuse(`${place} has no address on this host`, 'check the name, or write the address');
+}
+
+/** Without those that this host has too: every host with Docker is 172.17.0.1. */
+function addressesOfNodes(wanted: Labels, { peers }: HostContext, own: readonly string[]): Result<string[]> {
+  const found = peers
+    .filter(({ labels }) => hasLabels(labels, wanted))
+    .flatMap(({ addresses }) => addresses.filter((address) => familyOf(address) !== 0 && !own.includes(address)));
+  return found.length > 0 ? ok(found) : refuse(`no other host has ${labelsText(wanted)}`, 'start a scout with this label there');
+}
+
+async function gather<Item>(parts: readonly (Result<Item[]> | Promise<Result<Item[]>>)[]): Promise<Result<Item[]>> {
+  const results = await Promise.all(parts);
+  const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
+  return problems.length > 0 ? fail(...problems) : ok(results.flatMap((result) => (result.ok ? result.value : [])));
+}
+
+function outwardOf(links: readonly Link[]): string[] {
+  const names = links
+    .filter((link) => link.ifname !== 'lo' && INTERFACE_NAME.test(link.ifname) && link.addr_info.some(({ scope }) => scope === 'global'))
+    .map(({ ifname }) => ifname);
+  const outward = names.filter((name) => !INWARD.test(name));
+  // Inside a container, a veth may be the way out.
+  return outward.length > 0 ? outward : names;
+}
+
+export async function siteOf({ peers = 'all', interfaces }: Traffic, context: HostContext): Promise<Result<Site>> {
+  const { host } = context;
+  const links = await askRows(host, ['ip', '-j', 'address', 'show'], linkShape);
+  if (!links.ok) return links;
+  const names = links.value.map(({ ifname }) => ifname);
+  const unknown = interfaces?.find((name) => !names.includes(name));
+  if (unknown !== undefined) return refuse(`this host has no interface ${unknown}`, suggestion(unknown, names));
+
+  const ownAddresses = links.value.flatMap((link) => link.addr_info.map(({ local }) => local));
+  const addressesOf = (peer: string | Labels) =>
+    typeof peer === 'string' ? lookUp(host, peer) : addressesOfNodes(peer, context, ownAddresses);
+  const found = peers === 'all' ? ok(peers) : await gather(peers.map(addressesOf));
+  if (!found.ok) return found;
+
+  // A name that this host cannot resolve is not one that it is connected to, unless its resolver broke meanwhile: so
+  // that port is kept open to everybody.
+  const lifelines = await Promise.all(
+    context.lifelines.map(async ({ address, port }) => {
+      const addresses = await lookUp(host, address);
+      return (addresses.ok ? addresses.value : ['0.0.0.0/0', '::/0']).map((one) => ({ address: one, port }));
+    }),
+  );
+  return ok({ peers: found.value, lifelines: lifelines.flat(), ownAddresses, interfaces: interfaces ?? outwardOf(links.value) });
+}

@@ -1,0 +1,97 @@
+// The nft table of one task: named by its tag, made in one transaction and deleted as a whole, so that no foreign rule is
+// ever read or written. An `accept` in it only ends this table's say; the host's firewall still has its own. Whatever the
+// fault, it spares what keeps the host reachable, and the kernel ends its effect even when scout and watchdog are both dead.
+
+import type { Change, Host, HostContext } from '../../faults/fault.ts';
+import { type Hook, headerOf, type Matches } from './matches.ts';
+import type { Traffic } from './options.ts';
+import type { Site } from './site.ts';
+
+/** After the fault's time. The watchdog is to come first, because it tells when it healed. */
+export const KERNEL_GRACE_MS = 5000;
+const SSH_PORT = 22;
+
+/** On the programs' side of NAT, which is at -100 and 100. */
+const PRIORITIES: Readonly<Record<Hook, number>> = { prerouting: -140, input: 140, forward: -140, output: -140 };
+
+/** Without these the lifelines would die too, and an address that ran out would stay lost after the fault. */
+const UPKEEP = [
+  'icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert, nd-router-solicit, nd-router-advert, packet-too-big }',
+  'icmpv6 type { mld-listener-query, mld-listener-report, mld2-listener-report }',
+  'icmp type destination-unreachable icmp code 4',
+  'udp sport . udp dport { 67 . 68, 68 . 67, 546 . 547, 547 . 546 }',
+];
+
+export interface Table {
+  readonly traffic: Traffic;
+  readonly site: Site;
+  readonly matches: Matches;
+  /** Rules for a packet that is meant and not spared. It passes them once. */
+  readonly fate: readonly string[];
+  /** Comes before the tables of other faults, which so have the last word on a packet. */
+  readonly isEarly?: boolean;
+  /** Further chains: of this table, and of one of the same name in the family netdev. */
+  readonly more?: { readonly inet: readonly string[]; readonly netdev: readonly string[] };
+}
+
+export const block = (head: string, lines: readonly string[]): string[] => [`${head} {`, ...lines.map((line) => `  ${line}`), '}'];
+
+/** Four hexadecimal digits that mark a task's packets and queues: above what people choose, below what the kernel gives out. */
+export const handleOf = (tag: string): string =>
+  (0x1000 + (Number.parseInt(tag.replace('quilt_', '').slice(-8), 16) % 0x7000)).toString(16);
+
+function spared({ ssh, ports }: Traffic, { lifelines }: Site): string[] {
+  const isSshMeant = ssh === 'cut' || ports?.every((port) => port === SSH_PORT);
+  const ofSwarm = [...Map.groupBy(lifelines, ({ address, port }) => `${headerOf(address)} ${port}`).values()].flatMap((lines) => {
+    const { address, port } = lines[0]!;
+    const addresses = `{ ${[...new Set(lines.map((line) => line.address))].join(', ')} }`;
+    return [`tcp dport ${port} ${headerOf(address)} daddr ${addresses}`, `tcp sport ${port} ${headerOf(address)} saddr ${addresses}`];
+  });
+  return [...ofSwarm, ...UPKEEP, ...(isSshMeant ? [] : [`tcp dport ${SSH_PORT}`, `tcp sport ${SSH_PORT}`])];
+}
+
+export function tableChange({ traffic, site, matches, fate, isEarly, more }: Table, { tag, forMs }: HostContext): Change {
+  const timeout = `timeout ${Math.ceil((forMs + KERNEL_GRACE_MS) / 1000)}s`;
+  const hooks = Object.entries(matches).flatMap(([hook, ofHook]) =>
+    block(`chain ${hook}`, [
+      `type filter hook ${hook} priority ${PRIORITIES[hook as Hook] - (isEarly ? 1 : 0)};`,
+      ...ofHook.map((match) => `${match} goto meant`),
+    ]),
+  );
+  const script = [
+    ...block(`table inet ${tag}`, [
+      ...block('set lasting', ['type nf_proto', 'flags timeout', `elements = { ipv4 ${timeout}, ipv6 ${timeout} }`]),
+      ...block('chain meant', ['meta nfproto != @lasting accept', ...spared(traffic, site).map((match) => `${match} accept`), ...fate]),
+      ...hooks,
+      ...(more?.inet ?? []),
+    ]),
+    ...(more === undefined ? [] : block(`table netdev ${tag}`, more.netdev)),
+  ];
+  // Adding first lets the transaction succeed when somebody has deleted one of the two.
+  const removal = (more === undefined ? ['inet'] : ['inet', 'netdev']).map(
+    (family) => `add table ${family} ${tag}; delete table ${family} ${tag}`,
+  );
+  return {
+    what: `nft table ${tag}`,
+    make: [{ run: ['nft', '-f', '-'], input: `${script.join('\n')}\n` }],
+    undo: [{ run: ['nft', removal.join('; ')] }],
+    isGone: { run: ['nft', 'list', 'tables'], lacks: `${tag}\n` },
+  };
+}
+
+/** The kernel judges a chain and keeps nothing. */
+export const tryChain = (host: Host, family: string, chain: string): ReturnType<Host['ask']> =>
+  host.ask({ run: ['nft', '--check', `add table ${family} quilt_0; add chain ${family} quilt_0 trial { ${chain} }`] });
+
+/** What the host lacks for a table with this rule. */
+export async function lacksNft(host: Host, rule = 'drop'): Promise<string | null> {
+  const [nft, ip] = await Promise.all([
+    tryChain(host, 'inet', `type filter hook prerouting priority 0; ${rule};`),
+    host.ask({ run: ['ip', '-V'] }),
+  ]);
+  if (nft.code === null) return 'nft is missing: install nftables';
+  if (ip.code !== 0) return 'ip is missing: install iproute2';
+  if (nft.code === 0) return null;
+  if (/not permitted/.test(nft.err)) return 'no right to change the network: run the scout as root, or with CAP_NET_ADMIN';
+  return `nft cannot do \`${rule}\` here (${nft.err.trim().split('\n')[0]}): it takes Linux 5.11 or later with nf_tables`;
+}

@@ -1,0 +1,169 @@
+// What network faults do to real packets, in namespaces of the test's own. Rates and delays need a clock: test/long.
+
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { faultType as bandwidth } from '../../node/faults/bandwidth.ts';
+import { faultType as blip } from '../../node/faults/blip.ts';
+import { faultType as dependency } from '../../node/faults/dependency.ts';
+import { faultType as dns } from '../../node/faults/dns.ts';
+import type { Host } from '../../node/faults/fault.ts';
+import { faultType as flap } from '../../node/faults/flap.ts';
+import { faultType as loss } from '../../node/faults/loss.ts';
+import { faultType as partition } from '../../node/faults/partition.ts';
+import { faultType as port } from '../../node/faults/port.ts';
+import { KERNEL_GRACE_MS } from '../../node/scout/network/table.ts';
+import { type Agent, finds, type NetworkLab, needsNetworkLab, openNetworkLab, PORTS, PUBLISHED_PORT } from '../support/network-lab.ts';
+import { until } from '../support/until.ts';
+
+const need = needsNetworkLab();
+const { sip, ssh, redis, lifeline } = PORTS;
+const nothing = async (): Promise<void> => {};
+
+/** By the count of the far end's kernel, at a port where nobody listens: no buffer can overflow. */
+async function arriving(from: Agent, to: Agent, count: number): Promise<number> {
+  const counted = (): number => Number(/^Udp: \d+ (\d+)/m.exec(readFileSync(`/proc/${to.pid}/net/snmp`, 'utf8'))?.[1]);
+  const before = counted();
+  await from.ask('send', to.address, 9, count, 0);
+  return counted() - before;
+}
+
+describe.skipIf(need.isMissing)(need.title('network faults'), () => {
+  let lab: NetworkLab;
+  let here: Agent;
+  let there: Agent;
+  let swarm: Agent;
+  let container: Agent;
+  beforeAll(async () => {
+    lab = await openNetworkLab();
+    ({ here, there, swarm, container } = lab);
+    for (const address of [there.address, there.address6, swarm.address]) await finds('open', here, 'tcp', address, sip);
+    await finds('open', container, 'tcp', there.address, sip);
+    await finds('open', there, 'tcp', here.address, PUBLISHED_PORT);
+  });
+  afterAll(() => lab.close());
+
+  it('a blip cuts both families and containers off the other zone only, and no sender gets an error', () =>
+    lab.during(blip, { between: ['b', 'a'] }, async () => {
+      await finds('silent', here, 'udp', there.address, sip);
+      await finds('silent', here, 'udp', there.address6, sip);
+      await finds('silent', there, 'tcp', here.address6, sip);
+      await finds('silent', container, 'tcp', there.address, sip);
+      await finds('open', container, 'tcp', here.address, sip);
+      await finds('open', here, 'udp', swarm.address, sip);
+    }));
+
+  it('a partition from all spares lifelines, ssh, neighbour discovery and what stays in the host', () =>
+    lab.during(partition, 'all', async () => {
+      await finds('silent', here, 'tcp', swarm.address, sip);
+      await finds('silent', here, 'tcp', there.address, lifeline);
+      await finds('silent', there, 'tcp', here.address, PUBLISHED_PORT);
+      await finds('open', here, 'tcp', swarm.address, lifeline);
+      await finds('open', here, 'tcp', swarm.address6, lifeline);
+      await finds('open', there, 'tcp', here.address, ssh);
+      await finds('open', here, 'tcp', here.address, sip);
+      await finds('open', here, 'tcp', container.address, sip);
+    }));
+
+  it.each(['in', 'out'])('a partition may be one way: %s', (direction) =>
+    lab.during(partition, { from: ['10.77.0.9/24', there.address], direction, ssh: 'cut' }, async () => {
+      const [blocked, free] = direction === 'in' ? [there, here] : [here, there];
+      expect(await arriving(blocked, free, 20)).toBe(0);
+      await until('the other way is open', async () => (await arriving(free, blocked, 20)) > 0);
+      await finds('silent', there, 'tcp', here.address, ssh);
+    }),
+  );
+
+  it('loses the share that was asked for, within 5 %, also of what it forwards', () =>
+    lab.during(loss, '60%', async () => {
+      // 5 % are six standard deviations.
+      for (const [from, to] of [
+        [here, there],
+        [there, here],
+        [container, there],
+      ] as const) {
+        const lost = 1 - (await arriving(from, to, 10_000)) / 10_000;
+        expect(Math.abs(lost / 0.6 - 1)).toBeLessThan(0.05);
+      }
+    }));
+
+  it.each([
+    ['silent', 'silent'],
+    ['refusing', 'ECONNREFUSED'],
+  ])('a dependency is %s wherever it runs', (mode, found) =>
+    lab.during(dependency, { name: 'redis', mode }, async () => {
+      for (const address of [there.address, there.address6, '127.0.0.1', '::1']) await finds(found, here, 'tcp', address, redis);
+      await finds(found, container, 'tcp', there.address, redis);
+      await finds(found, there, 'tcp', here.address, redis);
+      await finds('open', here, 'tcp', there.address, sip);
+    }),
+  );
+
+  it('name servers fall silent, here the one with a name', () =>
+    lab.during(dns, { peers: 'localhost' }, async () => {
+      await finds('silent', here, 'udp', '127.0.0.1', PORTS.dns);
+      await finds('silent', here, 'tcp', '127.0.0.1', PORTS.dns);
+      await finds('open', here, 'udp', there.address, PORTS.dns);
+    }));
+
+  it("closes the host's own ports, also a published one", () =>
+    lab.during(port, ['5000-5100', PUBLISHED_PORT], async () => {
+      await finds('ECONNREFUSED', there, 'tcp', here.address, sip);
+      await finds('ECONNREFUSED', there, 'udp', here.address6, sip);
+      await finds('ECONNREFUSED', there, 'tcp', here.address, PUBLISHED_PORT);
+      await finds('ECONNREFUSED', here, 'tcp', '127.0.0.1', sip);
+      await finds('open', here, 'tcp', there.address, sip);
+    }));
+
+  it('a narrow line that is full holds up neither the lifeline nor other peers', () =>
+    lab.during(bandwidth, { rate: '1kbit', peers: swarm.address }, async () => {
+      expect(await arriving(here, swarm, 100)).toBeLessThan(20);
+      await finds('open', here, 'tcp', swarm.address, lifeline);
+      await finds('open', here, 'udp', there.address, sip);
+    }));
+
+  it('the kernel ends a fault that nobody heals', () =>
+    lab.during(partition, 'all', () => finds('open', here, 'tcp', there.address, sip), { forMs: 1000 - KERNEL_GRACE_MS }));
+
+  it('refuses what would hit only the lifeline, nothing at all, or a foreign qdisc', async () => {
+    await expect(lab.during(partition, { from: swarm.address, ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
+    await expect(lab.during(dependency, { name: 'x', ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
+    await expect(lab.during(partition, { from: { zone: 'c' } }, nothing)).rejects.toThrow('no other host has zone c');
+    await expect(lab.during(partition, '127.0.0.1', nothing)).rejects.toThrow('none of this traffic leaves');
+    await expect(lab.during(loss, { share: '1%', interfaces: 'eth1' }, nothing)).rejects.toThrow('no interface eth1');
+    await expect(lab.during(bandwidth, { rate: '1Mbit', interfaces: 'docker0' }, nothing)).rejects.toThrow('would be lost (pfifo 1:)');
+  });
+
+  it('says what a host lacks', async () => {
+    const options = port.options.parse(sip);
+    const powerless: Host = { ...lab.host, ask: ({ run }) => lab.host.ask({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }) };
+    expect(await port.lacks(lab.host, options)).toBeNull();
+    expect(await port.lacks(powerless, options)).toContain('CAP_NET_ADMIN');
+  });
+});
+
+describe('options of network faults', () => {
+  it.each([
+    { from: '10.0.0.1 }; flush ruleset' },
+    { from: '10.0.0.1\n' },
+    { from: '10.0.0.256' },
+    { from: '10.0.0.0/33' },
+    { from: 'fe80::1%eth0' },
+    { from: '--help' },
+    { from: {} },
+    { from: [] },
+    { ports: '80 accept' },
+    { ports: '90-80' },
+    { ports: 65_536 },
+    { interfaces: 'eth0" drop' },
+    { interfaces: 'eth*' },
+  ])('%j is refused', (written) => {
+    expect(partition.options.safeParse({ from: 'all', ...written }).success).toBe(false);
+  });
+
+  it('have a sentence', () => {
+    const flapping = flap.options.parse({ down: '2s', up: '3s', from: { zone: 'b' }, ports: [81, '5-80', 443] });
+    expect(flap.describe(flapping)).toBe('2s down and 3s up in turns, to and from zone b (ports 5-81, 443)');
+    expect(dependency.describe(dependency.options.parse({ name: 'redis', ports: 7000 }))).toBe('redis (TCP 7000) does not answer');
+    expect(() => dependency.options.parse('zookeper')).toThrow('did you mean zookeeper?');
+  });
+});

@@ -1,0 +1,109 @@
+// Network faults against the real kernel, without scout and watchdog: `here` gets the faults, `there` and `swarm` are its
+// neighbours. `here` has a firewall, NAT for a container and a qdisc of its own, and every fault must leave them as they were.
+
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'vitest';
+import type { Host, HostContext, HostFault, Run } from '../../node/faults/fault.ts';
+import { type LabHost, missingForNetwork, openNetwork } from '../../tools/lab/network.ts';
+import type { Deeds } from './network-agent.ts';
+import { type Need, needFor } from './parts.ts';
+
+export const PORTS = { ssh: 22, dns: 53, lifeline: 4001, sip: 5060, redis: 6379 } as const;
+/** Of `here`, and leads to the container. */
+export const PUBLISHED_PORT = 8080;
+
+export function needsNetworkLab(): Need {
+  const missing = missingForNetwork();
+  return needFor(missing && `needs ${missing}`);
+}
+
+export interface Agent extends LabHost {
+  /** One at a time. */
+  ask<Deed extends keyof Deeds>(deed: Deed, ...args: Parameters<Deeds[Deed]>): Promise<Awaited<ReturnType<Deeds[Deed]>>>;
+}
+
+async function withAgent(host: LabHost, children: ChildProcess[]): Promise<Agent> {
+  const script = fileURLToPath(new URL('network-agent.ts', import.meta.url));
+  const child = spawn('env', [...host.inside, process.execPath, script, ...Object.values(PORTS).map(String)], {
+    stdio: ['ignore', 1, 2, 'ipc'],
+  });
+  children.push(child);
+  await once(child, 'message');
+  return {
+    ...host,
+    ask(...words) {
+      child.send(words);
+      return once(child, 'message').then(([[answer]]) => answer);
+    },
+  };
+}
+
+const firewall = (container: LabHost): string => `table ip theirs {
+  chain input { type filter hook input priority 0; tcp dport 23 drop; }
+  chain published { type nat hook prerouting priority -100; tcp dport ${PUBLISHED_PORT} dnat to ${container.address}:${PORTS.sip}; }
+  chain hidden { type nat hook postrouting priority 100; ip saddr ${container.address} masquerade; }
+}\n`;
+
+export type NetworkLab = Awaited<ReturnType<typeof openNetworkLab>>;
+
+export async function openNetworkLab() {
+  const network = await openNetwork();
+  const children: ChildProcess[] = [];
+  const swarm = await withAgent(network.hub, children);
+  const here = await withAgent(await network.addHost(), children);
+  const there = await withAgent(await network.addHost(), children);
+  const container = await withAgent(await network.addContainer(here), children);
+  here.run(['nft', '-f', '-'], firewall(container));
+  here.run('tc qdisc add dev docker0 root handle 1: pfifo limit 777'.split(' '));
+
+  const host = {
+    async ask({ run, input = '' }: Run) {
+      const { status, stdout, stderr } = spawnSync('env', [...here.inside, ...run], { input, encoding: 'utf8' });
+      return { code: status, out: stdout, err: stderr };
+    },
+  } as Host;
+  const context = {
+    host,
+    tag: 'quilt_3f2a',
+    forMs: 600_000,
+    labels: { zone: 'a' },
+    peers: [{ labels: { zone: 'b' }, addresses: [there.address, there.address6, here.address, '1.1 }; flush ruleset'] }],
+    lifelines: [swarm.address, swarm.address6].map((address) => ({ address, port: PORTS.lifeline })),
+  } as Partial<HostContext> as HostContext;
+  const state = (): string => here.run(['sh', '-c', 'nft --handle list ruleset && tc -details qdisc show && ip -brief link']);
+  const perform = (step: object): string => here.run((step as Run).run, (step as Run).input);
+
+  /** Throws with the words of a refusal. */
+  async function during<Options>(type: HostFault<Options>, written: unknown, look: () => Promise<void>, other: Partial<HostContext> = {}) {
+    const before = state();
+    const changes = await type.changes(type.options.parse(written), { ...context, ...other });
+    if (!changes.ok) throw new Error(changes.problems.map(({ message }) => message).join('; '));
+    const gone = () => changes.value.map(({ isGone }) => 'lacks' in isGone && !perform(isGone).includes(isGone.lacks));
+    try {
+      changes.value.flatMap(({ make }) => make).forEach(perform);
+      expect(gone()).not.toContain(true);
+      await look();
+    } finally {
+      changes.value
+        .toReversed()
+        .flatMap(({ undo }) => undo)
+        .forEach(perform);
+    }
+    expect(gone()).not.toContain(false);
+    expect(state()).toBe(before);
+  }
+
+  function close(): void {
+    for (const child of children) child.kill();
+    network.close();
+  }
+  return { swarm, here, there, container, host, during, close };
+}
+
+/** Only silence is judged by a short wait, which a slow machine cannot fail. */
+export async function finds(expected: string, from: Agent, protocol: 'tcp' | 'udp', address: string, port: number): Promise<void> {
+  const found = await from.ask('reach', protocol, address, port, expected === 'silent' ? 50 : 20_000);
+  expect(found, `${protocol} from ${from.address} to ${address} port ${port}`).toBe(expected);
+}

@@ -1,0 +1,108 @@
+// A small network on one machine: a switch and hosts, each a network namespace, with IPv4 and IPv6 and no way out. The
+// namespaces have no names. A process that reads from our pipe holds each, so they end with us however we end, and the
+// machine's own network is never touched. Without the right to make them they lie in a user namespace.
+
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+
+export interface LabHost {
+  /** Of a process in its namespace. */
+  readonly pid: number;
+  readonly address: string;
+  readonly address6: string;
+  /** The words before a command that is to run there. */
+  readonly inside: readonly [string, ...string[]];
+  /** What the program printed; throws when it fails. */
+  run(command: readonly string[], input?: string): string;
+}
+
+export interface LabNetwork {
+  /** The switch, which is a host too. */
+  readonly hub: LabHost;
+  /** Its interface is eth0. */
+  addHost(): Promise<LabHost>;
+  /** In a network of its own behind `host`, which forwards for it. One a host. */
+  addContainer(host: LabHost): Promise<LabHost>;
+  close(): void;
+}
+
+const AS_ROOT = { unshare: [], enter: [] };
+const AS_USER = { unshare: ['--user', '--map-root-user'], enter: ['--user', '--preserve-credentials'] };
+/** Debian keeps nft and tc off the PATH of ordinary users. */
+const WITH_SBIN = ['sh', '-c', 'PATH="$PATH:/usr/sbin:/sbin" exec "$@"', 'sh'];
+
+const succeeds = (...command: string[]): boolean => spawnSync('env', [...WITH_SBIN, ...command]).status === 0;
+const findWay = () =>
+  [AS_ROOT, AS_USER].find(({ unshare }) => succeeds('unshare', ...unshare, '--net', 'ip', 'link', 'add', 'type', 'veth'));
+
+/** What this machine needs for a lab in which faults can be played; empty when nothing. */
+export function missingForNetwork(): string {
+  if (process.platform !== 'linux') return 'Linux, for its network namespaces';
+  const packages = { nsenter: 'util-linux', ip: 'iproute2', nft: 'nftables' };
+  const missing = Object.entries(packages).filter(([program]) => !succeeds(program, '-V'));
+  if (missing.length > 0) return missing.map(([program, name]) => `${program} (install ${name})`).join(' and ');
+  return findWay() === undefined ? 'network namespaces with veth: be root (in a container: --privileged), or allow user namespaces' : '';
+}
+
+const addressesOf = (network: number, index: number) => ({
+  address: `10.77.${network}.${index}`,
+  address6: `fd77:${network + 1}::${index}`,
+});
+type Addresses = ReturnType<typeof addressesOf>;
+
+const ip = (host: LabHost, ...lines: string[]): string => host.run(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
+
+const bringUp = (name: string, { address, address6 }: Addresses): string[] => [
+  `address add ${address}/24 dev ${name}`,
+  `address add ${address6}/64 dev ${name} nodad`,
+  `link set ${name} up`,
+  'link set lo up',
+];
+
+export async function openNetwork(): Promise<LabNetwork> {
+  const way = findWay();
+  if (way === undefined) throw new Error(`a lab needs ${missingForNetwork()}`);
+  const holders: ChildProcess[] = [];
+
+  const hold = async (unshare: readonly string[], addresses: Addresses): Promise<LabHost> => {
+    // Detached, so that at Ctrl-C the network outlasts those who still have to say goodbye over it.
+    const holder = spawn('env', [...unshare, '--net', 'sh', '-c', 'echo && exec cat'], {
+      detached: true,
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    holders.push(holder);
+    await once(holder.stdout, 'readable');
+    const { pid } = holder;
+    if (pid === undefined || holder.stdout.read() === null) throw new Error('no further network namespace could be made');
+    const enter = ['--target', String(pid), ...way.enter, '--net', ...WITH_SBIN];
+    const run: LabHost['run'] = (command, input = '') =>
+      execFileSync('nsenter', [...enter, ...command], { input, encoding: 'utf8', stdio: 'pipe' });
+    return { pid, ...addresses, inside: ['nsenter', ...enter], run };
+  };
+
+  const hub = await hold(['unshare', ...way.unshare], addressesOf(0, 1));
+  // Without an address of its own a bridge takes that of a port, and changes it when another comes.
+  ip(hub, 'link add switch address 02:77:00:00:00:01 type bridge mcast_snooping 0', ...bringUp('switch', hub));
+
+  return {
+    hub,
+    async addHost() {
+      const index = holders.length + 1;
+      const host = await hold([...hub.inside, 'unshare'], addressesOf(0, index));
+      ip(hub, `link add port${index} up master switch type veth peer name eth0 netns ${host.pid}`);
+      ip(host, ...bringUp('eth0', host));
+      return host;
+    },
+    async addContainer(host) {
+      const gateway = addressesOf(holders.length, 1);
+      const container = await hold([...hub.inside, 'unshare'], addressesOf(holders.length, 2));
+      ip(host, `link add docker0 type veth peer name eth0 netns ${container.pid}`, ...bringUp('docker0', gateway));
+      ip(container, ...bringUp('eth0', container), `route add default via ${gateway.address}`);
+      host.run(['tee', '/proc/sys/net/ipv4/ip_forward'], '1');
+      return container;
+    },
+    close() {
+      for (const holder of holders) holder.stdin?.end();
+    },
+  };
+}
