@@ -1,13 +1,18 @@
 // The table that makes one object and one small number of each host and port. Looking up what the kernel wrote (four
 // address words and a port) allocates nothing. Zone ids are refused, since no scenario can know a machine's interface
-// numbers.
+// numbers. A long run meets ever new ports, so beyond the first addresses an entry lasts only while somebody holds its object.
 
 import { isIP } from 'node:net';
+import { createTidier } from '../artifacts/tidy-memory.ts';
 import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from './ip-text.ts';
 import type { NetAddress } from './udp.ts';
 
-/** Of all networks together one process may meet so many; a flood of forged senders stops here instead of in memory. */
-export const ADDRESSES_MAX = 262_144;
+/** At one time; a flood of forged senders stops here instead of in memory. */
+const ADDRESSES_MAX = 262_144;
+/** So many stay for good, which spares most runs the cost of weak references. */
+const LASTING_MAX = 65_536;
+/** With less room the garbage collector is called, which by itself knows of no shortage but that of memory. */
+const RESERVE = 32_768;
 const WORDS = 5;
 
 export interface AddressTable {
@@ -25,12 +30,17 @@ export interface AddressTable {
   readonly at: (index: number) => NetAddress;
   /** The four words of an address (IPv4: the first). */
   readonly words: (index: number) => readonly [number, number, number, number];
+  /** For who keeps something by index: the listener hears when one begins to mean another address. */
+  readonly onReuse: (listener: (index: number) => void) => void;
 }
 
-export function createAddressTable(): AddressTable {
+export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax = LASTING_MAX } = {}): AddressTable {
   let slots = new Int32Array(512).fill(-1);
   let entries = new Int32Array(256 * WORDS);
-  const objects: (NetAddress | undefined)[] = [];
+  const indexes = createIndexes(addressesMax);
+  const lasting: NetAddress[] = [];
+  const passing = new Map<number, WeakRef<NetAddress>>();
+  const collected = new FinalizationRegistry(free);
 
   function slotOf(key: number, word0: number, word1: number, word2: number, word3: number): number {
     const mask = slots.length - 1;
@@ -51,18 +61,34 @@ export function createAddressTable(): AddressTable {
     }
   }
 
+  const slotOfEntry = (index: number): number => slotOf(entries[index * WORDS] as number, ...words(index));
+
+  function free(index: number): void {
+    // It may have been asked for again since its object was collected.
+    if (passing.get(index)?.deref() !== undefined) return;
+    passing.delete(index);
+    const hole = slotOfEntry(index);
+    if (slots[hole] !== index) return;
+    slots[hole] = -1;
+    indexes.free(index);
+    // A search ends at a hole, so those behind it are placed anew.
+    const mask = slots.length - 1;
+    for (let slot = (hole + 1) & mask; slots[slot] !== -1; slot = (slot + 1) & mask) {
+      const moved = slots[slot] as number;
+      slots[slot] = -1;
+      slots[slotOfEntry(moved)] = moved;
+    }
+  }
+
   function grow(): void {
     const larger = new Int32Array(entries.length * 2);
     larger.set(entries);
     entries = larger;
+    const before = slots;
     slots = new Int32Array(slots.length * 2).fill(-1);
-    for (let index = 0; index < objects.length; index++) {
-      const [key, word0, word1, word2, word3] = entries.subarray(index * WORDS) as unknown as [number, number, number, number, number];
-      slots[slotOf(key, word0, word1, word2, word3)] = index;
-    }
+    for (const index of before) if (index >= 0) slots[slotOfEntry(index)] = index;
   }
 
-  const keyOf = (family: 4 | 6, port: number): number => (family << 16) | port;
   const find: AddressTable['find'] = (family, port, word0, word1, word2, word3) =>
     slots[slotOf(keyOf(family, port), word0 | 0, word1 | 0, word2 | 0, word3 | 0)] as number;
 
@@ -71,48 +97,78 @@ export function createAddressTable(): AddressTable {
     const slot = slotOf(key, word0 | 0, word1 | 0, word2 | 0, word3 | 0);
     const known = slots[slot] as number;
     if (known >= 0) return known;
-    const index = objects.length;
-    if (index >= ADDRESSES_MAX) return -1;
+    const index = indexes.take();
+    if (index < 0) return -1;
     entries.set([key, word0, word1, word2, word3], index * WORDS);
     slots[slot] = index;
-    objects.push(undefined);
+    createObject(index);
     if ((index + 1) * WORDS >= entries.length) grow();
     return index;
   };
 
   const words: AddressTable['words'] = (index) => {
     const at = index * WORDS + 1;
-    return [...entries.subarray(at, at + 4)] as unknown as readonly [number, number, number, number];
+    return [entries[at], entries[at + 1], entries[at + 2], entries[at + 3]] as [number, number, number, number];
   };
 
-  function at(index: number): NetAddress {
-    let address = objects[index];
-    if (address === undefined) {
-      const key = entries[index * WORDS] as number;
-      const family = key >> 16 === 6 ? 6 : 4;
-      const [word0, ...rest] = words(index);
-      const host = family === 4 ? formatIpv4(word0) : formatIpv6([word0, ...rest]);
-      address = { host, port: key & 0xffff, family, index };
-      objects[index] = address;
+  const at = (index: number): NetAddress => lasting[index] ?? passing.get(index)?.deref() ?? createObject(index);
+
+  function createObject(index: number): NetAddress {
+    const address = addressOf(index, entries[index * WORDS] as number, words(index));
+    if (index < lastingMax) lasting[index] = address;
+    else {
+      passing.set(index, new WeakRef(address));
+      collected.register(address, index);
     }
     return address;
   }
-
-  const byText = (look: AddressTable['find'], host: string, port: number): number =>
-    isIP(host) === 4 ? look(4, port, parseIpv4(host), 0, 0, 0) : look(6, port, ...parseIpv6(host));
 
   return {
     find,
     add,
     at,
     words,
+    onReuse: indexes.onReuse,
     lookUp: (host, port) => (isIP(host) === 0 ? -1 : byText(find, host, port)),
     intern(host, port) {
       if (isIP(host) === 0 || host.includes('%')) throw new TypeError(`no IP literal: ${host}`);
       if (!Number.isInteger(port) || port < 0 || port > 65_535) throw new TypeError(`no port: ${port}`);
       const index = byText(add, host, port);
-      if (index < 0) throw new RangeError(`more than ${ADDRESSES_MAX} addresses`);
+      if (index < 0) throw new RangeError(`more than ${addressesMax} addresses`);
       return at(index);
+    },
+  };
+}
+
+const keyOf = (family: 4 | 6, port: number): number => (family << 16) | port;
+
+const byText = (look: AddressTable['find'], host: string, port: number): number =>
+  isIP(host) === 4 ? look(4, port, parseIpv4(host), 0, 0, 0) : look(6, port, ...parseIpv6(host));
+
+function addressOf(index: number, key: number, words: ReturnType<AddressTable['words']>): NetAddress {
+  const family = key >> 16 === 6 ? 6 : 4;
+  return { host: family === 4 ? formatIpv4(words[0]) : formatIpv6([...words]), port: key & 0xffff, family, index };
+}
+
+/** Fresh ones go first, then the longest free, as a packet that waits may still name a recent one. */
+function createIndexes(countMax: number) {
+  let count = 0;
+  /** A queue in two stacks. */
+  const freed: number[] = [];
+  let reusable: number[] = [];
+  const listeners: ((index: number) => void)[] = [];
+  const tidier = createTidier('major', RESERVE / 2);
+  return {
+    onReuse: (listener: (index: number) => void): void => void listeners.push(listener),
+    free: (index: number): void => void freed.push(index),
+    /** -1: none is free. */
+    take(): number {
+      if (countMax - count + freed.length + reusable.length < RESERVE) tidier.passed(1);
+      if (count < countMax) return count++;
+      if (reusable.length === 0) reusable = freed.splice(0).reverse();
+      const index = reusable.pop() ?? -1;
+      if (index >= 0) for (const listener of listeners) listener(index);
+      return index;
     },
   };
 }

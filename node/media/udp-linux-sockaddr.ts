@@ -20,6 +20,7 @@ export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable):
   let high = new Int32Array(CHUNK_ADDRESSES);
   /** 0: not written yet. */
   let length = new Uint8Array(CHUNK_ADDRESSES);
+  addresses.onReuse((index) => length.fill(0, index, index + 1));
 
   function fill(index: number): void {
     const chunkIndex = Math.floor(index / CHUNK_ADDRESSES);
@@ -64,6 +65,8 @@ export function writeSockaddr(arena: Arena, at: number, addresses: AddressTable,
     view.setInt32(at + 4, words[0]);
     return SOCKADDR_IN_BYTES;
   }
+  // The flow label, where an IPv4 address may have stood.
+  view.setInt32(at + 4, 0);
   for (const [part, word] of words.entries()) view.setInt32(at + 8 + part * 4, word);
   return SOCKADDR_IN6_BYTES;
 }

@@ -12,7 +12,7 @@ export interface NetAddress {
   readonly host: string;
   readonly port: number;
   readonly family: 4 | 6;
-  /** Small integer, unique in its network: an index into tables. */
+  /** Small integer, unique in its network: an index into tables. Who keeps it keeps this object too, or it may become another's. */
   readonly index: number;
 }
 

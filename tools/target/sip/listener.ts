@@ -83,10 +83,10 @@ function serve({ service, onMessage }: ListenerInit, socket: Socket, port: numbe
   });
 }
 
-function createUdpFlows(network: UdpNetwork, socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => Flow {
-  const flows = new Map<number, Flow>();
+function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => Flow {
+  const flows = new WeakMap<NetAddress, Flow>();
   return (peer) => {
-    const known = flows.get(peer.index);
+    const known = flows.get(peer);
     if (known !== undefined) return known;
     const { host, port } = peer;
     const flow: Flow = {
@@ -96,11 +96,11 @@ function createUdpFlows(network: UdpNetwork, socket: () => UdpSocket, localHostF
       localHost: localHostFor(host),
       localPort: socket().local.port,
       send(bytes) {
-        socket().send(bytes, network.address(host, port));
+        socket().send(bytes, peer);
         return true;
       },
     };
-    flows.set(peer.index, flow);
+    flows.set(peer, flow);
     return flow;
   };
 }
@@ -125,7 +125,7 @@ export async function openListener(init: ListenerInit): Promise<Listener> {
   const { sipPort } = service.options;
   const sockets = new Set<Socket>();
   let udp: UdpSocket | undefined;
-  const flowOf = createUdpFlows(network, () => udp!, createLocalHosts(host));
+  const flowOf = createUdpFlows(() => udp!, createLocalHosts(host));
 
   function onPacket(bytes: Uint8Array, peer: NetAddress): void {
     // Keep-alives (RFC 5626: line ends; some phones: four zero bytes) are no messages.
