@@ -2,14 +2,13 @@
 // packets leave together. It also knows whether the generator kept up (P8). Pure: time comes in.
 
 import { LATENESS_P95_MS_MAX } from '../media/engine.ts';
+import { SKIP_MS } from '../media/pacer.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
 import { Wheel } from '../media/wheel.ts';
 
 /** Due times are multiples of this: waking up costs as much as ten packets, and a browser's pacer ticks no finer. */
 const GRID_MS = 5;
 const HORIZON_MS = 50;
-/** What is later is left out instead of following in a burst. */
-const LATE_MS_MAX = 200;
 
 export const onGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
@@ -67,8 +66,8 @@ export class Schedule {
   /** Counts a frame that is so late, and says whether it is still to be sent. */
   admit(lateMs: number): boolean {
     this.#lateness.add(lateMs);
-    this.#hasLeftOut ||= lateMs > LATE_MS_MAX;
-    return lateMs <= LATE_MS_MAX;
+    this.#hasLeftOut ||= lateMs > SKIP_MS;
+    return lateMs <= SKIP_MS;
   }
 
   /** Why the generator has shaped what was measured since the last time; null: it has not. */
@@ -76,6 +75,6 @@ export class Schedule {
     const isLate = this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX;
     const hasLeftOut = this.#hasLeftOut;
     this.#hasLeftOut = false;
-    return hasLeftOut ? `media left out: it was more than ${LATE_MS_MAX} ms late` : isLate ? 'media sent late' : null;
+    return hasLeftOut ? `media left out: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
   }
 }

@@ -2,6 +2,7 @@
 // There is one for all rooms, and it rests while nobody watches.
 
 import type { Clock } from '../../../node/base/clock.ts';
+import { SKIP_MS } from '../../../node/media/pacer.ts';
 import { OPUS_TONE, writeOpus } from '../../../node/wire/opus.ts';
 import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
 import type { PictureFormat } from '../../../node/wire/pictures/types.ts';
@@ -12,8 +13,6 @@ import { Feed, type Feeds, TICKS_PER_MS } from './feed.ts';
 const STEP_MS = 20;
 const SOUND_BYTES = 80;
 const PICTURE_BYTES = 2_000;
-/** After a longer stall the stream goes on from now, instead of catching up in a burst. */
-const LATE_MS_MAX = 200;
 
 export class OwnStream {
   readonly #clock: Clock;
@@ -46,7 +45,7 @@ export class OwnStream {
       audio.publish(packet, writeOpus(OPUS_TONE, SOUND_BYTES, packet.bytes, 0), dueMs);
       if (this.#steps++ % 2 === 0) this.#show(dueMs);
       const nowMs = this.#clock.nowMs();
-      this.#stepAt(nowMs - dueMs > LATE_MS_MAX ? nowMs : dueMs + STEP_MS);
+      this.#stepAt(nowMs - dueMs > SKIP_MS ? nowMs : dueMs + STEP_MS);
     });
   }
 
