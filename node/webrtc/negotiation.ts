@@ -140,7 +140,8 @@ export function answerSections(party: Party, offered: readonly RtcSection[]): Rt
     sent.add(kind);
     const sending = { ...receiving, sends: true, codecs, stream: party.name };
     const rids = kind === 'video' ? askedRids(theirs).slice(0, party.sends.video?.layers.length) : [];
-    return rids.length > 1 ? { ...sending, simulcast: { direction: 'send', rids } } : { ...sending, source: sourceOf(party, kind, codecs) };
+    if (rids.length <= 1) return { ...sending, source: sourceOf(party, kind, codecs) };
+    return { ...sending, simulcast: { direction: 'send', rids, paused: theirs.simulcast?.paused ?? [] } };
   });
 }
 
@@ -155,7 +156,7 @@ export interface Sending {
   readonly mid: string;
   readonly codec: RtcCodec;
   readonly extensions: ExtensionIds;
-  /** By layer, null for one that the peer does not take; none: no simulcast. */
+  /** By layer, null for one that the peer does not take or has paused; none: no simulcast. */
   readonly rids: readonly (string | null)[];
   readonly rateBpsMax: number | null;
 }
@@ -185,7 +186,8 @@ export function agree({ sends }: Party, ours: readonly RtcSection[], theirs: rea
     const codec = shared.find((each) => canSend(sends, kind, each));
     if (!own.sends || !other.receives || codec === undefined) continue;
     const rids = (own.simulcast?.rids ?? []).map((rid) => (askedRids(other).includes(rid) ? rid : null));
-    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? rids : [], rateBpsMax };
+    const flowing = rids.map((rid) => (rid !== null && other.simulcast?.paused?.includes(rid) ? null : rid));
+    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? flowing : [], rateBpsMax };
   }
   return { sending, receiving };
 }

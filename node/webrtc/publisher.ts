@@ -86,6 +86,7 @@ export class Publisher implements FeedbackListener {
     const isSingle = video?.rids.length === 0;
     for (const [index, encoding] of this.#encodings.entries()) {
       const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
+      if (rid !== null && !encoding.isAgreed) this.#estimate?.beginAnew();
       encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
     }
   }

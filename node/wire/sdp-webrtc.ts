@@ -33,7 +33,8 @@ export interface RtcSection {
   readonly source: RtcSource | null;
   /** Of a=msid, else the CNAME. */
   readonly stream: string | null;
-  readonly simulcast: { readonly direction: 'send' | 'recv'; readonly rids: readonly string[] } | null;
+  /** `paused`: those of the RIDs that are agreed on, but not to be sent for now (RFC 8853, 5.1). */
+  readonly simulcast: { readonly direction: 'send' | 'recv'; readonly rids: readonly string[]; readonly paused?: readonly string[] } | null;
   /** b=TIAS or b=AS. */
   readonly rateBpsMax: number | null;
 }
@@ -73,7 +74,8 @@ const LINE_CHARACTERS_MAX = 1_000;
 const CANDIDATES_MAX = 100;
 const FINGERPRINTS_MAX = 8;
 /** The library tries sixty patterns on a line, so it gets only those that are read. */
-const READ = /^(?:[mb]=|a=(?:rtpmap|fmtp|rtcp-fb|rtcp-rsize|extmap:|setup|mid|msid:|send|recv|inactive|ice-|ssrc|rid|bundle-only))/;
+const READ =
+  /^(?:[mb]=|a=(?:rtpmap|fmtp|rtcp-fb|rtcp-rsize|extmap:|setup|mid|msid:|send|recv|inactive|ice-|ssrc|rid|simulcast|bundle-only))/;
 const NAMES = new Map(Object.entries(EXTENSIONS).map(([name, uri]) => [uri as string, name as ExtensionName]));
 
 export function readRtcDescription(text: string): RtcDescription | RtcRefusal {
@@ -129,7 +131,8 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
   }
   const limitOf = (wanted: string): number => integer(lines.bandwidth?.find(({ type }) => type === wanted)?.limit, 2 ** 32) ?? 0;
   const stream = lines.msid?.[0]?.id ?? lines.ssrcs?.find(({ attribute }) => attribute === 'cname')?.value;
-  const { rids } = lines;
+  const { rids, simulcast } = lines;
+  const paused = String(simulcast?.list1).match(/(?<=~)[\w-]+/g) ?? [];
   return {
     kind: lines.type,
     mid: String(lines.mid ?? index),
@@ -143,7 +146,9 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
     source: readSource(lines),
     stream: stream === undefined ? null : String(stream),
     simulcast:
-      rids === undefined ? null : { direction: rids[0]?.direction === 'send' ? 'send' : 'recv', rids: rids.map(({ id }) => String(id)) },
+      rids === undefined
+        ? null
+        : { direction: rids[0]?.direction === 'send' ? 'send' : 'recv', rids: rids.map(({ id }) => String(id)), paused },
     rateBpsMax: limitOf('TIAS') || limitOf('AS') * 1000 || null,
   };
 }
@@ -212,5 +217,6 @@ function writeMedia({ kind, sends, receives, codecs, extensions, source, stream,
   }
   if (simulcast === null) return text;
   for (const rid of simulcast.rids) text += `a=rid:${rid} ${simulcast.direction}\r\n`;
-  return `${text}a=simulcast:${simulcast.direction} ${simulcast.rids.join(';')}\r\n`;
+  const marked = simulcast.rids.map((rid) => (simulcast.paused?.includes(rid) ? `~${rid}` : rid));
+  return `${text}a=simulcast:${simulcast.direction} ${marked.join(';')}\r\n`;
 }

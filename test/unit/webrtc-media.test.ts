@@ -177,6 +177,10 @@ describe('simulcast', () => {
       return [...new Set(sent.rtp.flatMap(ridOf))].join('');
     };
     expect(rids()).toBe('qhf');
+    for (const [list, flowing] of Object.entries({ 'q;~h;f': 'qf', '~q;~h;~f': '', 'q;h;f': 'qhf' })) {
+      peer.takeAnswer((await peer.offer())!.replaceAll('send', 'recv').replace('q;h;f', list));
+      expect(rids()).toBe(flowing);
+    }
     const remb = new Uint8Array(24);
     peer.rtcp(remb, 0, writeRemb(remb, 0, 1, [1], 800_000), nowMs());
     expect(rids()).toBe('qh');
