@@ -25,7 +25,8 @@ export interface QuickInit {
   readonly for?: number | undefined;
 }
 
-const quoted = (text: string): string => `'${text.replaceAll("'", "''").replaceAll('${', () => '$${')}'`;
+const escaped = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
+const quoted = (text: string): string => `'${escaped(text)}'`;
 
 /** A scenario's parts, in lines without their indentation: what is written around them is the caller's. */
 export interface QuickParts {
@@ -74,6 +75,18 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 `;
 }
 
+/** For a run, whose scenario is shown and stored: a password in the address becomes a variable, as if given with -e. */
+export function quickRun(address: string, init: QuickInit): { readonly text: string; readonly variables: Record<string, string> } {
+  const text = quickScenario(address, init);
+  const [, password] = /^[a-z]+:(?:\/\/)?[^:/?#]*:([^/?#]+)@/i.exec(address) ?? [];
+  if (password === undefined) return { text, variables: {} };
+  const without = text.replaceAll(`:${escaped(password)}@`, () => ':${vars.password}@');
+  return {
+    text: `${without}variables:\n  password: { required: true }   # -e password=..., as it stands in a URL\n`,
+    variables: { password },
+  };
+}
+
 interface Parts {
   readonly host: string;
   readonly origin: string;
@@ -82,7 +95,7 @@ interface Parts {
 
 function partsOf(address: string): Parts {
   const [, scheme = '', rest = ''] = /^([a-z]+):(?:\/\/)?(.*)$/i.exec(address) ?? [];
-  const authority = /^[^/?#;]*/.exec(rest)?.[0] ?? '';
+  const authority = /^(?:[^/?#]*:[^/?#]*@)?[^/?#;]*/.exec(rest)?.[0] ?? '';
   const host = authority.slice(authority.lastIndexOf('@') + 1);
   const isSip = scheme.toLowerCase().startsWith('sip');
   return { host, origin: isSip ? `${scheme}:${host}` : `${scheme}://${authority}`, path: rest.slice(authority.length) || '/' };

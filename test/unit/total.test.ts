@@ -7,7 +7,7 @@ import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
-import { isAddress, quickScenario } from '../../scenarios/quick.ts';
+import { isAddress, quickRun, quickScenario } from '../../scenarios/quick.ts';
 import { type Total, writeTotal } from '../../scenarios/total.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
@@ -60,6 +60,19 @@ describe('a total', () => {
 });
 
 describe('an address alone', () => {
+  it.each([
+    'whep://ann:hunter2@h/live',
+    "https://ann:hunter2'$&%40;@h:8443/a@b",
+    'ws://:hunter2@h/',
+    'sip:ann:hunter2@h',
+    'http://h:81/a@b',
+  ])('%s is run as it says, by a text without the password', (address) => {
+    const { text, variables } = quickRun(address, {});
+    const { groups, targets } = valid(quickScenario(address, {}));
+    expect(text).not.toContain('hunter2');
+    expect(parseScenario(text, 'x.yaml', { variables, endpointTypes, files: NO_FILES })).toMatchObject({ value: { groups, targets } });
+  });
+
   it.each(['http://my-service/', 'https://u:p@my-service:8443/a?b=${c}', 'ws://my-service/chat', 'sip:8000@10.0.0.5', "http://h/it's"])(
     '%s makes a scenario',
     (address) => {

@@ -32,10 +32,10 @@ export interface ScenarioFlags {
 }
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
-  const { variable: variables, tag: tags, users: endpoints, rate, for: forMs } = flags;
-  const read = await readScenarioFile(file, variables, extras?.folder ?? null, { endpoints, rate, for: forMs });
+  const { variable, tag: tags, users: endpoints, rate, for: forMs } = flags;
+  const read = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
   if (!read.ok) return read;
-  const { scenario, text, name } = read.value;
+  const { scenario, text, name, variables } = read.value;
   const problems: Problem[] = [];
   for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
     problems.push({

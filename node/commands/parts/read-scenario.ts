@@ -7,7 +7,7 @@ import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:
 import type { ScenarioFiles } from '../../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../../scenarios/parse.ts';
 import { renderNote } from '../../../scenarios/problems.ts';
-import { isAddress, quickScenario } from '../../../scenarios/quick.ts';
+import { isAddress, quickRun } from '../../../scenarios/quick.ts';
 import { guessNote } from '../../../scenarios/read-table.ts';
 import { SCENARIO_BYTES_MAX } from '../../../scenarios/source-map.ts';
 import { type Total, writeTotal } from '../../../scenarios/total.ts';
@@ -20,6 +20,7 @@ import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf, targetsOf } from '../../base/host-port.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/bundle.ts';
+import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { missingHint } from './scenario-argument.ts';
@@ -62,7 +63,9 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
 
 export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder }) => {
   const endpointTypes = [...(await loadEndpointTypes()).values()];
-  const parsed = parseScenario(text, file, { variables, endpointTypes, files: scenarioFiles(folder, extrasFolder) });
+  // Most scenarios have none, and their nodes do not pay for loading the types.
+  const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
+  const parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files: scenarioFiles(folder, extrasFolder) });
   if (!parsed.ok) return parsed;
   const used = new Set(parsed.value.groups.map(({ type }) => type));
   const types = endpointTypes
@@ -91,9 +94,10 @@ export async function readScenarioFile(
   total: Total = {},
 ) {
   if (isAddress(path)) {
-    const text = quickScenario(path, total);
-    const read = await readScenario({ text, file: path, folder: '.', variables, extrasFolder });
-    return read.ok ? ok({ ...read.value, text, name: QUICK_NAME }) : read;
+    const { text, variables: own } = quickRun(path, total);
+    const all = { ...own, ...variables };
+    const read = await readScenario({ text, file: path, folder: '.', variables: all, extrasFolder });
+    return read.ok ? ok({ ...read.value, text, variables: all, name: QUICK_NAME }) : read;
   }
   const bytes = await readFileOrPipe(path, SCENARIO_FILE_BYTES_MAX);
   if (!bytes.ok) {
@@ -115,5 +119,5 @@ export async function readScenarioFile(
   for (const note of notes) err(renderNote(note));
   const { scenario } = read.value;
   const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));
-  return problems.length > 0 ? fail(...problems) : ok({ ...read.value, text, name: basename(path) });
+  return problems.length > 0 ? fail(...problems) : ok({ ...read.value, text, variables, name: basename(path) });
 }
