@@ -14,7 +14,7 @@ const LOGIN =
   /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
 export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
 
-function valuesOf(aggregate: Aggregate, metric: string, tag: string, wanted: Readonly<Record<string, string>>): string[] {
+export function valuesOf(aggregate: Aggregate, metric: string, tag: string, wanted: Readonly<Record<string, string>>): string[] {
   const series = [...aggregate.series.values()].filter(
     ({ metric: own, tags }) => own === metric && Object.entries(wanted).every(([name, value]) => tags[name] === value),
   );

@@ -6,7 +6,7 @@ import type { Aggregate } from './aggregate.ts';
 import { select } from './aggregate-read.ts';
 import { audienceRemarks } from './audience-remarks.ts';
 import { METRIC } from './builtin-metrics.ts';
-import { redirectRemarks } from './redirect-remarks.ts';
+import { redirectRemarks, valuesOf } from './redirect-remarks.ts';
 import type { TypeMetrics } from './stats-types.ts';
 import type { GroupFacts } from './summary-facts.ts';
 import type { Threshold } from './threshold-syntax.ts';
@@ -32,7 +32,9 @@ export function remarksOf(
     const ofType = metrics.flatMap(({ name, remark }) => {
       if (remark === undefined) return [];
       const share = sum(name) / Math.max(1, sum(remark.of));
-      return share > SHARE_MIN ? [`${formatPercent(share)} of the ${remark.text} (${group})`] : [];
+      const [reason] = valuesOf(aggregate, name, 'reason', { group }).sort();
+      const text = reason === undefined ? remark.text : `${remark.text}: ${reason}`;
+      return share > SHARE_MIN ? [`${formatPercent(share)} of the ${text} (${group})`] : [];
     });
     const ofChecks = `${formatPercent(unheld)} of the checks did not hold, and no threshold is on them (${group})`;
     return [...redirectRemarks(aggregate, group), ...audienceRemarks(aggregate, group), ...(unheld > 0 ? [ofChecks] : []), ...ofType];

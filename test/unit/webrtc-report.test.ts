@@ -2,9 +2,11 @@
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
+import { visitMetrics } from '../../node/endpoints/webrtc/metrics.ts';
 import { rowsOf } from '../../node/outputs/rows.ts';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
 import { absorbWindow, createFamilies } from '../../node/report/metric-families.ts';
+import { remarksOf } from '../../node/report/remarks.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import type { Series, Window } from '../../node/report/stats-types.ts';
 import { summarize } from '../../node/report/summary.ts';
@@ -83,4 +85,13 @@ it.each([
   const remark = summary.verdict.reasons.find(({ code }) => code === 'remarks')?.message;
   expect(remark?.split('differ in ')[1] ?? null).toBe(unlike);
   expect(text).toContain(unlike === null ? 'the light ones agree' : 'the light ones are not to be believed');
+});
+
+it('says why connections took the fallback', () => {
+  const statistics = createStatistics();
+  statistics.counter('webrtc_connections', { group: 'room' }).add(2);
+  statistics.counter('webrtc_fallback', { group: 'room', reason: 'no koffi' }).add(1);
+  const { aggregate } = reportOf([statistics.snapshot().series]);
+  const remarks = remarksOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
+  expect(remarks).toEqual([expect.stringMatching(/^50.* took the fallback: no koffi \(room\)$/)]);
 });

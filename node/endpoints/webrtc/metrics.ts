@@ -23,7 +23,7 @@ export const visitMetrics: readonly MetricDeclaration[] = [
     tags: ['reason'],
     remark: {
       of: 'webrtc_connections',
-      text: 'peer connections were carried by node-datachannel, at several times the processor time: webrtc_fallback has the reason',
+      text: 'peer connections took the fallback',
     },
   },
   { name: 'webrtc_speaker_switch', kind: 'trend', unit: 'ms', help: 'from when somebody began to talk until the server named them' },
