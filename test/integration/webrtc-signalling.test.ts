@@ -111,11 +111,31 @@ describe('WHIP and WHEP', () => {
     expect([crowd.causes(), crowd.broken, crowd.values('join_failed')]).toEqual([[cause], [], [1]]);
   });
 
-  it('give back a session whose description is of no use', async () => {
-    const server = await serve(() => [201, SESSION, 'v=0\r\n']);
+  it.each([
+    [204, 'restart-refused', 0],
+    [503, 'restart-refused', 0],
+    [404, 'status-404', 1],
+  ])('a restart that is answered %i is %s, and throws out %i', async (status, cause, dropped) => {
+    const peer = serverPeers().open();
+    const { url } = await serve(async ({ line, body }) =>
+      line === 'POST /' ? [201, SESSION, await peer.answer(body)] : [line === 'PATCH /session' ? status : 200],
+    );
+    const crowd = await startCrowd({ whep: { url }, subscribe: { only: 'audio' }, ice: { restartEvery: '100ms' } });
+    await until('it is told', () => crowd.failures.length > 0);
+    const packets = crowd.sum('packets_received');
+    if (dropped === 0) await until('media goes on', () => crowd.sum('packets_received') > packets + 10);
+    await crowd.leave();
+    expect([crowd.causes(), crowd.values('dropped')]).toEqual([[cause], [dropped]]);
+  });
+
+  it.each([
+    ['v=0\r\n', 'sdp-garbage'],
+    ['', 'garbage'],
+  ])('give back a session whose description is %j', async (body, cause) => {
+    const server = await serve(() => [201, SESSION, body]);
     const crowd = await startCrowd({ whep: { url: server.url } });
     await crowd.ended();
-    expect([crowd.causes(), server.lines()]).toEqual([[expect.stringMatching(/^sdp-/)], ['POST /', 'DELETE /session']]);
+    expect([crowd.causes(), server.lines()]).toEqual([[cause], ['POST /', 'DELETE /session']]);
   });
 });
 

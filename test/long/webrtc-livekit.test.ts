@@ -39,3 +39,20 @@ it.skipIf(need.isMissing)(need.title("meets LiveKit's own client"), async () => 
   expect(saidBy('people-0')).toEqual(saidBy('real'));
   await crowd.leavesWell();
 });
+
+it('tells of the one track that is never offered, while the others come', async () => {
+  const room = new LivekitRoom('127.0.0.1');
+  await room.listen();
+  onTestFinished(() => room.close());
+  const livekit = { url: room.url, ...API, room: 'room' };
+  await startCrowd({ livekit, publish: 'audio' });
+  const viewer = await startCrowd({ livekit: { ...livekit, identity: 'b-${endpoint.id}' }, publish: 'viewer', timeout: '4s' });
+  await viewer.getsIn();
+  const participants = [{ sid: 'PA_9', identity: 'other', tracks: [{ sid: 'TR_withheld' }] }];
+  room.guests.get('b-people-0')?.say({ case: 'update', value: { participants } });
+  await expect
+    .poll(() => viewer.failures, { timeout: 20_000 })
+    .toEqual(['no-media: subscribed, but no offer of TR_withheld within 4000 ms']);
+  await viewer.leave();
+  expect(viewer.values('dropped')).toEqual([0]);
+});

@@ -95,6 +95,7 @@ class HttpSession implements Session {
     this.#session = posting.then(sessionOf);
     const session = await this.#session;
     const answer = await posting;
+    demandDescription(answer);
     this.#entityTag = answer.headers.etag;
     shared.iceServers = iceServersIn(answer.headers.link);
     if (isCounterOffer(answer)) {
@@ -183,8 +184,13 @@ class HttpSession implements Session {
   }
 }
 
-function sessionOf(answer: HttpAnswer): Place {
+function demandDescription(answer: HttpAnswer): void {
   if (!hasDescription(answer)) throw targetFault('garbage', `no SDP: offer ${quoted(answer)}`);
+}
+
+/** One that was created must be given back, whatever came with it. */
+function sessionOf(answer: HttpAnswer): Place {
+  if (answer.status !== 201) demandDescription(answer);
   return locationOf('offer', answer);
 }
 

@@ -97,4 +97,6 @@ export interface Stage {
   openPeer(wish: PeerWish): Peer;
   /** The server has promised some: who never gets any was not in. */
   expectMedia(): void;
+  /** Streams were asked for. Those that `missing` still names after the time-out are told, and the visit goes on. */
+  expectOffer(missing: () => readonly string[]): void;
 }

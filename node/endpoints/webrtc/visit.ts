@@ -42,6 +42,9 @@ const HEAD_START_MS = 100;
 const ICE_SERVERS_MAX = 4;
 
 const isClosing = ({ cause }: Failure): boolean => cause.startsWith('closed-');
+/** The server does not know the session or the handle any more. */
+const GONE = ['status-404', 'status-410', 'janus-458', 'janus-459'];
+const isRefusal = ({ cause }: Failure): boolean => /^(restart-refused|status-|janus-)/.test(cause) && !GONE.includes(cause);
 
 export class Visit implements Stage {
   readonly name: string;
@@ -95,6 +98,13 @@ export class Visit implements Stage {
 
   expectMedia(): void {
     this.#promisedMs = Math.min(this.#promisedMs, this.#group.clock.nowMs());
+  }
+
+  expectOffer(missing: () => readonly string[]): void {
+    const { clock, timeoutMs } = this.#group;
+    this.dialogue.at(clock.nowMs() + timeoutMs, () => {
+      for (const stream of missing()) this.#init.context.fail('no-media', `subscribed, but no offer of ${stream} within ${timeoutMs} ms`);
+    });
   }
 
   openPeer(wish: PeerWish): Peer {
@@ -164,7 +174,21 @@ export class Visit implements Stage {
     this.#group.hasAnybodyJoined = true;
     series.joinFailed.add(false);
     this.#init.context.joined();
-    if (options.ice.restartEvery !== undefined) this.dialogue.every(options.ice.restartEvery, () => this.#session.restartIce?.());
+    this.#init.context.session?.('up');
+    if (options.ice.restartEvery !== undefined) this.#restartIceAfter(options.ice.restartEvery);
+  }
+
+  /** A refusal leaves the old path as it is (RFC 9725, 4.3): the participant stays on it, and asks no more. */
+  #restartIceAfter(pauseMs: number): void {
+    this.dialogue.at(this.#group.clock.nowMs() + pauseMs, async () => {
+      try {
+        await this.#session.restartIce?.();
+        this.#restartIceAfter(pauseMs);
+      } catch (error) {
+        if (!(error instanceof Fault) || error.failure === null || !isRefusal(error.failure)) throw error;
+        if (this.#state === 'staying') this.#tell({ ...error.failure, cause: 'restart-refused' });
+      }
+    });
   }
 
   #missing(): string {

@@ -18,6 +18,7 @@ const livekitShape = z
     apiKey: text,
     apiSecret: text,
     room: text.describe('For tokens that are made here; may hold ${...}.'),
+    identity: text.describe('In tokens that are made here; default: ${endpoint.id}.'),
   })
   .refine(
     ({ token, apiKey, apiSecret, room }) => [apiKey, apiSecret, room].every((each) => (each === undefined) !== (token === undefined)),
@@ -25,6 +26,7 @@ const livekitShape = z
       message: 'give a token, or apiKey, apiSecret and room to make one',
     },
   )
+  .refine(({ token, identity }) => token === undefined || identity === undefined, { message: 'a token has its identity: leave one out' })
   .describe('A room of LiveKit.');
 
 type LivekitOptions = z.output<typeof livekitShape>;
@@ -35,10 +37,17 @@ function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }
   const key = compileTemplate(options.apiKey ?? '');
   const secret = compileTemplate(options.apiSecret ?? '');
   const room = compileTemplate(options.room ?? '');
+  const identity = options.identity === undefined ? null : compileTemplate(options.identity);
   const canSubscribe = subscription.publishers > 0 || data !== 'none';
   return ({ dialogue, name }) =>
     accessToken(
-      { apiKey: dialogue.render(key), apiSecret: dialogue.render(secret), room: dialogue.render(room), identity: name, canSubscribe },
+      {
+        apiKey: dialogue.render(key),
+        apiSecret: dialogue.render(secret),
+        room: dialogue.render(room),
+        identity: identity === null ? name : dialogue.render(identity),
+        canSubscribe,
+      },
       wallNowMs(),
     );
 }

@@ -47,6 +47,8 @@ export class LivekitSession implements Session {
   readonly #asked = new Map<Response['case'], Question<void>>();
   /** Ids of tracks. */
   #subscribed = new Set<string>();
+  /** Those of them that no offer has named yet. */
+  #unoffered = new Set<string>();
   /** Of the server's latest offer. */
   #lines: ReturnType<typeof participantsIn> = [];
   #iceServers: IceServer[] = [];
@@ -160,8 +162,11 @@ export class LivekitSession implements Session {
       .flatMap(({ tracks }) => tracks.filter(isWanted));
     const news = wanted.filter(({ sid }) => !this.#subscribed.has(sid));
     this.#subscribed = new Set(wanted.map(({ sid }) => sid));
+    const owed = news.filter(({ muted }) => !muted).map(({ sid }) => sid);
+    this.#unoffered = new Set([...this.#unoffered, ...owed].filter((sid) => this.#subscribed.has(sid)));
     if (news.length === 0) return;
-    if (news.some(({ muted }) => !muted)) this.#stage.expectMedia();
+    if (owed.length > 0) this.#stage.expectMedia();
+    this.#stage.expectOffer(() => owed.filter((sid) => this.#unoffered.has(sid)));
     this.#send({ case: 'subscription', value: { trackSids: news.map(({ sid }) => sid), subscribe: true } });
     const trackSids = news.filter(({ type }) => type === TrackType.VIDEO).map(({ sid }) => sid);
     if (layer !== undefined && trackSids.length > 0) this.#send({ case: 'trackSetting', value: { trackSids, quality: layer } });
@@ -179,6 +184,7 @@ export class LivekitSession implements Session {
   async #answer({ sdp: offer, id }: SessionDescription): Promise<void> {
     const { peer, trickle } = this.#side(this.#shared.protocol.SignalTarget.SUBSCRIBER);
     this.#lines = participantsIn(offer);
+    for (const sid of this.#unoffered) if (offer.includes(sid)) this.#unoffered.delete(sid);
     this.#namePublishers();
     this.#send({ case: 'answer', value: { type: 'answer', sdp: await described(peer.answer(offer)), id } });
     trickle.release();
