@@ -8,6 +8,7 @@ import { compareEntries } from '../core/facts.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { FAULT_BOUNDS, type Fault, type FaultSearch, type PlannedFault } from '../plan/fault-types.ts';
+import { whenText } from '../plan/fault-words.ts';
 import type { FaultOrder } from './types.ts';
 import { type Answer, type Cue, type Done, isFaultOrder, isWord, type Settled } from './words.ts';
 
@@ -17,6 +18,7 @@ export interface Page {
   /** With the length of its round. */
   readonly fault: Fault;
   readonly round: number | null;
+  readonly when: string;
   readonly isByHand: boolean;
   /** Of its order by hand, else of its cue: what was healed by a later order is not begun. */
   lamport: number;
@@ -41,8 +43,8 @@ export interface Book {
 }
 
 /** What the operator signs of a fault of the scenario. */
-export function permitOf({ name, type, options, text, actor, where, pick, forMs, search }: PlannedFault): FaultOrder {
-  return { do: 'permit', fault: { name, type, options, text, actor, where, pick, forMs }, search };
+export function permitOf({ name, type, options, text, actor, where, pick, forMs, search, when }: PlannedFault): FaultOrder {
+  return { do: 'permit', fault: { name, type, options, text, actor, where, pick, forMs }, search, when: whenText({ when }) };
 }
 
 export const isHealedBy = (page: Page, { name, lamport }: Heal): boolean =>
@@ -54,7 +56,7 @@ function lengthsOf({ forMs }: Fault, search: FaultSearch | null): number[] {
   return search.grow === 'hosts' ? all : [...new Set(all.map((ms, index) => Math.min(search.forMsMax, ms * 2 ** index)))];
 }
 
-function addPage(book: Book, head: Pick<Page, 'id' | 'fault' | 'round' | 'isByHand' | 'lamport'>): Page {
+function addPage(book: Book, head: Pick<Page, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>): Page {
   const page: Page = { ...head, cue: null, nodes: new Map(), settled: null };
   book.pages.set(page.id, page);
   return page;
@@ -66,7 +68,8 @@ function readOrder(book: Book, order: FaultOrder, lamport: number): void {
     if (!book.heals.has(order.id)) book.heals.set(order.id, { name: order.name, lamport });
   } else if (order.do === 'break') {
     const fault = typeof order.fault === 'string' ? book.planned.get(order.fault)?.[0]?.fault : order.fault;
-    if (fault !== undefined && !book.pages.has(order.id)) addPage(book, { id: order.id, fault, round: null, isByHand: true, lamport });
+    if (fault !== undefined && !book.pages.has(order.id))
+      addPage(book, { id: order.id, fault, round: null, when: '', isByHand: true, lamport });
   } else if (!book.planned.has(order.fault.name)) {
     const { fault, search } = order;
     const rounds = lengthsOf(fault, search).map((forMs, index) =>
@@ -74,6 +77,7 @@ function readOrder(book: Book, order: FaultOrder, lamport: number): void {
         id: `${hash('sha256', fault.name).slice(0, 12)}-${index + 1}`,
         fault: { ...fault, forMs },
         round: search === null ? null : index + 1,
+        when: order.when,
         isByHand: false,
         lamport: Number.POSITIVE_INFINITY,
       }),

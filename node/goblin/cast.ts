@@ -8,6 +8,7 @@ import type { NodeId, RosterMember } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { nodeName } from '../core/view.ts';
 import { countOfPick, type Fault, hasLabels, isWhere, type Labels, type Timetable } from '../plan/fault-types.ts';
+import { labelsText } from '../plan/fault-words.ts';
 import { bookOf } from './book.ts';
 import type { Surroundings } from './types.ts';
 
@@ -35,9 +36,9 @@ export const refusalBy = (state: NodeState, node: NodeId, { name }: Fault): stri
     ?.refusals.find((refusal) => refusal.name === name)?.why;
 
 export function whoText({ actor }: Fault, where: readonly Labels[]): string {
-  const labels = where.map((each) => Object.entries(each).map((pair) => pair.join('='))).filter((pairs) => pairs.length > 0);
+  const labels = where.map(labelsText);
   const who = actor === 'scout' ? 'scout' : 'load node';
-  return labels.length === 0 ? who : `${who} with ${labels.map((pairs) => pairs.join(', ')).join(' or ')}`;
+  return labels.includes('') ? who : `${who} with ${labels.join(' or ')}`;
 }
 
 export interface Obstacle {

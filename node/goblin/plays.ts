@@ -4,6 +4,7 @@
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { nodeName } from '../core/view.ts';
+import { whereText } from '../plan/fault-words.ts';
 import { bookOf, type Page } from './book.ts';
 import type { Play, PlayHost } from './types.ts';
 import type { Done } from './words.ts';
@@ -29,12 +30,14 @@ function hostOf(state: NodeState, node: NodeId, said: readonly Done[], isRunOver
   };
 }
 
-export function playOf(state: NodeState, { id, fault, isByHand, round, cue, nodes, settled }: Page, isRunOver = false): Play {
+export function playOf(state: NodeState, { id, fault, isByHand, round, when, cue, nodes, settled }: Page, isRunOver = false): Play {
   return {
     id,
     name: fault.name,
     type: fault.type,
     text: fault.text,
+    when,
+    where: whereText(fault),
     isByHand,
     round,
     dueSwarmMs: cue?.atSwarmMs ?? null,

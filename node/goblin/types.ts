@@ -8,7 +8,7 @@ import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
 /** In the field `fault` of an operator's order. */
 export type FaultOrder =
   /** Given with the manifest, for each fault of the scenario. */
-  | { readonly do: 'permit'; readonly fault: Fault; readonly search: FaultSearch | null }
+  | { readonly do: 'permit'; readonly fault: Fault; readonly search: FaultSearch | null; readonly when: string }
   /** Now, whatever the steady state is: a fault of the scenario by its name, or a new one. `id` is random. */
   | { readonly do: 'break'; readonly id: string; readonly fault: string | Fault }
   /** Ends what has been cued so far: the faults of this name, or all. */
@@ -44,6 +44,9 @@ export interface Play {
   readonly name: string;
   readonly type: string;
   readonly text: string;
+  /** As the timetable says them; `when` is empty by hand. */
+  readonly when?: string;
+  readonly where?: string;
   readonly isByHand: boolean;
   /** Of a search, from 1; else null. */
   readonly round: number | null;

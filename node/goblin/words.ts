@@ -70,7 +70,7 @@ const fault = fields<Fault>({
 const search = eitherOf(fields({ grow: oneOf('for'), forMsMax: numberShape }), fields({ grow: oneOf('hosts'), pickMax: pick }));
 
 const order = eitherOf(
-  fields({ do: oneOf('permit'), fault, search: nullOr(search) }),
+  fields({ do: oneOf('permit'), fault, search: nullOr(search), when: text }),
   fields({ do: oneOf('break'), id, fault: eitherOf(text, fault) }),
   fields({ do: oneOf('heal'), id, name: nullOr(text) }),
 );

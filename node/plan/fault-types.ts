@@ -59,7 +59,7 @@ export interface Timetable {
 }
 
 export const FAULT_BOUNDS = {
-  /** Of a scenario; and as many by hand. */
+  /** Of a scenario. */
   faultsMax: 100,
   /** Of one search. */
   roundsMax: 20,

@@ -144,10 +144,12 @@ class Collecting implements Collector {
 
   constructor(init: CollectorInit) {
     this.#init = init;
-    this.#aggregate = createAggregate({ isWinner: this.#isWinner, places: this.#places });
+    this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
   }
 
   readonly #isWinner = (claimId: string, node: NodeId): boolean => isClaimWinner(this.#init.state, claimId, node);
+
+  readonly #isScout = (node: NodeId): boolean => this.#init.state.facts.hellos.get(node)?.body.role === 'scout';
 
   /** Labels are the roster's; which metrics count is known when the run is loaded, and no window comes before that. */
   readonly #places: PlaceRules = {
@@ -257,7 +259,7 @@ class Collecting implements Collector {
     const { state, clock, version, notes, lostAtMs, runFolder, renderSummary } = this.#init;
     await this.#collecting;
     if (hasStaleClaims(this.#aggregate, this.#isWinner)) {
-      this.#aggregate = createAggregate({ isWinner: this.#isWinner, places: this.#places });
+      this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
       await this.#foldStore();
     }
     const aggregate = this.#aggregate;

@@ -11,7 +11,7 @@ import { createDuties, dutiesOf } from '../goblin/duties.ts';
 import { notesOf } from '../goblin/play-notes.ts';
 import { playsOf } from '../goblin/plays.ts';
 import { createRecent } from '../goblin/recent.ts';
-import type { Hands, Outcome, Task } from '../goblin/types.ts';
+import type { Hands, Outcome, Play, Task } from '../goblin/types.ts';
 import { type Answer, clipped, fitForLog, type Word } from '../goblin/words.ts';
 import type { Timetable } from '../plan/fault-types.ts';
 import type { Note } from '../report/notes.ts';
@@ -27,6 +27,8 @@ export interface NodeGoblinInit {
   readonly addresses: readonly string[];
   readonly emit: (event: EventDraft) => void;
   readonly note: (note: Note) => void;
+  /** After each note: what would have to be reported if everybody died now. */
+  readonly keep?: (plays: readonly Play[]) => void;
 }
 
 export interface GoblinRun {
@@ -178,9 +180,11 @@ export class NodeGoblin {
   }
 
   #note(): void {
-    const { state, note } = this.#init;
+    const { state, note, keep } = this.#init;
     if (this.#noted === bookOf(state)) return;
     this.#noted = bookOf(state);
-    for (const play of playsOf(state)) for (const [key, line] of notesOf(play, this.#swarmNowMs())) if (this.#isNew(key)) note(line);
+    const fresh = playsOf(state).flatMap((play) => [...notesOf(play, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)));
+    for (const [, line] of fresh) note(line);
+    if (fresh.length > 0) keep?.(playsOf(state, true));
   }
 }

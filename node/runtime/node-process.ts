@@ -111,7 +111,7 @@ class Running {
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, push: (event) => this.#loop.push(event) });
     this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request));
-    this.#health = createHealthMonitor(clock.nowMs());
+    this.#health = createHealthMonitor(clock.nowMs(), { watchesLoop: config.role !== 'scout' });
     const run = (): LoadedRun | null => this.#run;
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     this.#outputs = createNodeOutputs(init, { state: this.#state, run, status: () => this.#status(), note });
@@ -155,7 +155,7 @@ class Running {
   }
 
   #createGoblin(): NodeGoblin {
-    const { clock, scout } = this.#init;
+    const { clock, scout, log, runFolder } = this.#init;
     const hands =
       scout?.hands ??
       createSwarmHands({
@@ -172,6 +172,7 @@ class Running {
       addresses: scout?.addresses ?? [],
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
+      keep: (plays) => void inTurn(log, [() => runFolder.writePlays(plays)]),
     });
   }
 

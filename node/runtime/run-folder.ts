@@ -33,6 +33,8 @@ export const RUN_FILES = {
   summaryText: 'summary.txt',
   /** What the summary was made from beside the windows; `report` makes it again from both. */
   facts: 'facts.json',
+  /** Faults so far, for a report of a run that nobody lived to judge. */
+  plays: 'plays.json',
   timeline: 'timeline.json',
   /** Latencies by band over time, one row for each point of the timeline: the console's heat maps. */
   heat: 'heat.json',
@@ -53,6 +55,7 @@ export interface RunFolder {
   appendWindows(node: NodeId, windows: readonly WindowFrame[]): void;
   writeSummary(summary: unknown, text: string): void;
   writeFacts(facts: unknown): void;
+  writePlays(plays: unknown): void;
   /** Columns by the second: large, so without blanks. */
   writeTimeline(timeline: unknown): void;
   writeHeat(heat: unknown): void;
@@ -151,6 +154,7 @@ export function openRunFolder(path: string): RunFolder {
     },
     writeSummary: (summary, text) => writeSummaryTo(path, summary, text),
     writeFacts: (facts) => replaceFile(join(path, RUN_FILES.facts), pretty(facts)),
+    writePlays: (plays) => replaceFile(join(path, RUN_FILES.plays), pretty(plays)),
     writeTimeline: (timeline) => replaceFile(join(path, RUN_FILES.timeline), JSON.stringify(timeline)),
     writeHeat: (heat) => replaceFile(join(path, RUN_FILES.heat), JSON.stringify(heat)),
     flush() {
