@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { isEncoding } from '../node/base/decode-text.ts';
 import { callFields, judgeCall, linkFields, methodShape, wholeUrlShape } from '../node/plan/call-shape.ts';
 import type { HostPick } from '../node/plan/fault-types.ts';
+import { mixShape } from '../node/plan/impairment.ts';
 import { durationShape, type Spread, statusesShape, thinkShape } from '../node/plan/option-shapes.ts';
 
 /** Names become tag values, template names and file names. */
@@ -163,6 +164,7 @@ export const groupShape = z.strictObject({
   pause: spreadShape.optional().describe('Between leaving and rejoining.'),
   constraints: labelsShape.default({}).describe('Labels that a node must carry to run this group: {region: eu}.'),
   tags: labelsShape.default({}),
+  impairment: mixShape.optional(),
   data: z.string().optional().describe('Name of a table under data:; its columns become ${data.COLUMN}.'),
   gracefulStop: durationShape.optional().describe('How long endpoints may take to leave.'),
 });
@@ -181,10 +183,12 @@ export const thresholdListShape = z.union([thresholdShape, z.array(thresholdShap
 export const conditionListShape = z.union([z.string(), z.array(z.string()).min(1)]);
 const conditionsShape = z.record(z.string(), conditionListShape);
 
+const placeShape = labelsShape.refine((labels) => JSON.stringify(labels).length <= 400, 'has more labels, or longer ones, than a host');
+
 const pickShape = z
   .union([
     z.enum(['one', 'all']),
-    z.int().min(1),
+    z.int().min(1).max(10_000),
     z.string().regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be one, all, a number, or a share such as 50%'),
   ])
   .transform((pick): HostPick => {
@@ -204,7 +208,7 @@ export const faultFields = {
   wait: durationShape.optional().describe('Between what `after` names and this fault.'),
   for: lengthShape.optional().describe('Then it is healed. Not for what happens once.'),
   where: z
-    .union([labelsShape, z.array(labelsShape).min(1).max(32)])
+    .union([placeShape, z.array(placeShape).min(1).max(32)])
     .optional()
     .describe('Labels that a host must have: {role: media}. Of a list, any one.'),
   pick: pickShape.optional().describe("How many of the hosts that match: one, all, 2, 50%. They are chosen by the run's seed."),

@@ -1,6 +1,6 @@
 // `quilt-swarm plan FILE`: what would run where, without running: totals, the load curve, the share of each of N equal
 // nodes by the same assign() that a swarm uses, and whether their cores suffice. With --json everything, shards
-// included. Exit 113 when a shard has no place.
+// included. Exit 113 when a shard has no place, 104 when a host of --scout refuses a fault.
 
 import { Command } from 'commander';
 import { openFilesMax } from '../adapters/open-files.ts';
@@ -9,6 +9,8 @@ import { ok } from '../base/errors.ts';
 import { targetsOf } from '../base/host-port.ts';
 import { makePlan } from '../plan/plan.ts';
 import { openExtras, withOption } from './parts/extras.ts';
+import { planFaults, readHosts, scoutOption } from './parts/fault-plan.ts';
+import { renderFaultPlan } from './parts/fault-plan-view.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from './parts/finish.ts';
 import { foreignMachines } from './parts/foreign-machines.ts';
 import { heldLines, heldPlan } from './parts/held-view.ts';
@@ -25,6 +27,7 @@ interface Flags extends MachineFlags {
   readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
   readonly variable: Readonly<Record<string, string>>;
+  readonly scout: readonly string[];
   readonly with: readonly string[];
   readonly users?: number;
   readonly rate?: number;
@@ -42,7 +45,10 @@ async function plan(file: string, flags: Flags): Promise<void> {
   });
   extras.value.close();
   if (!read.ok) return finishWithProblems(read.problems);
-  const { scenario } = read.value;
+  const hosts = await readHosts(flags.scout);
+  if (!hosts.ok) return finishWithProblems(hosts.problems);
+  const { scenario, text } = read.value;
+  const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
   const planned = { scenario, plan: makePlan(scenario) };
   const nodesHere = flags.nodes ?? nodesFor(planned.plan);
   const isRented = flags.on.length + flags.mix.length > 0;
@@ -65,16 +71,19 @@ async function plan(file: string, flags: Flags): Promise<void> {
         unplaceable,
         targets,
         thresholds: scenario.thresholds,
+        timetable: faults?.plan,
         ...(held === null ? {} : { held }),
         ...(cost === null ? {} : { machines, cost: cost.estimate }),
       }),
     );
   else {
     for (const line of renderPlan({ ...planned, nodes, unplaceable, targets, columns: columns() })) tell(line);
+    if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) tell(line);
     if (held !== null) for (const line of ['', ...heldLines(held)]) tell(line);
     if (cost !== null) for (const line of ['', `machines    ${wordsOf(machines)}`, ...costLines(cost)]) tell(line);
   }
-  if (unplaceable.length > 0) finish('capacityNeverReached');
+  if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
+  else if (unplaceable.length > 0) finish('capacityNeverReached');
 }
 
 export function command(): Command {
@@ -90,6 +99,7 @@ export function command(): Command {
     .addOption(rateOption())
     .addOption(lengthOption())
     .addOption(withOption())
+    .addOption(scoutOption())
     .option('--json', 'everything as JSON, shards included')
     .option('--reserve-addresses', 'as of `launch`: an address of its own for each machine')
     .action(plan);

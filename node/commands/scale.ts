@@ -8,7 +8,7 @@ import { fail, ok, type Problem } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
 import type { StatusView } from '../runtime/node-status.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
-import { giveOrder, keyOption, runIdOf, silenceText } from './parts/give-order.ts';
+import { cutOff, giveOrder, keyOption, runIdOf } from './parts/give-order.ts';
 
 type Amount = { readonly factor: number } | { readonly percent: number };
 
@@ -51,13 +51,6 @@ function factorNow(status: StatusView, group: string): number {
 
 const factorOf = (amount: Amount, now: number): number =>
   Math.min(FACTOR_MAX, Math.max(0, 'factor' in amount ? amount.factor : now * (1 + amount.percent / 100)));
-
-/** Taken now, it would reach the others late, and all at once what was to come gently. */
-const cutOff = (silentMs: number): Problem => ({
-  code: 'QUILT_NO_COORDINATOR',
-  message: `${silenceText(silentMs)}, so nobody would carry this out now`,
-  hint: 'try again when quilt-swarm status names one, or ask another node',
-});
 
 async function scale(group: string, amount: Amount, where: string | undefined, flags: Flags): Promise<void> {
   let factor = 1;

@@ -1,5 +1,5 @@
 // `quilt-swarm validate FILE...`: every problem of every file, each with line, key and hint, before anything starts.
-// Exit 104 when there is one. `--schema` prints the JSON Schema for editors instead.
+// Exit 104 when there is one. Of faults it shows the timetable. `--schema` prints the JSON Schema for editors instead.
 
 import { Command } from 'commander';
 import { editorSchemaText } from '../../scenarios/json-schema.ts';
@@ -8,11 +8,14 @@ import type { Problem } from '../base/errors.ts';
 import { loadFaultTypes } from '../runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../runtime/registry.ts';
 import { openExtras, withOption } from './parts/extras.ts';
+import { planFaults, readHosts, scoutOption } from './parts/fault-plan.ts';
+import { renderFaultPlan } from './parts/fault-plan-view.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
 import { readScenarioFile } from './parts/read-scenario.ts';
 
 interface Flags {
   readonly variable: Readonly<Record<string, string>>;
+  readonly scout: readonly string[];
   readonly with: readonly string[];
   readonly json?: boolean;
   readonly schema?: boolean;
@@ -20,14 +23,24 @@ interface Flags {
 
 async function validate(files: readonly string[], flags: Flags, command: Command): Promise<void> {
   if (flags.schema) return write(editorSchemaText([...(await loadEndpointTypes()).values()], await loadFaultTypes()));
-  if (files.length === 0) command.error("error: missing required argument 'file'");
+  if (files.length + flags.scout.length === 0) command.error("error: missing required argument 'file'");
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
-  const problems: Problem[] = [];
+  const hosts = await readHosts(flags.scout);
+  const problems: Problem[] = hosts.ok ? [] : [...hosts.problems];
+  if (hosts.ok && files.length === 0 && !flags.json) for (const path of flags.scout) err(`${path}: fine`);
   for (const file of files) {
     const read = await readScenarioFile(file, flags.variable, extras.value.folder);
-    if (!read.ok) problems.push(...read.problems);
-    else if (!flags.json) err(`${file}: fine`);
+    if (!read.ok) {
+      problems.push(...read.problems);
+      continue;
+    }
+    const { scenario, text } = read.value;
+    const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.ok ? hosts.value : [], { text, file }));
+    problems.push(...(faults?.problems ?? []));
+    if (flags.json) continue;
+    if (faults !== undefined) for (const line of renderFaultPlan(faults.plan)) err(line);
+    if (faults === undefined || faults.problems.length === 0) err(`${file}: fine`);
   }
   extras.value.close();
   if (flags.json) out(JSON.stringify({ ok: problems.length === 0, problems }));
@@ -42,6 +55,7 @@ export function command(): Command {
     .argument('[file...]', 'scenario files')
     .option('-e, --variable <NAME=VALUE>', 'set a variable of the scenario (repeatable)', nameValue, {})
     .addOption(withOption())
+    .addOption(scoutOption())
     .option('--json', 'problems as JSON on standard output')
     .option('--schema', 'print the JSON Schema of the scenario language')
     .action(validate);

@@ -10,7 +10,9 @@ import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { EXIT, ok } from '../../node/base/errors.ts';
 import { AGGREGATIONS } from '../../node/report/threshold-syntax.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
+import { parseScoutFile } from '../../node/scout/allow-file.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
 import { STAGES, scenarioShape } from '../../scenarios/schema.ts';
@@ -32,6 +34,7 @@ import { wholeScenario } from '../support/docs-scenarios.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
+const faultTypes = await loadFaultTypes();
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 const ignored = new Set(['.git', 'node_modules', 'dist', 'runs', 'coverage', '.quilt']);
@@ -140,14 +143,26 @@ describe('scenarios in the pages', () => {
     expect(yamlBlocks.length).toBeGreaterThan(15);
   });
 
-  it.each(yamlBlocks)('$place validates', ({ text, page, heading }) => {
+  const isScoutFile = ({ text }: Block): boolean => /^(labels|processes|watch|allow):/m.test(text);
+
+  it.each(yamlBlocks.filter(isScoutFile))("$place is a scout's file", ({ text }) => {
+    const result = parseScoutFile(text, 'scout.yaml', [...faultTypes.keys()]);
+    expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
+  });
+
+  it.each(yamlBlocks.filter((block) => !isScoutFile(block)))('$place validates', ({ text, page, heading }) => {
     // A part of a scenario is put into a whole one, under the endpoint type that its page or its heading names.
     const given = parse(text) as Record<string, unknown>;
     const whole = wholeScenario(given, endpointTypes.find(({ type }) => page === typePage(type))?.type ?? heading);
     const variables = typeof given.variables === 'object' ? { target: 'http://127.0.0.1:1', password: 'x', peak: '3' } : {};
     const own = (given.variables ?? {}) as object;
     const passed = Object.fromEntries(Object.entries(variables).filter(([name]) => name in own));
-    const result = parseScenario(whole === given ? text : stringify(whole), 'page.yaml', { endpointTypes, files, variables: passed });
+    const result = parseScenario(whole === given ? text : stringify(whole), 'page.yaml', {
+      endpointTypes,
+      faultTypes,
+      files,
+      variables: passed,
+    });
     expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
   });
 
@@ -173,7 +188,7 @@ describe('tables of keys', () => {
   it('cover every section of a scenario and every endpoint type', () => {
     const paths = keyTables.map(({ marker }) => marker.slice(6));
     const groups = ['scenario.groups', 'scenario.groups.load', 'scenario.groups.load.shape'];
-    const sections = ['variables', 'data', 'meetings', 'policies', 'thresholds', 'shards'].map((name) => `scenario.${name}`);
+    const sections = ['variables', 'data', 'meetings', 'policies', 'thresholds', 'shards', 'faults'].map((name) => `scenario.${name}`);
     expect(paths).toEqual(expect.arrayContaining(['scenario', ...sections, ...groups, ...endpointTypes.map(({ type }) => type)]));
   });
 
@@ -283,7 +298,7 @@ it('the table of aggregations is that of the threshold language', () => {
 });
 
 /** Codes that no run can end with yet. Whoever makes one possible takes it out of here, and the table asks for its row. */
-const RESERVED: readonly number[] = [EXIT.abortedByScenario, EXIT.faultNotReverted];
+const RESERVED: readonly number[] = [EXIT.abortedByScenario];
 
 it('the table of exit codes in README.md is EXIT, without those that are reserved', () => {
   const pairs = rowsUnder(read('README.md'), 'exit').flatMap(([code = '', meaning = '', , second = '', other = '']) => [

@@ -21,9 +21,9 @@ const TYPES: Readonly<Record<string, Mapping>> = {
 
 const typeOf = (heading: string): string => Object.keys(TYPES).find((type) => heading.toLowerCase().split(/\W+/).includes(type)) ?? 'http';
 
-function wholeGroup(part: Mapping, heading: string): Mapping {
+function wholeGroup(part: Mapping, heading: string, length = '10s'): Mapping {
   const type = typeof part.type === 'string' ? part.type : typeOf(heading);
-  const load = { shape: [{ step: '100%', for: '10s' }], ...(part.perMeeting === undefined ? { endpoints: 3 } : {}) };
+  const load = { shape: [{ step: '100%', for: length }], ...(part.perMeeting === undefined ? { endpoints: 3 } : {}) };
   return { type, load, behavior: TYPES[type], ...part };
 }
 
@@ -38,7 +38,11 @@ export function wholeScenario(given: Mapping, heading: string): Mapping {
     meetings: { count: 3, provision: { url: 'http://127.0.0.1:1/', save: { id: '$.id', passcode: '$.passcode' } } },
   };
   if (!hasSections) return { ...around, groups: { visitors: wholeGroup({ meetings: 'round-robin', ...given }, heading) } };
-  const groups = isMapping(given.groups) ? given.groups : { visitors: {} };
-  const whole = Object.entries(groups).map(([name, part]) => [name, wholeGroup(isMapping(part) ? part : {}, heading)]);
+  const hasFaults = given.faults !== undefined;
+  const groups = isMapping(given.groups) ? given.groups : { visitors: {}, ...(hasFaults ? { callers: { type: 'sip' } } : {}) };
+  const whole = Object.entries(groups).map(([name, part]) => [
+    name,
+    wholeGroup(isMapping(part) ? part : {}, heading, hasFaults ? '1h' : undefined),
+  ]);
   return { ...around, ...given, groups: Object.fromEntries(whole) };
 }

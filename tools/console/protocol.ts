@@ -3,6 +3,7 @@
 // `at` from T0 unless the name says wall. Everything that names, logs or scenarios can hold is hostile text, and is
 // shown as text. Nothing is imported from schemas/ but types: the page must not carry the validator to browsers.
 
+import type * as faults from './schemas/faults.ts';
 import type * as folder from './schemas/folder.ts';
 import type * as live from './schemas/live.ts';
 import type * as machines from './schemas/machines.ts';
@@ -23,6 +24,9 @@ export type NodeRow = Told<typeof live.nodeRow>;
 /** Who owns what, by shard id. */
 export type ShardMap = Told<typeof live.shardMap>;
 export type EventRow = Told<typeof live.eventRow>;
+export type FaultRow = Told<typeof faults.faultRow>;
+/** GET /api/v1/fault-types */
+export type FaultTypeRow = Told<typeof faults.faultTypeList>[number];
 /** Once a second. */
 export type LiveState = Told<typeof live.liveState>;
 /** Latency of one group over time as a picture: counts by column of `timeline.atMs` and by band. */

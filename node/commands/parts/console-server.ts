@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import type { OrderRequest, StartedView } from '../../../tools/console/protocol.ts';
+import type { Done, OrderRequest, StartedView } from '../../../tools/console/protocol.ts';
 import { createConsole } from '../../../tools/console/server/app.ts';
 import type { Catapult } from '../../../tools/console/server/catapult.ts';
 import { createLiveFeed, type FeedSource, type LiveFeed } from '../../../tools/console/server/live-feed.ts';
@@ -16,12 +16,15 @@ import { keptText } from '../../adapters/kept-text.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { words } from '../../base/shell-words.ts';
+import { breakWords } from '../../plan/fault-words.ts';
 import type { RunReport, TimelineAnswer } from '../../runtime/collector.ts';
+import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import type { LogTail, StatusView } from '../../runtime/node-status.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { unknownGroup } from '../scale.ts';
 import { askFor, type ControlTarget } from './control-client.ts';
 import { entryPaths } from './entries.ts';
+import { breakOrder, healOrder, makeOrderId } from './fault-orders.ts';
 import { giveOrder, runIdOf } from './give-order.ts';
 import { programVersion } from './program-version.ts';
 import { reportOf, timelineOf } from './run-results.ts';
@@ -190,14 +193,18 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
 /** Every node must have heard of a scale order before it takes effect. */
 const AHEAD_MS = 1500;
 
-async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: OrderRequest): Promise<Result<{ command: string }>> {
+async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: OrderRequest): Promise<Result<Done>> {
   if (request.order === 'interrupt') return ended(catapult) ?? fail(NOTHING_STARTED);
   const place = where();
+  const faultId = makeOrderId();
+  const types = request.order === 'break' ? await loadFaultTypes() : new Map();
   const given = await giveOrder(place ?? undefined, keyPath, (status) => {
     const runId = runIdOf(status);
     if (!runId.ok) return runId;
     if (request.runId !== undefined && request.runId !== runId.value) return fail(anotherRun(request.runId, runId.value));
     if (request.order === 'stop') return ok({ order: 'stop', runId: runId.value, mode: request.mode, reason: 'from the console' });
+    if (request.order === 'break') return breakOrder(status, faultId, request, types);
+    if (request.order === 'heal') return healOrder(status, faultId, request.fault ?? null);
     if (status.sinceT0Ms === null || status.phase !== 'running')
       return fail({ code: 'QUILT_NOT_RUNNING', message: `the run is ${status.phase}`, hint: 'load can be scaled while it runs' });
     const unknown = unknownGroup(status, request.group);
@@ -209,6 +216,10 @@ async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: Or
   const isUnnamed = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
   if (!given.ok) return (isUnnamed ? ended(catapult) : null) ?? given;
   const named = placeOf({ where });
+  const run = named.flatMap((word) => ['--run', word]);
+  if (request.order === 'break') return ok({ command: words(...breakWords(request), ...run), faultId });
+  if (request.order === 'heal')
+    return ok({ command: words('quilt-swarm', 'heal', ...(request.fault === undefined ? [] : [request.fault]), ...run) });
   if (request.order === 'stop')
     return ok({ command: words('quilt-swarm', 'stop', ...named, ...(request.mode === 'now' ? ['--now'] : [])) });
   return ok({ command: words('quilt-swarm', 'scale', request.group, String(request.factor), ...named) });

@@ -1,9 +1,9 @@
-// How `stop` and `scale` reach a run: find a node, learn the run's id from it, sign with the operator's key, hand the
+// How verbs that steer reach a run: find a node, learn the run's id from it, sign with the operator's key, hand the
 // order over. The key lies beside the run that was started here; for a run elsewhere it is named with --key.
 
 import { Option } from 'commander';
 import { loadIdentity } from '../../adapters/identity.ts';
-import { fail, type Result } from '../../base/errors.ts';
+import { fail, type Problem, type Result } from '../../base/errors.ts';
 import type { Order } from '../../core/messages.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
 import { askFor, type ControlTarget, findTarget } from './control-client.ts';
@@ -12,7 +12,7 @@ import { loadOperatorKey, orderText, sign } from './operator.ts';
 export const keyOption = (): Option =>
   new Option('--key <file>', "the operator's key (default: the one in the run folder)").env('QUILT_OPERATOR_KEY');
 
-async function send(
+export async function sendOrder(
   target: ControlTarget,
   keyPath: string | undefined,
   makeOrder: (status: StatusView) => Result<Order>,
@@ -47,7 +47,7 @@ export async function giveOrder(
   const target = await findTarget(where);
   if (!target.ok) return target;
   try {
-    return await send(target.value, keyPath, makeOrder);
+    return await sendOrder(target.value, keyPath, makeOrder);
   } finally {
     await target.value.close();
   }
@@ -55,6 +55,13 @@ export async function giveOrder(
 
 /** What a node says that was asked while it heard nobody (StatusView.silentMs). */
 export const silenceText = (silentMs: number): string => `this node has heard no coordinator for ${Math.round(silentMs / 1000)} s`;
+
+/** Taken now, it would reach the others late, and all at once what was to come gently. */
+export const cutOff = (silentMs: number): Problem => ({
+  code: 'QUILT_NO_COORDINATOR',
+  message: `${silenceText(silentMs)}, so nobody would carry this out now`,
+  hint: 'try again when quilt-swarm status names one, or ask another node',
+});
 
 /** The run that an order is for; orders name it, so that none is good for another run. */
 export function runIdOf(status: StatusView): Result<string> {

@@ -65,7 +65,7 @@ function thresholdText({ selectorText, expressionText, abortOnFail, delayAbortEv
   return `${selectorText}  ${expressionText}${abort}`;
 }
 
-const section = (title: string, lines: readonly string[]): string[] =>
+export const section = (title: string, lines: readonly string[]): string[] =>
   lines.map((line, index) => `${(index === 0 ? title : '').padEnd(12)}${line}`);
 
 function groupTable({ scenario, plan }: PlanView): string[] {
@@ -109,7 +109,7 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
 const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
 
 /** First column left, words left, numbers right. */
-function table(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
+export function table(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
   const isWord = header.map((_, column) => rows.every((row) => !/^[\d.-]/.test(row[column] ?? '')));
   const line = (cells: readonly string[]): string =>

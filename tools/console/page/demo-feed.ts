@@ -5,6 +5,7 @@
 import type { Summary } from '../../../node/report/summary-types.ts';
 import type { EventRow, GroupFactor, LiveState, NodeRow, TimelineMessage } from '../protocol.ts';
 import { type DemoInit, demoEvents, demoGroups, noise } from './demo-events.ts';
+import { demoFaults } from './demo-faults.ts';
 import { demoReport } from './demo-report.ts';
 import { heatOf, latencyOf, metricsOf, slowness } from './demo-series.ts';
 
@@ -108,6 +109,7 @@ function stateAt(
   return {
     atWallMs,
     isOneMachine: false,
+    faults: demoFaults(hostile),
     runId: `7f3a${seed}`,
     scenario: `rush-hour${hostile}`,
     sinceT0Ms: second * 1000,

@@ -12,6 +12,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { words } from '../../../node/base/shell-words.ts';
+import { breakWords } from '../../../node/plan/fault-words.ts';
 import type {
   AddedView,
   GroupFactor,
@@ -25,6 +26,7 @@ import type {
   TotalRequest,
 } from '../protocol.ts';
 import { demoMachines, demoRented, demoStarted } from './demo-catapult.ts';
+import { demoFaultTypes } from './demo-faults.ts';
 import { createDemoFeed } from './demo-feed.ts';
 import { afterOrder } from './src/scaling.ts';
 
@@ -204,6 +206,8 @@ function createLive({ nodes, groups, hours, hostile, started }: Required<DemoSer
         finish();
         return `quilt-swarm stop${order.mode === 'now' ? ' --now' : ''}`;
       }
+      if (order.order === 'break') return words(...breakWords(order));
+      if (order.order === 'heal') return 'quilt-swarm heal';
       for (const each of afterOrder(feed.state(second, wallNowMs(), factor, factors).factors, order)) factors.set(each.group, each);
       if (order.group === '*') factor = order.factor;
       return words('quilt-swarm', 'scale', order.group, String(order.factor));
@@ -242,6 +246,7 @@ function fakeApi(init: Required<DemoServerInit>, order: (request: OrderRequest) 
     const rented = demoRented(path, method, hostile);
     if (rented !== null) return rented;
     if (path === 'runs') return { command: `quilt-swarm run ${String(body.path)} -n ${String(body.nodes)}` };
+    if (path === 'fault-types') return demoFaultTypes;
     if (path === 'watch') return { ok: true };
     if (path === 'orders') return { command: order(body as unknown as OrderRequest) };
     if (!path.startsWith('runs/')) return null;

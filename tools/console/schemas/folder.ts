@@ -182,6 +182,7 @@ export const planView = named(
       curve: z.strictObject({ stepMs: ms('between two points'), total: figures('active endpoints') }).describe('the load over time'),
       nodes: z.array(planNode).describe('who would carry what'),
       thresholds: texts('as they are written'),
+      faults: texts('the timetable, a sentence for each fault; left out where there is none').optional(),
       targets: texts('hosts and ports that the load may go to'),
       unplaceable: texts('why some of the load has no place; empty = it fits'),
       machines: maybe(machinesPlan).describe('null where nothing is rented'),

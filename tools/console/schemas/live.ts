@@ -5,6 +5,7 @@ import type { PlaceLatency } from '../../../node/report/places.ts';
 import type { BoardView, TimelineMetric, TimelineReport } from '../../../node/report/summary-types.ts';
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import type { LogTail } from '../../../node/runtime/node-status.ts';
+import { faultRow } from './faults.ts';
 import { spending, thresholdResult } from './figures.ts';
 import { noteFields } from './notes.ts';
 import { count, figure, figures, flag, labels, maybe, ms, named, schemaOf, text, texts, wallMs } from './parts.ts';
@@ -145,6 +146,7 @@ export const liveState = named(
     latencyByPlace: z.array(placeLatency).describe('by vendor and by region, where nodes differ in them'),
     factor: figure('of the whole load now, 1 = as planned'),
     factors: z.array(groupFactor).describe('one for each group of the scenario'),
+    faults: z.array(faultRow).optional().describe('by their times, those to come last; left out where there are none'),
     isOneMachine: flag('all nodes were started by one `quilt-swarm run`, on one machine'),
   }),
 );

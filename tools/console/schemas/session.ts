@@ -43,9 +43,17 @@ export const sessionView = named(
   { protocol: 1, version: '0.1.0', mode: 'catapult', swarmId: null, canSteer: true, canStart: true, canShare: true, watchesBecause: null },
 );
 
-export const done = named('Done', 'It was done.', z.strictObject({ command: text('the command that does the same in a terminal') }), {
-  command: 'quilt-swarm run my-service.yaml -n 2',
-});
+export const done = named(
+  'Done',
+  'It was done.',
+  z.strictObject({
+    command: text('the command that does the same in a terminal'),
+    faultId: text('of the order break: the `id` among `faults` of the state').optional(),
+  }),
+  {
+    command: 'quilt-swarm run my-service.yaml -n 2',
+  },
+);
 
 const forRun = z
   .string()
@@ -53,6 +61,8 @@ const forRun = z
   .max(200)
   .optional()
   .describe('the run that is meant: refused when the console watches another by now; left out = the one that it watches');
+
+const word = z.string().min(1).max(200);
 
 export const orderRequest = request(
   'OrderRequest',
@@ -72,9 +82,25 @@ export const orderRequest = request(
       group: z.string().min(1).max(200).describe('name of an endpoint group; * = all'),
       factor: z.number().min(0).max(FACTOR_MAX).describe('of the planned load, of the whole swarm: 1 = as planned, 0.5 = half of it'),
     }),
+    z.strictObject({
+      order: z.literal('break').describe('applies a fault now, whatever the steady state is; what the hosts did is in the state'),
+      runId: forRun,
+      fault: word.describe('a fault of the scenario, which takes none of the other fields; or a fault type'),
+      options: z.string().min(1).max(4096).optional().describe('what a scenario has under the key of the type, as YAML or JSON text'),
+      for: word.optional().describe('then it is healed: 30s'),
+      where: z.record(word, word).optional().describe('labels that a host must have'),
+      pick: word.optional().describe('how many of those: one, all, 2, 50%'),
+    }),
+    z.strictObject({
+      order: z.literal('heal').describe('ends faults now; the timetable goes on'),
+      runId: forRun,
+      fault: word.optional().describe('its name; left out = all'),
+    }),
   ]),
   { order: 'stop', mode: 'drain' },
   { order: 'scale', group: '*', factor: 0.5 },
+  { order: 'break', fault: 'dependency', options: 'redis', for: '30s', where: { role: 'api' } },
+  { order: 'heal' },
 );
 
 export const watchRequest = request(

@@ -4,6 +4,7 @@
 import { parse } from 'yaml';
 import { targetsOf } from '../../../node/base/host-port.ts';
 import { type PlacedPlan, placeOnNodes } from '../../../node/commands/parts/placed-plan.ts';
+import { timetableText, whereText } from '../../../node/plan/fault-words.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
 import { curve } from '../../../node/plan/planned.ts';
@@ -30,6 +31,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
   const rented: RentedPlan | null = machines === undefined ? null : await planOnMachines({ scenario, plan }, machines);
   const placed: PlacedPlan | null = rented === null ? placeOnNodes({ scenario, plan }, { nodes }) : rented.placed;
   const { stepMs, total } = curve(scenario, plan.durationMs, CURVE_SAMPLES);
+  const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${timetableText(fault)}; on ${whereText(fault)}`);
   return {
     ok: true,
     command,
@@ -58,6 +60,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
       capacityCores: capacityMillicores / 1000,
     })),
     thresholds: scenario.thresholds.map(({ selectorText, expressionText }) => `${selectorText} ${expressionText}`),
+    ...(faults.length === 0 ? {} : { faults }),
     targets: targetsOf(scenario),
     unplaceable: (placed?.unplaceable ?? []).map(({ reason }) => reason),
     machines: rented?.machines ?? null,

@@ -7,7 +7,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
 import type { Problem, Result } from '../../../node/base/errors.ts';
 import { findingsOf } from '../../../scenarios/shape-problems.ts';
-import type { OrderRequest, SessionView } from '../protocol.ts';
+import type { Done, OrderRequest, SessionView } from '../protocol.ts';
 import type { Told } from '../schemas/parts.ts';
 import type { RefusedStatus } from '../schemas/problems.ts';
 import type { Catapult } from './catapult.ts';
@@ -25,7 +25,7 @@ export interface ApiContext {
   readonly mode: () => SessionView['mode'];
   readonly swarmId: () => string | null;
   readonly canSteer: boolean;
-  readonly order: (request: OrderRequest) => Promise<Result<{ readonly command: string }>>;
+  readonly order: (request: OrderRequest) => Promise<Result<Done>>;
   readonly wallNowMs: () => number;
   readonly source: () => FeedSource | null;
   /** Null where a ticket or a run is watched: nothing is started from there. */

@@ -9,10 +9,12 @@ import { loadFaultTypes } from '../../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry.ts';
 import { editorSchema } from '../../../scenarios/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
+import { faultTypeList } from '../schemas/faults.ts';
 import { logTail, runBySecond, stateView } from '../schemas/live.ts';
 import { named } from '../schemas/parts.ts';
 import { done, isDone, loginRequest, nothing, orderRequest, sessionView, shareView } from '../schemas/session.ts';
 import { report } from '../schemas/summary.ts';
+import { typeRowOf } from './fault-rows.ts';
 import { folderRoutes } from './folder-routes.ts';
 import { launchRoutes } from './launch-routes.ts';
 import { type RouteRow, route } from './route.ts';
@@ -157,10 +159,18 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/orders',
     role: 'operator',
     refused: [409],
-    summary: 'stop or scale the run',
+    summary: 'stop or scale the run, break or heal something',
     body: orderRequest,
     answers: done,
     handle: ({ body }, { order }) => order(body),
+  }),
+  route({
+    method: 'get',
+    path: '/api/v1/fault-types',
+    role: 'reader',
+    summary: 'what can be broken',
+    answers: faultTypeList,
+    handle: async () => ok([...(await loadFaultTypes()).values()].map(typeRowOf)),
   }),
   route({
     method: 'get',

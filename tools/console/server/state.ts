@@ -5,6 +5,7 @@ import type { StatusNode, StatusView } from '../../../node/runtime/node-status.t
 import type { LiveState, NodeRow, StateView } from '../protocol.ts';
 import { createEventLog } from './event-log.ts';
 import { factorsOf } from './factors.ts';
+import { faultRowOf } from './fault-rows.ts';
 
 /** Three digits that mean something: a state has four such figures of each node, once a second. */
 const brief = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
@@ -53,6 +54,7 @@ export function stateOf(status: StatusView, wallMs: number, isOneMachine: boolea
     latencyByPlace,
     coordinator: nodes.find(({ node }) => node === coordinator)?.name ?? null,
     nodes: nodes.map((node) => rowOf(node, coordinator)),
+    ...(status.plays === undefined ? {} : { faults: status.plays.map((play) => faultRowOf(play, t0SwarmMsOf(status))) }),
     factor: scales.filter(({ group }) => group === '*').at(-1)?.factor ?? 1,
     factors: factorsOf(
       board.groups.map(({ group }) => group),

@@ -86,6 +86,7 @@ export function Plan({ plan }: { plan: GoodPlan }) {
         texts={2}
         rows={groups.map(({ name, type, peak, cores }) => [name, type, formatCount(peak), cores.toFixed(2)])}
       />
+      {plan.faults !== undefined && <Named title="Faults" texts={plan.faults} max={300} />}
       {machines !== null && <Rented machines={machines} />}
       {nodes.length > 0 && <Nodes nodes={nodes} />}
       <div class="columns plain">
@@ -176,7 +177,7 @@ function Nodes({ nodes }: Pick<GoodPlan, 'nodes'>) {
   );
 }
 
-function Named({ title, texts }: { title: string; texts: readonly string[] }) {
+function Named({ title, texts, max = 90 }: { title: string; texts: readonly string[]; max?: number }) {
   return (
     <div>
       <h3>{title}</h3>
@@ -187,7 +188,7 @@ function Named({ title, texts }: { title: string; texts: readonly string[] }) {
           {texts.map((text) => (
             <li key={text}>
               <code>
-                <Text text={text} max={90} />
+                <Text text={text} max={max} />
               </code>
             </li>
           ))}

@@ -8,6 +8,7 @@ import { chartRun, watchedRun } from './charted-run.ts';
 import { Charts } from './charts.tsx';
 import { EndNote } from './end-note.tsx';
 import { EndedRun } from './ended-run.tsx';
+import { Faults } from './faults.tsx';
 import { LogView } from './log-view.tsx';
 import { type Model, useModel } from './model.ts';
 import { OtherRun } from './other-run.tsx';
@@ -89,6 +90,9 @@ export function Scoreboard() {
       {/* Another run has orders of its own: a question about the one before goes with it. */}
       {session?.canSteer === true && !isOver && live.runId !== null && <Steer key={live.runId} live={live} runId={live.runId} />}
       {session !== null && session.watchesBecause !== null && !isOver && <WatchNote because={session.watchesBecause} />}
+      {live.runId !== null && (
+        <Faults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
+      )}
       <Load live={live} />
       {live.board.phase !== 'forming' && <Charts thresholds={live.thresholds} />}
       <Nodes live={live} onLog={setLogOf} />

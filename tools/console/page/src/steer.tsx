@@ -1,4 +1,4 @@
-// Orders to the run, for who may give them: less, more, any factor, pause, for all groups or one; and stop. What cannot
+// Orders to the run, for who may give them: less, more, any factor, pause, for all groups or one; break; stop. What cannot
 // be taken back is asked for once more; each order names the run that it was given for, which the console may have left
 // by then, and shows the line for a terminal that does the same.
 
@@ -8,6 +8,7 @@ import { FACTOR_MAX } from '../../bounds.ts';
 import type { GroupFactor, LiveState, OrderRequest } from '../../protocol.ts';
 import { api } from './api.ts';
 import { Ask } from './ask.tsx';
+import { BreakButton } from './break-form.tsx';
 import { change, currentModel } from './model.ts';
 import { Command, Trouble } from './parts.tsx';
 import { ALL, afterOrder, factorOf, isPaused, ordersTo } from './scaling.ts';
@@ -48,7 +49,7 @@ function showOrder(order: Order): void {
 }
 
 /** Gives orders to this run one after the other, and keeps their commands. */
-function useOrders(runId: string) {
+export function useOrders(runId: string) {
   const [done, setDone] = useState<readonly string[]>([]);
   const [error, setError] = useState<unknown>(null);
   const [isBusy, setBusy] = useState(false);
@@ -79,6 +80,7 @@ export function Steer({ live, runId }: { live: LiveState; runId: string }) {
     <section class="card steer" aria-label="Steer the run">
       <Load live={live} isPossible={board.phase === 'running' && !isBusy} give={give} />
       <div class="buttons">
+        <BreakButton isPossible={board.phase === 'running' && !isBusy} onBreak={(wish) => void give([{ order: 'break', ...wish }])} />
         {stops.map((stop) => (
           <button
             type="button"

@@ -1,0 +1,92 @@
+// `quilt-swarm break NAME|TYPE`: a fault now, while the load runs, whatever the steady state is: one of the scenario by
+// its name, or a new one in the words of a scenario. It says what each host did, and ends with 104 when none applied it.
+// The fault heals by itself: leaving this command changes nothing. Without arguments it lists what can be broken.
+
+import { Command } from 'commander';
+import { err, tell } from '../adapters/terminal.ts';
+import { formatDuration } from '../base/duration.ts';
+import { words } from '../base/shell-words.ts';
+import { isOpen, wasApplied } from '../goblin/plays.ts';
+import type { Play } from '../goblin/types.ts';
+import type { BreakWish } from '../plan/fault-words.ts';
+import { loadFaultTypes } from '../runtime/fault-registry.ts';
+import type { StatusView } from '../runtime/node-status.ts';
+import { askFor, type ControlTarget, findTarget } from './parts/control-client.ts';
+import { breakOrder, exampleText, makeOrderId } from './parts/fault-orders.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
+import { followPlays, runOption } from './parts/follow-plays.ts';
+import { keyOption, sendOrder } from './parts/give-order.ts';
+import { table } from './parts/plan-view.ts';
+import { stateOfPlay } from './parts/play-view.ts';
+
+interface Flags extends Pick<BreakWish, 'for' | 'where' | 'pick'> {
+  readonly wait?: boolean;
+  readonly run?: string;
+  readonly key?: string;
+}
+
+async function list(where: string | undefined): Promise<void> {
+  const target = await findTarget(where);
+  const status = target.ok ? await askFor<StatusView>(target.value, { ask: 'status' }) : target;
+  if (target.ok) await target.value.close();
+  if (!status.ok && where !== undefined) return finishWithProblems(status.problems);
+  const types = [...(await loadFaultTypes()).values()];
+  const width = Math.max(...types.map(({ type }) => type.length)) + 2;
+  for (const type of types) tell(`${type.type.padEnd(width)}${type.summary}  (e.g. ${words(exampleText(type))})`);
+  const plays = status.ok ? (status.value.plays ?? []) : [];
+  const rows = plays.map((play) => [play.name, stateOfPlay(play), `${play.type}: ${play.text}`]);
+  if (rows.length > 0) for (const line of ['', ...table(['fault of this run', 'state', 'what'], rows)]) tell(line);
+}
+
+async function breakAt(target: ControlTarget, wish: BreakWish, { key, wait = false }: Flags): Promise<void> {
+  const id = makeOrderId();
+  const types = await loadFaultTypes();
+  const given = await sendOrder(target, key, (status) => breakOrder(status, id, wish, types));
+  if (!given.ok) return finishWithProblems(given.problems);
+  err(`run ${given.value.runId}: told to break ${wish.fault}`);
+  const isOver = ({ dueSwarmMs, hosts }: Play): boolean =>
+    dueSwarmMs !== null && !hosts.some(wait ? isOpen : ({ state }) => state === 'cued');
+  const { plays, unknown } = await followPlays(target, { ids: [id], isOver, moreMs: ([play]) => (wait ? (play?.forMs ?? 0) : 0) });
+  const [play] = plays;
+  if (play !== undefined && stateOfPlay(play) === 'stuck') return finish('faultNotReverted');
+  if (play === undefined || unknown !== null) {
+    const hint = 'what was applied heals by itself; quilt-swarm status says how it stands';
+    return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown ?? 'the order was not taken', hint }]);
+  }
+  if (!wasApplied(play))
+    return finishWithProblems([{ code: 'QUILT_FAULT_REFUSED', message: `${play.name}: ${play.skipped?.why ?? 'no host has applied it'}` }]);
+  if (play.forMs > 0 && play.hosts.some(isOpen))
+    tell(`${play.text}, for ${formatDuration(play.forMs)}; to end it sooner: ${words('quilt-swarm', 'heal', play.name)}`);
+}
+
+async function breakIt(fault: string | undefined, options: string | undefined, flags: Flags, verb: Command): Promise<void> {
+  if (fault === undefined && (flags.for ?? flags.where ?? flags.pick) !== undefined) verb.error("error: missing required argument 'fault'");
+  if (fault === undefined) return list(flags.run);
+  const target = await findTarget(flags.run);
+  if (!target.ok) return finishWithProblems(target.problems);
+  await breakAt(target.value, { fault, options, for: flags.for, where: flags.where, pick: flags.pick }, flags);
+  await target.value.close();
+}
+
+const EXAMPLES = `
+Examples:
+  quilt-swarm break zookeeper-gone
+  quilt-swarm break dependency redis --for 30s --where role=api --pick 50%
+  quilt-swarm break blip '{ between: [a, b] }' --for 5s`;
+
+export function command(): Command {
+  return new Command('break')
+    .description('break something on purpose while the load runs')
+    .argument('[fault]', 'a fault of the scenario, or a fault type; without it, both are listed')
+    .argument('[options]', 'of a type: what a scenario has under its key, as YAML')
+    .option('--for <duration>', 'then it is healed: 30s, 2m')
+    .option('--where <NAME=VALUE>', 'label that a host must have (repeatable)', nameValue)
+    .option('--pick <hosts>', 'how many of those: one, all, 2, 50% (default: one; all for faults of callers)')
+    .option('--wait', 'stay until it is healed')
+    .addOption(runOption())
+    .addOption(keyOption())
+    .addHelpText('after', EXAMPLES)
+    .action(breakIt);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

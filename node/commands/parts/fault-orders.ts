@@ -1,0 +1,91 @@
+// From what a person asks for, in a terminal or in the console, to the order that breaks or heals. Everything that can be
+// known from the swarm's status is refused here, before anything is signed; what a host allows, only that host says.
+
+import { randomBytes } from 'node:crypto';
+import { stringify } from 'yaml';
+import { readFaultByHand } from '../../../scenarios/check-fault.ts';
+import { readSource } from '../../../scenarios/source-map.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { nearest, suggestion } from '../../base/suggest.ts';
+import type { Order } from '../../core/messages.ts';
+import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
+import { whoText } from '../../goblin/cast.ts';
+import type { FaultOrder } from '../../goblin/types.ts';
+import { FAULT_BOUNDS, type Fault, isWhere } from '../../plan/fault-types.ts';
+import type { BreakWish } from '../../plan/fault-words.ts';
+import type { StatusView } from '../../runtime/node-status.ts';
+import { cutOff, runIdOf } from './give-order.ts';
+
+export const makeOrderId = (): string => `h${randomBytes(6).toString('hex')}`;
+
+/** As a person would type the options. */
+export const exampleText = ({ example }: FaultType): string =>
+  stringify(example, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
+
+function orderOf(status: StatusView, fault: FaultOrder): Result<Order> {
+  const runId = runIdOf(status);
+  return runId.ok ? ok({ order: 'fault', runId: runId.value, fault }) : runId;
+}
+
+export function breakOrder(status: StatusView, id: string, wish: BreakWish, types: FaultRegistry): Result<Order> {
+  if (status.phase !== 'running')
+    return fail({ code: 'QUILT_NOT_RUNNING', message: `the run is ${status.phase}`, hint: 'things are broken while the load runs' });
+  if (status.silentMs !== undefined) return fail(cutOff(status.silentMs));
+  if ((status.plays ?? []).filter(({ isByHand }) => isByHand).length >= FAULT_BOUNDS.faultsMax)
+    return fail({ code: 'QUILT_FAULT', message: `this run has had its ${FAULT_BOUNDS.faultsMax} faults by hand`, hint: 'start another' });
+  const fault = faultOf(status, wish, types);
+  return fault.ok ? orderOf(status, { do: 'break', id, fault: fault.value }) : fault;
+}
+
+/** A word that is both a fault of the scenario and a type means the type when anything is said beside it. */
+function faultOf(status: StatusView, wish: BreakWish, types: FaultRegistry): Result<string | Fault> {
+  const { fault: word } = wish;
+  const planned = (status.plays ?? []).filter(({ isByHand }) => !isByHand);
+  const named = planned.find(({ name }) => name === word);
+  if (named !== undefined && (wish.options ?? wish.for ?? wish.where ?? wish.pick) === undefined) return ok(word);
+  if (types.has(word)) return newFault(status, named === undefined ? word : `${word}-by-hand`, wish, types);
+  if (named !== undefined) {
+    const hint = `for another length or place, name its type: ${named.type}`;
+    return fail({ code: 'QUILT_FAULT', message: `${word} is played as the scenario has it`, hint });
+  }
+  const near = nearest(word, [...planned.map(({ name }) => name), ...types.keys()]);
+  const hint = near === null ? 'quilt-swarm break lists them' : `did you mean ${near}?`;
+  return fail({ code: 'QUILT_NO_FAULT', message: `'${word}' is neither a fault of this run nor a fault type`, hint });
+}
+
+function optionsOf({ fault, options }: BreakWish): Result<unknown> {
+  if (options === undefined) return ok(undefined);
+  const source = readSource(options, `the options of ${fault}`);
+  if (!source.ok) return source;
+  return source.value.problems.length === 0 ? ok(source.value.value) : fail(...source.value.problems);
+}
+
+/** There is no line to point at, and the keys of a scenario are flags here. */
+function asSentence({ key = '', message, ...problem }: Problem): Problem {
+  const subject = /^(for|where|pick)\b/.test(key) ? `--${key}` : key;
+  return { ...problem, message: `${subject}${/^(is|must|needs|has) /.test(message) ? '' : ':'} ${message}` };
+}
+
+function newFault({ board, nodes }: StatusView, name: string, wish: BreakWish, types: FaultRegistry): Result<Fault> {
+  const options = optionsOf(wish);
+  if (!options.ok) return options;
+  const groups = board.groups.map(({ group, type }) => ({ name: group, type }));
+  const fault = readFaultByHand(name, { ...wish, type: wish.fault, options: options.value }, { types, groups });
+  if (!fault.ok) return fail(...fault.problems.map(asSentence));
+  const { actor, where } = fault.value;
+  const able = nodes.filter(({ role, state }) => role === actor && state === 'live');
+  if (actor === 'coordinator' || able.some(({ labels }) => isWhere(labels, where))) return fault;
+  const known = new Set(able.flatMap(({ labels }) => Object.entries(labels).map((pair) => pair.join('='))));
+  const hint =
+    able.length === 0 && actor === 'scout'
+      ? 'start one on that host: quilt-swarm scout TICKET --allow scout.yaml'
+      : `of labels, ${suggestion('', [...known])}`;
+  return fail({ code: 'QUILT_FAULT_NOBODY', message: `there is no ${whoText(fault.value, where)} in this run`, hint });
+}
+
+/** In any phase, and without a coordinator: putting things back is never held up. */
+export function healOrder(status: StatusView, id: string, name: string | null): Result<Order> {
+  const names = [...new Set(status.plays?.map((play) => play.name))];
+  if (name === null || names.includes(name)) return orderOf(status, { do: 'heal', id, name });
+  return fail({ code: 'QUILT_NO_FAULT', message: `the run has no fault '${name}'`, hint: suggestion(name, names) });
+}

@@ -1,0 +1,69 @@
+// The timetable as `validate` and `plan` print it: each fault by its earliest time, with where it happens, what it
+// touches, and the answers of the hosts that are known. No I/O.
+
+import { clean } from '../../base/clean-text.ts';
+import { formatDuration } from '../../base/duration.ts';
+import type { Reach } from '../../faults/fault.ts';
+import type { Labels } from '../../plan/fault-types.ts';
+import { conditionText, labelsText, searchText, timetableText, whereText } from '../../plan/fault-words.ts';
+import type { FaultPlan, FaultPlanRow, HostAnswer } from './fault-plan.ts';
+import { section } from './plan-view.ts';
+
+/** A range of ports has thousands. */
+const TOUCHED_SHOWN = 8;
+
+function touchedText(one: string, many: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
+  if (touched === 'all') return [`all ${many}`];
+  if (touched.length === 0) return [];
+  const shown = touched.slice(0, TOUCHED_SHOWN).map((each) => (typeof each === 'object' ? `{${labelsText(each)}}` : each));
+  const more = touched.length > shown.length ? ` and ${touched.length - shown.length} more` : '';
+  return [`${touched.length === 1 ? one : many} ${shown.join(', ')}${more}`];
+}
+
+function reachText({ processes, ports, peers, paths, commands }: Reach): string {
+  const parts = [
+    ...touchedText('process', 'processes', processes),
+    ...touchedText('port', 'ports', ports),
+    ...touchedText('peer', 'peers', peers),
+    ...touchedText('path', 'paths', paths),
+    ...touchedText('command', 'commands', commands),
+  ];
+  return parts.join(' and ') || 'the whole host';
+}
+
+function answerText({ file, refusal, doubt }: HostAnswer): string {
+  if (refusal !== null) return `${file} REFUSES: ${refusal}`;
+  return doubt === null ? `${file} allows it` : `${file} may refuse: ${doubt}`;
+}
+
+function faultLines(row: FaultPlanRow): string[] {
+  const { name, when, earliestMs, reach, search, hosts } = row;
+  const below = [
+    `on ${whereText(row)}${reach === null ? '' : `; touches ${reachText(reach)}`}`,
+    ...(search === null ? [] : [`search: ${searchText(search)}`]),
+    ...hosts.map(answerText),
+  ];
+  const time = `${when.kind === 'at' ? ' ' : '≥'} ${formatDuration(earliestMs)}`;
+  return section(time, [`${name}, ${timetableText(row)}`, ...below.map((line) => `  ${line}`)]);
+}
+
+function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
+  const ofScouts = faults.filter(({ actor }) => actor === 'scout');
+  const awaited = [...(scoutsExpected > 0 ? [`${scoutsExpected}`] : []), ...(ofScouts.length > 0 ? ['those that the faults need'] : [])];
+  const lines = awaited.length === 0 ? [] : [`the load waits for ${awaited.join(', and for ')}`];
+  if (ofScouts.some(({ reach }) => (reach?.ports ?? reach?.peers) !== undefined))
+    lines.push('their own connections to the swarm are kept open');
+  if (ofScouts.some(({ hosts }) => hosts.length === 0)) lines.push('to see what a host allows, add --scout with its scout.yaml');
+  return lines;
+}
+
+export function renderFaultPlan(plan: FaultPlan): string[] {
+  const { faults, steady, steadyOverMs } = plan;
+  const conditions = steady.map((threshold) => `${conditionText(threshold)}  over ${formatDuration(steadyOverMs)}`);
+  return [
+    ...(faults.length === 0 ? [] : ['faults']),
+    ...faults.toSorted((a, b) => a.earliestMs - b.earliestMs).flatMap(faultLines),
+    ...section('steady', conditions),
+    ...section('scouts', scoutLines(plan)),
+  ].map(clean);
+}

@@ -1,0 +1,116 @@
+// What `validate` and `plan` know of faults before a run: what each would touch, and, of the hosts whose scout.yaml is at
+// hand, which are concerned and what they would answer. One file may stand for many hosts, so only what is certain is
+// a problem. What a host lacks for a fault, its scout says when the run forms.
+
+import { Option } from 'commander';
+import { keyText } from '../../../scenarios/problems.ts';
+import { readSource } from '../../../scenarios/source-map.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { FaultRegistry, Reach } from '../../faults/fault.ts';
+import { earliestMsOf } from '../../plan/fault-times.ts';
+import { type Fault, hasLabels, type Labels, type PlannedFault, type Timetable } from '../../plan/fault-types.ts';
+import { labelsText } from '../../plan/fault-words.ts';
+import { loadFaultTypes } from '../../runtime/fault-registry.ts';
+import { readScoutFile, type ScoutFile } from '../../scout/allow-file.ts';
+import { refusalOf } from '../../scout/allowance.ts';
+
+export interface KnownHost {
+  readonly path: string;
+  readonly file: ScoutFile;
+}
+
+export interface HostAnswer {
+  readonly file: string;
+  readonly refusal: string | null;
+  /** Why it may refuse all the same. */
+  readonly doubt: string | null;
+}
+
+export interface FaultPlanRow extends PlannedFault {
+  readonly earliestMs: number;
+  /** Null = it touches no host. */
+  readonly reach: Reach | null;
+  readonly hosts: readonly HostAnswer[];
+}
+
+export interface FaultPlan extends Timetable {
+  readonly faults: readonly FaultPlanRow[];
+}
+
+export const scoutOption = (): Option =>
+  new Option('--scout <file>', "a host's scout.yaml: is each fault allowed there? (repeatable)")
+    .argParser((path: string, all: readonly string[]) => [...all, path])
+    .default([]);
+
+export async function readHosts(paths: readonly string[]): Promise<Result<KnownHost[]>> {
+  const hosts: KnownHost[] = [];
+  const problems: Problem[] = [];
+  for (const path of paths) {
+    const file = readScoutFile(path, [...(await loadFaultTypes()).keys()]);
+    if (file.ok) hosts.push({ path, file: file.value });
+    else problems.push(...file.problems);
+  }
+  return problems.length === 0 ? ok(hosts) : fail(...problems);
+}
+
+/** A file that does not name its host may lie on any. */
+const mayHave = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
+const isConcerned = (host: KnownHost, { actor, where }: Fault): boolean => actor === 'scout' && where.some((each) => mayHave(host, each));
+const isOnAll = ({ pick, where }: Fault): boolean => 'share' in pick && pick.share === 1 && where.every(({ host }) => host === undefined);
+
+/** Those that are known to last when this one begins. */
+function besides(fault: PlannedFault, all: readonly PlannedFault[]): PlannedFault[] {
+  if (fault.when.kind !== 'at') return [];
+  const { atMs } = fault.when;
+  return all.filter(
+    (other) => other !== fault && other.when.kind === 'at' && other.when.atMs <= atMs && atMs < other.when.atMs + other.forMs,
+  );
+}
+
+function rowOf(fault: PlannedFault, all: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {
+  const type = types.get(fault.type);
+  const row = { ...fault, earliestMs: earliestMsOf(fault, all) ?? 0 };
+  if (type?.actor !== 'scout') return { ...row, reach: null, hosts: [] };
+  const longest = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
+  const answerOf = (host: KnownHost): HostAnswer => {
+    const { atOnce } = host.file.allow;
+    const others = besides(fault, all).filter((other) => isConcerned(host, other));
+    const crowded = `it comes during ${others.map(({ name }) => name).join(', ')}, and allow.atOnce is ${atOnce}`;
+    const refusal = refusalOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? crowded : null);
+    return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? crowded : null };
+  };
+  const concerned = hosts.filter((host) => isConcerned(host, fault));
+  return { ...row, reach: type.reach(type.options.parse(fault.options)), hosts: concerned.map(answerOf) };
+}
+
+function obstaclesOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {
+  if (row.actor !== 'scout' || hosts.length === 0) return [];
+  const absent = row.where
+    .filter((wanted) => !hosts.some((host) => mayHave(host, wanted)))
+    .map((wanted): Problem => {
+      const hint = 'name its file with --scout too, or mend the labels';
+      return { code: 'QUILT_FAULT_NOBODY', message: `none of these scouts has ${labelsText(wanted)}`, hint };
+    });
+  const refusing = row.hosts.filter(({ refusal }) => refusal !== null);
+  // Hosts that refuse are picked last.
+  if (!isOnAll(row) && refusing.length < row.hosts.length) return absent;
+  return [...absent, ...refusing.map(({ file, refusal }): Problem => ({ code: 'QUILT_FAULT_REFUSED', message: `${file}: ${refusal}` }))];
+}
+
+/** The problems are placed in the scenario's `text`. */
+export async function planFaults(
+  timetable: Timetable,
+  hosts: readonly KnownHost[],
+  { text, file }: { readonly text: string; readonly file: string },
+): Promise<{ plan: FaultPlan; problems: Problem[] }> {
+  const types = await loadFaultTypes();
+  const faults = timetable.faults.map((fault) => rowOf(fault, timetable.faults, hosts, types));
+  const source = readSource(text, file);
+  const isList = source.ok && Array.isArray((source.value.value as { faults?: unknown }).faults);
+  const problems = faults.flatMap((row, index) => {
+    const path = ['faults', isList ? index : row.name];
+    const place = source.ok ? source.value.placeOf(path, 'key') : {};
+    return obstaclesOf(row, hosts).map((problem) => ({ ...problem, file, ...place, key: keyText(path) }));
+  });
+  return { plan: { ...timetable, faults }, problems };
+}

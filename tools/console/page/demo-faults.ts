@@ -1,0 +1,42 @@
+// Faults of the made-up swarm, one of each look that the page has for them, and types to choose from. Pure.
+
+import type { FaultRow, FaultTypeRow } from '../protocol.ts';
+
+export const demoFaultTypes: readonly FaultTypeRow[] = [
+  { type: 'cut', summary: 'endpoints lose their connections', example: '30%', isMoment: true, isPlaced: false, needsScout: false },
+  { type: 'dependency', summary: 'a store does not answer', example: 'redis', isMoment: false, isPlaced: false, needsScout: true },
+];
+
+export function demoFaults(hostile: string): FaultRow[] {
+  const row = (type: string, text: string, state: FaultRow['state'], more: Partial<FaultRow>): FaultRow => ({
+    id: type,
+    name: `${type}${hostile}`,
+    type,
+    text: `${text}${hostile}`,
+    isByHand: false,
+    round: null,
+    when: 'after delay',
+    where: `one scout with role=media${hostile}`,
+    atMs: null,
+    forMs: 30_000,
+    state,
+    isSteady: null,
+    why: '',
+    hosts: [],
+    hostsLeftOut: 0,
+    ...more,
+  });
+  const on = (state: FaultRow['hosts'][number]['state'], text: string, ...commands: string[]) => [
+    { name: `media-1${hostile}`, state, text: `${text}${hostile}`, commands },
+  ];
+  return [
+    row('delay', 'packets are 80 ms late', 'healed', { atMs: 60_000, when: 'at 1m', isSteady: true, hosts: on('healed', 'healed') }),
+    row('kill', 'mixer is killed', 'skipped', { atMs: 120_000, forMs: 0, why: `http_req_failed rate<0.01 does not hold${hostile}` }),
+    row('loss', '2% of the packets are lost', 'stuck', {
+      atMs: 180_000,
+      hosts: on('stuck', 'NOT HEALED: nft is gone', 'nft delete table inet quilt_3f2a'),
+    }),
+    row('pause', 'mixer stands still', 'applied', { atMs: 240_000, isByHand: true, hosts: on('applied', 'applied: process 4711') }),
+    row('dependency', 'zookeeper (TCP 2181) does not answer', 'waiting', {}),
+  ];
+}

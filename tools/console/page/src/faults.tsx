@@ -1,0 +1,154 @@
+// The faults of the run: what was broken, what is now, and what is to come, with what each host did. Who may steer can play
+// one of the scenario now, after a question, and heal without any. What could not be healed stands first, with its commands.
+
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { formatDuration } from '../../../../node/base/duration.ts';
+import { words } from '../../../../node/base/shell-words.ts';
+import type { FaultRow, LiveState } from '../../protocol.ts';
+import { Ask } from './ask.tsx';
+import { Card, Chip, Command, Text, type Tone, Trouble } from './parts.tsx';
+import { useOrders } from './steer.tsx';
+import { formatClock, NONE, shown } from './text.ts';
+
+const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: Tone]>> = {
+  waiting: ['to come', 'calm'],
+  skipped: ['skipped', 'warn'],
+  cued: ['starting', 'accent'],
+  applied: ['broken now', 'bad'],
+  done: ['done', 'calm'],
+  healed: ['healed', 'good'],
+  refused: ['refused', 'warn'],
+  stuck: ['not healed', 'bad'],
+  unconfirmed: ['unconfirmed', 'warn'],
+};
+
+const isOpen = ({ hosts }: FaultRow): boolean => hosts.some(({ state }) => state === 'cued' || state === 'applied');
+const whatOf = ({ text, forMs }: FaultRow): string => (forMs === 0 ? text : `${text}, for ${formatDuration(forMs)}`);
+
+export function Faults({ live, runId, canSteer }: { live: LiveState; runId: string; canSteer: boolean }) {
+  const { faults = [], board } = live;
+  const { done, error, isBusy, give } = useOrders(runId);
+  const [asked, setAsked] = useState<FaultRow | null>(null);
+  if (faults.length === 0) return null;
+  const actionOf = (fault: FaultRow) => {
+    const { name } = fault;
+    if (isOpen(fault))
+      return (
+        <button type="button" aria-label={`Heal ${shown(name)}`} onClick={() => void give([{ order: 'heal', fault: name }])}>
+          Heal
+        </button>
+      );
+    if (fault.isByHand || (fault.round ?? 1) > 1) return null;
+    return (
+      <button
+        type="button"
+        aria-label={`Break ${shown(name)}`}
+        disabled={isBusy || board.phase !== 'running'}
+        onClick={() => setAsked(fault)}
+      >
+        Break…
+      </button>
+    );
+  };
+  const healAll = (
+    <button
+      type="button"
+      class={faults.some(isOpen) ? 'primary' : ''}
+      title="quilt-swarm heal"
+      onClick={() => void give([{ order: 'heal' }])}
+    >
+      Heal all
+    </button>
+  );
+  return (
+    <Card title="Faults" id="live-faults" class="faults" aside={canSteer && healAll}>
+      <Stuck faults={faults} />
+      <ul class="timetable" aria-label="Timetable">
+        {faults.map((fault) => (
+          <Row key={fault.id} fault={fault}>
+            {canSteer && actionOf(fault)}
+          </Row>
+        ))}
+      </ul>
+      <div aria-live="polite">
+        {done.map((command) => (
+          <Command key={command} command={command} />
+        ))}
+      </div>
+      {error !== null && <Trouble error={error} />}
+      {asked !== null && (
+        <Ask
+          title={`Break ${shown(asked.name, 64)} now?`}
+          yes="Break it"
+          no="Leave it"
+          tone="danger solid"
+          command={words('quilt-swarm', 'break', asked.name)}
+          onYes={() => void give([{ order: 'break', fault: asked.name }])}
+          onClose={() => setAsked(null)}
+        >
+          <p>
+            <Text text={`${whatOf(asked)}, on ${asked.where}.`} />
+          </p>
+          <p class="dim">The steady state is not asked, and the timetable stays as it is.</p>
+        </Ask>
+      )}
+    </Card>
+  );
+}
+
+function Stuck({ faults }: { faults: readonly FaultRow[] }) {
+  return faults.flatMap(({ id, name, hosts }) =>
+    hosts
+      .filter(({ state }) => state === 'stuck')
+      .map((host) => (
+        <div class="notice bad stuck" key={`${id} ${host.name}`}>
+          <Text text={`${name} on ${host.name}: ${host.text}`} max={400} />
+          {host.commands.length > 0 && <span>On that host, as root:</span>}
+          {host.commands.map((command) => (
+            <Command key={command} command={command} />
+          ))}
+        </div>
+      )),
+  );
+}
+
+function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren }) {
+  const { name, atMs, state, isByHand, round, when, where, hosts, hostsLeftOut, isSteady, why } = fault;
+  const [word, tone] = STATES[state];
+  const occasion = isByHand ? 'by hand' : round === null ? when : `${when}, round ${round}`;
+  // That a host has healed, the state says.
+  const telling = hosts.filter((host) => host.state !== 'healed');
+  const on =
+    hosts.length === 0 ? where : `${hosts.map((host) => host.name).join(', ')}${hostsLeftOut > 0 ? ` and ${hostsLeftOut} more` : ''}`;
+  return (
+    <li>
+      <time class="dim">{atMs === null ? NONE : formatClock(atMs)}</time>
+      <span>
+        <Chip tone={tone}>{word}</Chip>
+      </span>
+      <div class="what">
+        <span>
+          <strong>
+            <Text text={name} max={64} />
+          </strong>{' '}
+          <Text text={whatOf(fault)} />{' '}
+          <span class="dim">
+            <Text text={`· ${occasion}, on ${on}${isSteady === true ? ' · steady again' : ''}`} />
+          </span>
+        </span>
+        {why !== '' && (
+          <span class="warn">
+            <Text text={isSteady === false ? `did not recover: ${why}` : why} />
+          </span>
+        )}
+        {telling.map((host) => (
+          <span key={host.name} class={host.state === 'refused' ? 'warn' : 'dim'}>
+            <Text text={`${host.name}: ${host.text}`} />
+          </span>
+        ))}
+      </div>
+      {children}
+    </li>
+  );
+}

@@ -1,0 +1,41 @@
+// Faults and their types as the page shows them: times from T0, and the words that the terminal has for them. Pure.
+
+import { exampleText } from '../../../node/commands/parts/fault-orders.ts';
+import { byUrgency, deedText, stateOfPlay } from '../../../node/commands/parts/play-view.ts';
+import type { FaultType } from '../../../node/faults/fault.ts';
+import type { Play } from '../../../node/goblin/types.ts';
+import type { FaultRow, FaultTypeRow } from '../protocol.ts';
+
+/** Of each fault, in a state that is sent once a second. */
+const HOSTS_MAX = 12;
+
+export function faultRowOf(play: Play, t0SwarmMs: number): FaultRow {
+  const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped, settled } = play;
+  const hosts = byUrgency(play.hosts).slice(0, HOSTS_MAX);
+  return {
+    id,
+    name,
+    type,
+    text,
+    isByHand,
+    round,
+    when: play.when ?? '',
+    where: play.where ?? '',
+    atMs: dueSwarmMs === null ? null : dueSwarmMs - t0SwarmMs,
+    forMs,
+    state: stateOfPlay(play),
+    isSteady: settled?.isSteady ?? null,
+    why: skipped?.why ?? settled?.why ?? '',
+    hosts: hosts.map((host) => ({ name: host.name, state: host.state, text: deedText(host, forMs === 0), commands: host.commands })),
+    hostsLeftOut: play.hosts.length - hosts.length,
+  };
+}
+
+export const typeRowOf = (type: FaultType): FaultTypeRow => ({
+  type: type.type,
+  summary: type.summary,
+  example: exampleText(type),
+  isMoment: type.isMoment?.(type.options.parse(type.example)) === true,
+  isPlaced: type.actor === 'coordinator' || (type.actor === 'scout' && type.where !== undefined),
+  needsScout: type.actor === 'scout',
+});
