@@ -1,11 +1,11 @@
 // `quilt-swarm doctor`: what this machine has, what it lacks, and what that costs. `--install` installs the Debian
 // packages of missing parts where it may (root, apt-get present) and says what to type where it may not; `--json`
-// prints the findings for programs. `--cloud` looks at a vendor instead (doctor-clouds.ts), and `--artifacts` tries an
-// artifact store as well. Exit code 0 when at most optional parts are missing, 1 when a required part is broken, 104
-// when the store does not work.
+// prints the findings for programs. `--cloud` looks at a vendor instead (doctor-clouds.ts), `--scout` at a host under
+// test (doctor-scout.ts), and `--artifacts` tries an artifact store as well. Exit code 0 when at most optional parts are
+// missing, 1 when a required part is broken, 104 when the store does not work.
 
 import { spawnSync } from 'node:child_process';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { childEnvironment, isCi } from '../adapters/environment.ts';
 import { err, out, tell } from '../adapters/terminal.ts';
 import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from './parts/artifact-store.ts';
@@ -78,6 +78,7 @@ interface Options extends Omit<ArtifactFlags, 'artifactsEvery'> {
   readonly forTests?: boolean;
   readonly json?: boolean;
   readonly rights?: boolean;
+  readonly scout?: string | true;
   readonly cloud: readonly string[];
 }
 
@@ -95,6 +96,10 @@ async function doctorClouds({ cloud, rights, json }: Options): Promise<void> {
 
 async function doctor(options: Options): Promise<void> {
   if (options.cloud.length > 0) return doctorClouds(options);
+  if (options.scout !== undefined) {
+    const { doctorScout } = await import('./parts/doctor-scout.ts');
+    return doctorScout(options.scout === true ? undefined : options.scout, options.json === true);
+  }
   const forTests = options.forTests === true;
   let findings = await examine(forTests);
   if (options.install === true && findings.some(({ isOk }) => !isOk)) {
@@ -121,6 +126,12 @@ export function command(): Command {
     .option('--for-tests', 'also what only the tests of quilt-swarm itself want')
     .option('--cloud <name>', 'look at a vendor instead: NAME or NAME:REGION; repeatable', (text, all: string[]) => [...all, text], [])
     .option('--rights', 'with --cloud: print the least rights that a launch needs there, and ask nobody')
+    .addOption(
+      new Option('--scout [file]', 'look at what a scout can measure and break here instead, with this scout.yaml').conflicts([
+        'cloud',
+        'install',
+      ]),
+    )
     .option('--json', 'print the findings as JSON')
     .action(doctor);
   for (const option of [artifactsOption(), ...s3Options()]) verb.addOption(option);

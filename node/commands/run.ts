@@ -8,8 +8,8 @@ import { Command } from 'commander';
 import { isAddress } from '../../scenarios/quick.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { isRefused } from '../adapters/first-knock.ts';
-import { err } from '../adapters/terminal.ts';
-import { fail, type Problem } from '../base/errors.ts';
+import { err, errLines } from '../adapters/terminal.ts';
+import { EXIT, fail, type Problem } from '../base/errors.ts';
 import { hostOf, targetsOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
@@ -20,7 +20,9 @@ import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
 import { composeSeed, type Seed, saveTicket } from './parts/compose-seed.ts';
 import { conductRun, type MadeNodes } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
+import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
+import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
 import { makeSwarm } from './parts/operator.ts';
@@ -37,10 +39,20 @@ interface WrittenFlags extends RunFlags {
   readonly nodes?: number;
   readonly workers?: number;
   readonly runFolder: string;
+  readonly scout: readonly string[];
 }
 
 interface Flags extends WrittenFlags {
   readonly nodes: number;
+}
+
+interface CheckedRun {
+  readonly file: string;
+  readonly words: readonly string[];
+  readonly flags: Flags;
+  readonly extras: Extras;
+  readonly prepared: PreparedRun;
+  readonly hosts: readonly KnownHost[];
 }
 
 /** The ticket outlives the run's own limit by this much. */
@@ -50,24 +62,39 @@ const END_MS_MAX = 5_000;
 /** On one machine nobody else needs to reach the nodes. */
 const LISTEN = '/ip4/127.0.0.1/tcp/0';
 
+const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+
 async function runScenario(file: string, written: WrittenFlags, extras: Extras, words: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, written, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const refused = isAddress(file) ? await refusalOf(prepared.value) : null;
   if (refused !== null) return finishWithProblems([refused]);
-  const flags: Flags = { ...written, nodes: written.nodes ?? nodesFor(prepared.value.plan) };
+  const flags: Flags = {
+    ...written,
+    nodes: written.nodes ?? Math.max(nodesFor(prepared.value.plan), losesCoordinator(prepared.value) ? 2 : 1),
+  };
+  const hosts = await castOf(prepared.value, flags, file);
+  if (!hosts.ok) return finishWithProblems(hosts.problems);
   const tooSmall = tooSmallProblem(prepared.value, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
   if (tooSmall !== null) {
     // Whoever reads JSON has an object of every run that ended with this code.
     if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
     return finishWithProblems([tooSmall], 'capacityNeverReached');
   }
+  return runSwarm({ file, words, flags, extras, prepared: prepared.value, hosts: hosts.value });
+}
+
+/** Then the nodes must be able to elect another. */
+const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
+  scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
+
+async function runSwarm({ file, words, flags, extras, prepared, hosts }: CheckedRun): Promise<void> {
   const artifacts = await openWorkingStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const portProblem = sharedPortProblem(flags, flags.nodes);
+  const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
   const outputs = portProblem === null ? await openOutputs(flags, { keepsRun: true }) : fail(portProblem);
   if (!outputs.ok) return finishWithProblems(outputs.problems);
-  const { scenario } = prepared.value;
+  const { scenario } = prepared;
   const started = { variables: flags.variable, nodes: flags.nodes, with: [...flags.with] };
   const isInterrupted = holdSignals();
   const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words, ...started });
@@ -82,7 +109,7 @@ async function runScenario(file: string, written: WrittenFlags, extras: Extras, 
     announce: [],
     expectNodes: flags.nodes,
     witnesses: 1,
-    isLedBySeed: true,
+    isLedBySeed: !losesCoordinator(prepared),
     formMsMax: DEFAULT_TIMING.formMsMax,
     ticketMs: (flags.maxWall ?? scenario.deadlineMs) + TICKET_SLACK_MS,
     extrasFolder: extras.folder,
@@ -93,15 +120,25 @@ async function runScenario(file: string, written: WrittenFlags, extras: Extras, 
     dropRunFolder(folder);
     return finishWithProblems(seed.problems);
   }
+  const scouts = startScouts(seed.value, folder, flags, hosts);
+  const ended = await untilJoined(scouts, seed.value.node, clock);
   if (isInterrupted()) {
+    await scouts.end(0);
     await leaveEarly(seed.value, flags);
     return dropRunFolder(folder);
+  }
+  if (ended !== undefined) {
+    errLines(`${ended.name} ended before it had joined:\n${ended.output().trimEnd()}`);
+    seed.value.node.signal('now');
+    await Promise.all([scouts.end(0), seed.value.exited]);
+    dropRunFolder(folder);
+    return finish(ended.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
   }
   saveTicket(folder, seed.value);
   const children = startNodes(seed.value, folder, flags, extras);
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
-  const made = madeNodes(children, join(folder, RUN_FILES.nodes, 'seed'), flags);
-  finish(await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made }));
+  const made = madeNodes(children, scouts, join(folder, RUN_FILES.nodes, 'seed'), flags);
+  finish(await conductRun({ seed: seed.value, prepared, folder, flags, made }));
   if (isAddress(file)) err(`the same as a file, to go on with: ${join(folder, RUN_FILES.scenario)}`);
 }
 
@@ -116,30 +153,38 @@ async function refusalOf({ scenario }: PreparedRun): Promise<Problem | null> {
 
 function startNodes({ ticket }: Seed, folder: string, flags: Flags, extras: Extras): ChildNodes {
   const coresEach = machineCores() / flags.nodes;
-  return startChildNodes({
-    clock: createRuntimeClock(monotonicNowMs, wallNowMs),
-    count: flags.nodes,
-    ticket,
-    folder: join(folder, RUN_FILES.nodes),
-    coresEach,
-    workersEach: flags.workers ?? workersFor(coresEach),
-    listen: LISTEN,
-    moreFlags: [...artifactWords(flags), ...(extras.folder === null ? [] : ['--extras', extras.folder])],
-    flagsOf: (index) => localOutputWords(flags, index),
+  const common = [
+    ...['--cores', String(coresEach), '--workers', String(flags.workers ?? workersFor(coresEach)), '--listen', LISTEN],
+    ...artifactWords(flags),
+    ...(extras.folder === null ? [] : ['--extras', extras.folder]),
+  ];
+  const children = Array.from({ length: flags.nodes }, (_, index) => {
+    const name = `node-${index + 1}`;
+    return { name, words: ['join', '--label', `name=${name}`, ...common, ...localOutputWords(flags, index + 1)] };
   });
+  return startChildNodes({ clock, ticket, folder: join(folder, RUN_FILES.nodes), children });
+}
+
+function startScouts({ ticket }: Seed, folder: string, flags: Flags, hosts: readonly KnownHost[]): ChildNodes {
+  const children = hosts.map((host, index) => ({
+    name: `scout-${index + 1}`,
+    words: [...scoutWords(host), ...localOutputWords(flags, flags.nodes + index + 1)],
+  }));
+  return startChildNodes({ clock, ticket, folder: join(folder, RUN_FILES.nodes), children });
 }
 
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>
   `metrics at ${url}, the nodes' ${isAnyPort ? `as ${join(runFolder, RUN_FILES.nodes)}/*/output.log says` : 'on the ports after it'}`;
 
-const madeNodes = (children: ChildNodes, seedFolder: string, { artifacts }: Flags): MadeNodes => ({
+const madeNodes = (children: ChildNodes, scouts: ChildNodes, seedFolder: string, { artifacts }: Flags): MadeNodes => ({
   stopMsMax: END_MS_MAX,
   share: (bundleHash) => children.share(seedFolder, bundleHash),
   async end({ phase, interrupts }) {
     // Nodes of a sealed run leave by themselves, with their evidence sent; others would wait for a coordinator that is
     // gone.
     const uploadMs = artifacts === undefined || interrupts > 1 ? 0 : UPLOAD_MS_MAX;
-    await children.end(phase === 'sealed' && interrupts <= 2 ? END_MS_MAX + uploadMs : 0);
+    const graceMs = phase === 'sealed' && interrupts <= 2 ? END_MS_MAX + uploadMs : 0;
+    await Promise.all([children.end(graceMs), scouts.end(Math.min(graceMs, END_MS_MAX))]);
   },
   interrupted(interrupts, hasLeft) {
     if (hasLeft)
@@ -156,6 +201,7 @@ export function command(words: readonly string[] = []): Command {
     .addOption(nodesOption())
     .addOption(workersOption())
     .addOption(runFolderOption())
+    .option('--scout <file>', 'start a scout on this machine with this scout.yaml; repeatable', (path, all: string[]) => [...all, path], [])
     .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => runScenario(file, flags, extras, words)));
   return addRunFlags(runs);
 }

@@ -30,9 +30,10 @@ export interface HealthMonitor {
   close(): void;
 }
 
-export function createHealthMonitor(startMs: number): HealthMonitor {
+/** Watching the loop wakes the process fifty times a second, which a host under test should not pay for. */
+export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}): HealthMonitor {
   const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
-  delays.enable();
+  if (watchesLoop) delays.enable();
   const workers = new Map<number, WorkerHealth>();
   let cpu = process.cpuUsage();
   let takenAtMs = startMs;

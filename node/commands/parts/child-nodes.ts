@@ -1,9 +1,9 @@
-// The other nodes of a local swarm: processes of `quilt-swarm join`, the same as on any other machine. The ticket goes
+// The other nodes of a local swarm: processes of `quilt-swarm join` or `scout`, as on any other machine. The ticket goes
 // through the environment, not the argument list, which everybody can read. Their standard input stays open for as long
 // as this process lives: its closing tells them that `run` is gone, even by kill -9.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, linkSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { childEnvironment } from '../../adapters/environment.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
@@ -13,23 +13,20 @@ import { entryPaths } from './entries.ts';
 
 export interface ChildNodesInit {
   readonly clock: RuntimeClock;
-  readonly count: number;
   readonly ticket: string;
   /** One folder for each node is made in it. */
   readonly folder: string;
-  readonly coresEach: number;
-  readonly workersEach: number;
-  readonly listen: string;
-  /** Further words for `join`. */
-  readonly moreFlags: readonly string[];
-  /** And of node `index`, from 1, alone. */
-  readonly flagsOf: (index: number) => readonly string[];
+  /** `words`: the verb and its flags. */
+  readonly children: readonly { readonly name: string; readonly words: readonly string[] }[];
 }
 
 export interface ChildNode {
   readonly name: string;
   readonly pid: number;
   readonly isRunning: () => boolean;
+  readonly exitCode: () => number | null;
+  /** All that it has printed. */
+  readonly output: () => string;
 }
 
 export interface ChildNodes {
@@ -42,20 +39,16 @@ export interface ChildNodes {
 
 /** A node that is told to leave now is gone within 5 s by its own bound; a little more for a machine that is busy. */
 const LEAVE_MS_MAX = 7_000;
+const OUTPUT_FILE = 'output.log';
 
-function startChild(init: ChildNodesInit, name: string, index: number): ChildProcess {
+function startChild(init: ChildNodesInit, name: string, words: readonly string[]): ChildProcess {
   const folder = join(init.folder, name);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const output = openSync(join(folder, 'output.log'), 'a', 0o600);
-  const flags = ['--data', folder, '--label', `name=${name}`, '--cores', String(init.coresEach), '--workers', String(init.workersEach)];
-  const child = spawn(
-    process.execPath,
-    [entryPaths().node, 'join', ...flags, ...init.moreFlags, ...init.flagsOf(index), '--listen', init.listen, '--with-parent'],
-    {
-      stdio: ['pipe', output, output],
-      env: childEnvironment({ QUILT_TICKET: init.ticket }),
-    },
-  );
+  const output = openSync(join(folder, OUTPUT_FILE), 'a', 0o600);
+  const child = spawn(process.execPath, [entryPaths().node, ...words, '--data', folder, '--with-parent'], {
+    stdio: ['pipe', output, output],
+    env: childEnvironment({ QUILT_TICKET: init.ticket }),
+  });
   closeSync(output);
   // A child that could not be started is one that never joins; its log says why, and the swarm says that it is missing.
   child.on('error', () => {});
@@ -64,10 +57,7 @@ function startChild(init: ChildNodesInit, name: string, index: number): ChildPro
 }
 
 export function startChildNodes(init: ChildNodesInit): ChildNodes {
-  const children = Array.from({ length: init.count }, (_, index) => {
-    const name = `node-${index + 1}`;
-    return { name, child: startChild(init, name, index + 1) };
-  });
+  const children = init.children.map(({ name, words }) => ({ name, child: startChild(init, name, words) }));
   const isRunning = (child: ChildProcess): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null;
   const POLL_MS = 20;
   const untilGone = async (limitMs: number): Promise<boolean> => {
@@ -79,7 +69,13 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
     return true;
   };
   return {
-    nodes: children.map(({ name, child }) => ({ name, pid: child.pid ?? -1, isRunning: () => isRunning(child) })),
+    nodes: children.map(({ name, child }) => ({
+      name,
+      pid: child.pid ?? -1,
+      isRunning: () => isRunning(child),
+      exitCode: () => child.exitCode,
+      output: () => readFileSync(join(init.folder, name, OUTPUT_FILE), 'utf8'),
+    })),
     share(dataFolder, hash) {
       for (const { name } of children) {
         try {

@@ -15,6 +15,7 @@ import { readScenarioFile } from './read-scenario.ts';
 
 export interface PreparedRun {
   readonly scenario: ValidScenario;
+  readonly text: string;
   readonly plan: Plan;
   /** Encoded, for a node that keeps it on disk. Once: it may be as large as all data of the scenario. */
   readonly takeBundle: () => Uint8Array;
@@ -62,5 +63,5 @@ export async function prepareRun(file: string, flags: ScenarioFlags, extras: Ext
     bytes = null;
     return taken;
   };
-  return ok({ scenario: withoutRows(scenario), plan: makePlan(scenario), takeBundle });
+  return ok({ scenario: withoutRows(scenario), text, plan: makePlan(scenario), takeBundle });
 }

@@ -18,6 +18,7 @@ export interface VerbModule {
 export const verbs: Readonly<Record<string, Verb>> = {
   run: { about: 'run a scenario with a local swarm', load: () => import('../run.ts') },
   join: { about: 'join a swarm with a ticket, also while its load runs', load: () => import('../join.ts') },
+  scout: { about: 'measure a host under test, and break there what it allows', load: () => import('../scout.ts') },
   seed: { about: 'make a swarm, print its ticket and serve as its first node', load: () => import('../seed.ts') },
   status: { about: 'show what a swarm is doing', load: () => import('../status.ts') },
   logs: { about: "show the last lines of any node's log", load: () => import('../logs.ts') },

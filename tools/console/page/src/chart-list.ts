@@ -7,7 +7,7 @@ import { ALL, type CauseSeries, causeKey, type History, loadKey, type MetricColu
 import { formatCount, formatMs, formatShare } from './text.ts';
 import { sumOf } from './thin.ts';
 
-const tones = ['series-1', 'series-2', 'series-3', 'series-4', 'series-5'];
+export const tones = ['series-1', 'series-2', 'series-3', 'series-4', 'series-5'];
 
 const groupsOf = (history: History, group: string): string[] => (group === ALL ? history.groups : [group]);
 

@@ -7,6 +7,7 @@ import { Chart } from './chart.tsx';
 import { commonCauses, latencyChart, latencyMetrics, loadCharts, mediaCharts } from './chart-list.ts';
 import { HeatChart } from './heat-map.tsx';
 import { ALL } from './history.ts';
+import { hostCharts, hostNames } from './host-charts.ts';
 import { MarkLegend } from './mark-legend.tsx';
 import { chartWindow, history } from './model.ts';
 import { formatClock, shown } from './text.ts';
@@ -35,7 +36,7 @@ function useWindow(): void {
   useEffect(() => {
     const listener = (): void => {
       const { spanMs, isFollowing } = chartWindow;
-      const names = choices();
+      const names = `${choices()} ${hostsShape()}`;
       // While it is dragged, the time shown changes with each step; while it follows, nothing here does.
       show(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.stretch.toMs / 1000)}`);
     };
@@ -78,6 +79,31 @@ const likely = (thresholds: readonly ThresholdResult[]): string[] => [
   ...history.heatMetrics.filter((name) => !name.startsWith('ep_')),
   ...history.heatMetrics,
 ];
+
+/** Lines are chosen again after so many changes: that reads every column, and they should not change under the eye. */
+const HOST_CHOICE_VERSIONS = 5;
+const hostsShape = (): string =>
+  history.hosts.length === 0 ? '' : `${history.hosts.length} ${Math.floor(history.version / HOST_CHOICE_VERSIONS)}`;
+
+function HostCharts() {
+  const [chosen, setChosen] = useState<string>(ALL);
+  const names = hostNames(history);
+  const host = names.includes(chosen) ? chosen : ALL;
+  const charts = useMemo(() => hostCharts(history, host), [history, host, hostsShape()]);
+  if (names.length === 0) return null;
+  return (
+    <>
+      <div class="toolbar">
+        <Choice label="Hosts under test" value={host} all="all hosts" names={names} onChoose={setChosen} />
+      </div>
+      <div class="chart-grid">
+        {charts.map((chart) => (
+          <Chart key={`${host}${chart.title}`} {...chart} />
+        ))}
+      </div>
+    </>
+  );
+}
 
 export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] }) {
   useWindow();
@@ -128,6 +154,7 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
           <Chart key={`${group}${chart.title}`} {...chart} />
         ))}
       </div>
+      <HostCharts />
     </section>
   );
 }

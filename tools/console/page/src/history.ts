@@ -3,6 +3,7 @@
 // and copies nothing; views are subarrays. NaN = nothing recorded. Points may be sent again, late or in between; those
 // of the same `atMs` are put over the old ones.
 
+import type { HostFigure } from '../../../../node/report/impact/types.ts';
 import type { HeatMap, TimelineMessage } from '../../protocol.ts';
 
 const SEPARATOR = '\u001f';
@@ -29,6 +30,8 @@ export interface CauseSeries {
 
 export const causeKey = ({ side, group, cause }: CauseSeries): string => ['cause', side, group, cause].join(SEPARATOR);
 
+export const hostKey = ({ host, service, metric }: HostFigure): string => ['host', host, service, metric].join(SEPARATOR);
+
 export interface MetricSeries {
   readonly metric: string;
   readonly group: string;
@@ -52,6 +55,7 @@ export class History {
   readonly #metrics = new Map<string, MetricSeries>();
   readonly #groups = new Set<string>();
   readonly #causes = new Map<string, CauseSeries>();
+  readonly #hosts = new Map<string, HostFigure>();
 
   get times(): Float64Array {
     return this.#times.subarray(0, this.length);
@@ -71,6 +75,10 @@ export class History {
 
   get causes(): CauseSeries[] {
     return [...this.#causes.values()];
+  }
+
+  get hosts(): HostFigure[] {
+    return [...this.#hosts.values()];
   }
 
   /** Groups that have a heat map of this metric. */
@@ -102,7 +110,7 @@ export class History {
   clear(): void {
     this.length = 0;
     this.#times = new Float64Array(CAPACITY_FIRST);
-    for (const map of [this.#columns, this.#heats, this.#metrics, this.#causes]) map.clear();
+    for (const map of [this.#columns, this.#heats, this.#metrics, this.#causes, this.#hosts]) map.clear();
     this.#groups.clear();
     this.version += 1;
   }
@@ -145,6 +153,10 @@ export class History {
       for (const name of metricColumns) put(metricKey(metric, group, name), series[name]);
     }
     for (const series of timeline.overall ?? []) for (const name of metricColumns) put(metricKey(series.metric, ALL, name), series[name]);
+    for (const { values, ...figure } of timeline.hosts ?? []) {
+      this.#hosts.set(hostKey(figure), figure);
+      put(hostKey(figure), values);
+    }
     this.#writeCauses(timeline.causes ?? [], indexes);
     this.#writeHeats(heats, indexes);
   }

@@ -1,0 +1,88 @@
+// `doctor --scout`: what a scout could measure and break on this host, as this user. The meters really run, for a moment;
+// each fault type says what it lacks for its example. Nothing is changed.
+
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { out, tell } from '../../adapters/terminal.ts';
+import { loadFaultTypes } from '../../runtime/fault-registry.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import type { ScoutFile } from '../../scout/allow-file.ts';
+import { openMeters } from '../../scout/meters/meters.ts';
+import { finish, finishWithProblems } from './finish.ts';
+import { lookAtHost } from './host-hands.ts';
+import { hostLines, readHost } from './scout-host.ts';
+
+interface FaultFinding {
+  readonly type: string;
+  readonly summary: string;
+  /** Null without a file. */
+  readonly isAllowed: boolean | null;
+  readonly lacks: string | null;
+}
+
+/** Some ticks of the kernel's clock. */
+const MEASURE_MS = 100;
+
+/** How the names of a meter's metrics begin, and why there may be none. */
+const METERS: readonly (readonly [name: string, start: string, without: string])[] = [
+  ['processor', 'host_cpu', '/proc/stat cannot be read'],
+  ['memory', 'host_memory', '/proc/meminfo cannot be read'],
+  ['pressure', 'host_pressure', 'needs Linux 4.20, and on some hosts psi=1 at boot'],
+  ['disks', 'host_disk_busy', '/proc/diskstats has none in use'],
+  ['file systems', 'host_disk_used', 'none that is local and can be written'],
+  ['interfaces', 'host_net_in', 'none has had traffic yet'],
+  ['sockets', 'host_sockets', '/proc/net/sockstat cannot be read'],
+  ['container', 'host_cgroup', 'no cgroup around this process has a limit'],
+];
+
+async function examineMeters(file: ScoutFile) {
+  const complaints: string[] = [];
+  const opened = openMeters({ file, labels: {}, complain: (sentence) => complaints.push(sentence) });
+  opened.take(MEASURE_MS);
+  await Promise.all([opened.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
+  const series = opened.take(MEASURE_MS);
+  await opened.settled();
+  await opened.close();
+  const meters = METERS.map(([name, start, without]) => {
+    const found = series.filter(({ metric }) => metric.startsWith(start));
+    return { name, parts: found.flatMap(({ tags }) => Object.values(tags)), lacks: found.length === 0 ? without : null };
+  });
+  return { meters, complaints, seriesCount: series.length };
+}
+
+async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
+  const host = lookAtHost();
+  const findings: FaultFinding[] = [];
+  for (const each of (await loadFaultTypes()).values()) {
+    if (each.actor !== 'scout') continue;
+    const { type, summary, options, example } = each;
+    const lacks = process.platform === 'linux' ? await each.lacks(host, options.parse(example)) : 'needs Linux';
+    findings.push({ type, summary, isAllowed: allowed === null ? null : allowed === 'all' || allowed.includes(type), lacks });
+  }
+  return findings;
+}
+
+const row = (state: string, name: string, detail: string): void => tell(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
+
+/** Exit 1 when the file names a fault that this host cannot carry out. */
+export async function doctorScout(path: string | undefined, isJson: boolean): Promise<void> {
+  const host = readHost(path);
+  if (!host.ok) return finishWithProblems(host.problems);
+  const { labels, allow } = host.value;
+  const { meters, complaints, seriesCount } = await examineMeters(host.value);
+  const faults = await examineFaults(path === undefined ? null : allow.faults);
+  const broken = faults.filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null).map(({ type }) => type);
+  if (broken.length > 0) finish('internalFault');
+  if (isJson) return out(JSON.stringify({ ready: broken.length === 0, labels, meters, complaints, seriesCount, faults }, null, 2));
+
+  if (path !== undefined) for (const line of [...hostLines(host.value), '']) tell(line);
+  for (const { name, parts, lacks } of meters) row(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
+  for (const complaint of complaints) row('missing', complaint, '');
+  tell();
+  for (const { type, summary, isAllowed, lacks } of faults) {
+    if (isAllowed === false) row('denied', type, 'not in allow.faults');
+    else row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
+  }
+  tell();
+  if (broken.length > 0) tell(`${path} allows what this host cannot do: ${broken.join(', ')}`);
+  else tell(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', and without what is missing above'}`);
+}

@@ -1,0 +1,80 @@
+// The scouts of `run --scout`. A local swarm has no others, so all that its faults will lack is known before anything
+// starts. They are there before the run is ordered, so that the first second is measured too, whatever the scenario says
+// of scouts.
+
+import { parse } from 'node:path';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { isWhere, type Timetable } from '../../plan/fault-types.ts';
+import { whereText } from '../../plan/fault-words.ts';
+import { plural } from '../../report/units.ts';
+import type { RuntimeClock } from '../../runtime/components.ts';
+import type { NodeProcess } from '../../runtime/node-contract.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
+import type { ChildNode, ChildNodes } from './child-nodes.ts';
+import { type KnownHost, planFaults } from './fault-plan.ts';
+import type { PreparedRun } from './prepare-run.ts';
+import { readHost } from './scout-host.ts';
+
+const LOOK_MS = 50;
+const JOIN_MS_MAX = 45_000;
+const MORE_SCOUTS = 'each --scout scout.yaml starts one on this machine; for other hosts: quilt-swarm seed here, quilt-swarm scout there';
+
+/** Several on one machine are called after their files, unless these name their host. */
+function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
+  const hosts: KnownHost[] = [];
+  const problems: Problem[] = [];
+  for (const path of paths) {
+    const file = readHost(path, {}, paths.length > 1 ? parse(path).name : undefined);
+    if (!file.ok) problems.push(...file.problems.map((problem) => ({ file: path, ...problem })));
+    else if (hosts.every((other) => other.file.labels.host !== file.value.labels.host)) hosts.push({ path, file: file.value });
+    else {
+      const message = `another scout is called ${file.value.labels.host} too`;
+      problems.push({ code: 'QUILT_SCOUT_LABEL', file: path, message, hint: 'give each its own labels: { host: NAME }' });
+    }
+  }
+  return problems.length === 0 ? ok(hosts) : fail(...problems);
+}
+
+/** Whom the timetable of the scenario `file` misses among these scouts and so many load nodes. */
+function absences(timetable: Timetable, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
+  const nobody = (key: string, message: string, hint = MORE_SCOUTS): Problem[] => [
+    { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
+  ];
+  const lacking = timetable.faults.flatMap((fault) => {
+    const { name, actor, where, pick } = fault;
+    if (actor === 'coordinator' && nodes < 2) return nobody(`faults.${name}`, 'a successor needs two more nodes that vote', 'add -n 2');
+    const count = hosts.filter((host) => isWhere(host.file.labels, where)).length;
+    if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
+    return nobody(`faults.${name}`, `is for ${whereText(fault)}, and this run has ${count === 0 ? 'none' : count}`);
+  });
+  if (timetable.scoutsExpected > hosts.length)
+    lacking.push(...nobody('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, and this run has ${hosts.length}`));
+  return lacking;
+}
+
+/** The hosts of the files, if the run can be played with them. */
+export async function castOf(
+  { scenario: { timetable }, text }: PreparedRun,
+  { scout, nodes }: { readonly scout: readonly string[]; readonly nodes: number },
+  file: string,
+): Promise<Result<KnownHost[]>> {
+  const hosts = readLocalHosts(scout);
+  if (!hosts.ok || timetable === undefined) return hosts;
+  const { problems: placed } = await planFaults(timetable, hosts.value, { text, file });
+  const problems = [
+    ...placed,
+    ...absences(timetable, hosts.value, nodes, file).filter(({ key }) => placed.every((each) => each.key !== key)),
+  ];
+  return problems.length === 0 ? hosts : fail(...problems);
+}
+
+export const scoutWords = ({ path, file }: KnownHost): string[] => ['scout', '--allow', path, '--label', `host=${file.labels.host}`];
+
+/** Resolves with one that ended instead. For one that is only slow, the swarm goes on waiting if it needs it. */
+export async function untilJoined({ nodes }: ChildNodes, seed: NodeProcess, clock: RuntimeClock): Promise<ChildNode | undefined> {
+  const untilMs = clock.nowMs() + JOIN_MS_MAX;
+  const ended = (): ChildNode | undefined => nodes.find((scout) => !scout.isRunning());
+  const joined = (): number => seed.status().nodes.filter(({ node }) => node !== seed.self).length;
+  while (joined() < nodes.length && ended() === undefined && clock.nowMs() < untilMs) await wait(clock, LOOK_MS);
+  return ended();
+}

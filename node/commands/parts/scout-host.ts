@@ -1,0 +1,72 @@
+// A host as its scout presents it: the file, the labels, the addresses, and in plain words what may happen there. The
+// same for `scout`, `run --scout` and `doctor --scout`, so that what passes one passes the others.
+
+import { hostname, networkInterfaces } from 'node:os';
+import { formatDuration } from '../../base/duration.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { Labels } from '../../plan/fault-types.ts';
+import { labelsText } from '../../plan/fault-words.ts';
+import { nameShape } from '../../plan/option-shapes.ts';
+import { HOST_METRICS } from '../../report/host-metrics.ts';
+import { filesOf } from '../../runtime/registry-scan.ts';
+import { ONLY_WATCHING, readScoutFile, type ScoutFile } from '../../scout/allow-file.ts';
+
+/** Every series of every second carries them all. */
+const LABELS_MAX = 16;
+const LABEL_LENGTH_MAX = 64;
+const ADDRESSES_MAX = 32;
+const TAGS_OF_SERIES: ReadonlySet<string> = new Set(['group', 'overflow', ...HOST_METRICS.flatMap(({ tags = [] }) => tags)]);
+
+function labelProblems(labels: Labels): Problem[] {
+  const problem = (message: string, hint: string): Problem[] => [{ code: 'QUILT_SCOUT_LABEL', message, hint }];
+  if (Object.keys(labels).length > LABELS_MAX) return problem(`a scout has at most ${LABELS_MAX} labels`, 'keep those that select hosts');
+  return Object.entries(labels).flatMap(([name, value]) => {
+    if (TAGS_OF_SERIES.has(name)) return problem(`the label ${name} is a tag of series already`, `call it host_${name}`);
+    if (nameShape.safeParse(name).success && value !== '' && value.length <= LABEL_LENGTH_MAX) return [];
+    return problem(`${name}=${value} is no label`, `a name of letters, digits, dots and dashes, and 1 to ${LABEL_LENGTH_MAX} characters`);
+  });
+}
+
+/** The file with all labels of its scout. `given` are added to its own; `host` is for when neither names the host. */
+export function readHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
+  // By their files: a scout that is asked for no fault loads none.
+  const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));
+  const file = path === undefined ? ok(ONLY_WATCHING) : readScoutFile(path, types);
+  if (!file.ok) return file;
+  const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...given };
+  const problems = labelProblems(labels);
+  return problems.length === 0 ? ok({ ...file.value, labels }) : fail(...problems);
+}
+
+/** Those by which other hosts may know this one. */
+export const ownAddresses = (): string[] =>
+  Object.values(networkInterfaces())
+    .flatMap((addresses = []) => addresses.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address))
+    .slice(0, ADDRESSES_MAX);
+
+function row<T>(title: string, items: 'all' | readonly T[], textOf: (item: T) => string = String): string[] {
+  if (items.length === 0) return [];
+  return [`  ${title.padEnd(11)}${items === 'all' ? items : items.map(textOf).join(', ')}`];
+}
+
+function allowedLines({ allow, processes }: ScoutFile): string[] {
+  if (allow.faults.length === 0) return ['it only watches: nothing can be broken here'];
+  return [
+    `the swarm's operator may break things here, ${allow.atOnce} at once and for ${formatDuration(allow.longest)} at most`,
+    ...row('faults', allow.faults),
+    ...row('processes', allow.processes === 'all' ? Object.keys(processes) : allow.processes),
+    ...row('ports', allow.ports, ({ from, to }) => (from === to ? `${from}` : `${from}-${to}`)),
+    ...row('peers', allow.peers, (peer) => (typeof peer === 'string' ? peer : `{${labelsText(peer)}}`)),
+    ...row('paths', allow.paths),
+    ...row('commands', Object.keys(allow.commands)),
+  ];
+}
+
+export const hostLines = (file: ScoutFile): string[] => [
+  `scout ${labelsText(file.labels)}`,
+  'it measures this host',
+  ...row('processes', Object.keys(file.processes)),
+  ...row('exporters', Object.keys(file.watch.exporters)),
+  ...row('logs', Object.keys(file.watch.logs)),
+  ...allowedLines(file),
+];

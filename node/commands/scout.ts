@@ -1,0 +1,128 @@
+// `quilt-swarm scout TICKET`: this host of the system under test is measured for one run, and broken as far as its
+// `scout.yaml` allows. The node carries no load, never votes and listens nowhere. It first heals what an earlier scout
+// left, and does not join when it cannot: the swarm takes a scout's return for the word that its host is whole.
+
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { err } from '../adapters/terminal.ts';
+import { formatDuration } from '../base/duration.ts';
+import type { Hands, Outcome } from '../goblin/types.ts';
+import { openMeters } from '../scout/meters/meters.ts';
+import { composeNode } from './parts/compose-node.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
+import { healHostLeftovers, openHostHands } from './parts/host-hands.ts';
+import { readTicket, watchJoining } from './parts/joining.ts';
+import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
+import { deedLines } from './parts/play-view.ts';
+import { programVersion } from './parts/program-version.ts';
+import { hostLines, ownAddresses, readHost } from './parts/scout-host.ts';
+import { leaveOnSignals, leaveWithParent } from './parts/signals.ts';
+
+interface Flags extends OutputFlags {
+  readonly allow?: string;
+  readonly label: Readonly<Record<string, string>>;
+  readonly data?: string;
+  readonly journal?: string;
+  readonly withParent?: true;
+}
+
+function sayOutcome(what: string, { is, ...told }: Outcome, touched: readonly string[] = []): void {
+  for (const line of deedLines(what, { state: is, touched, why: '', commands: [], ...told })) err(line);
+}
+
+/** False when something is still broken, or nobody can know. */
+async function maybeHeal(journal: string | undefined): Promise<boolean> {
+  const leftovers = await healHostLeftovers(journal);
+  if (!leftovers.ok) {
+    finishWithProblems(leftovers.problems);
+    return false;
+  }
+  for (const { name, runId, touched, outcome } of leftovers.value) sayOutcome(`${name}, left by run ${runId}`, outcome, touched);
+  if (leftovers.value.every(({ outcome }) => outcome.is !== 'stuck')) return true;
+  err('no scout joins from a host that is still broken');
+  finish('faultNotReverted');
+  return false;
+}
+
+/** Who sits at the host, or reads its journal afterwards, sees what was done to it. */
+const aloud = (hands: Hands, onStuck: () => void): Hands => ({
+  refusal: (fault, surroundings) => hands.refusal(fault, surroundings),
+  carryOut(task, tell) {
+    const { name, text, forMs } = task.fault;
+    err(`${name} is coming${forMs === 0 ? '' : `, for ${formatDuration(forMs)}`}: ${text}`);
+    hands.carryOut(task, (outcome, atMs) => {
+      tell(outcome, atMs);
+      sayOutcome(name, outcome);
+      if (outcome.is === 'stuck') onStuck();
+    });
+  },
+  heal: (id, why) => hands.heal(id, why),
+  renew: (untilMs) => hands.renew(untilMs),
+  close: () => hands.close(),
+});
+
+async function scout(argument: string | undefined, flags: Flags): Promise<void> {
+  const ticket = readTicket(argument, 'scout');
+  // Before any complaint: after a reboot the ticket may well have expired.
+  if (!(await maybeHeal(flags.journal))) return;
+  const host = readHost(flags.allow, flags.label);
+  if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
+  const outputs = await openOutputs(flags, { keepsRun: false });
+  forgetHeaders();
+  if (!outputs.ok) return finishWithProblems(outputs.problems);
+  const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, joinWithinMs, seeds } = ticket.value;
+  const file = host.value;
+  const dataFolder = flags.data ?? join('.quilt', `${swarmId}-${process.pid}`);
+  for (const line of hostLines(file)) err(line);
+  const meters = openMeters({ file, labels: file.labels, complain: err });
+  let isStuck = false;
+  const hands = aloud(openHostHands(file, flags.journal), () => {
+    isStuck = true;
+  });
+  err(`joining swarm ${swarmId}; data in ${dataFolder}`);
+  const composed = await composeNode({
+    swarm: { swarmId, swarmKey, operatorKey },
+    expectNodes,
+    witnesses,
+    isLedBySeed,
+    seeds,
+    dataFolder,
+    runFolder: join(dataFolder, 'report'),
+    listen: [],
+    announce: [],
+    labels: file.labels,
+    price: null,
+    role: 'scout',
+    isRelayed: true,
+    isPatient: true,
+    formMsMax: joinWithinMs,
+    version: programVersion(),
+    outputs: outputs.value,
+    host: { ownSeries: meters.take, scout: { hands, addresses: ownAddresses() } },
+  });
+  if (!composed.ok) return finishWithProblems(composed.problems);
+  if (flags.withParent === true) leaveWithParent(composed.value.node);
+  else leaveOnSignals(composed.value.node);
+  if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
+  const watch = watchJoining(composed.value, swarmId);
+  const left = await composed.value.exited;
+  watch.sayLeft(left);
+  await meters.close();
+  finish(isStuck ? 'faultNotReverted' : left.exit);
+}
+
+export function command(): Command {
+  const verb = new Command('scout')
+    .description('measure this host of the system under test for a swarm, and break what its scout.yaml allows')
+    .argument('[ticket]', 'the ticket, or @FILE; default: QUILT_TICKET')
+    .option('--allow <file>', 'scout.yaml: what is watched here, and what may be broken; without it the scout only watches')
+    .option('--label <name=value>', "faults and thresholds select hosts by labels; goes before the file's; repeatable", nameValue, {})
+    .option('--data <folder>', 'data folder; a scout restarted with it comes back as itself')
+    .option('--journal <folder>', 'where faults are written down with their undo (default: QUILT_JOURNAL, else where heal looks)')
+    .option('--with-parent', 'heal and leave when standard input closes (scouts of `run`)')
+    .action(scout);
+  for (const option of outputOptions()) verb.addOption(option);
+  return verb;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

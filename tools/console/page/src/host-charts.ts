@@ -1,0 +1,60 @@
+// The charts of the hosts under test: one for each metric of the scouts, with a line for each host, process or log. Of
+// more lines than can be told apart, those that moved most are drawn: a host that fell silent matters as much as one
+// that ran hot. What was zero all the time gets no chart.
+
+import type { HostFigure } from '../../../../node/report/impact/types.ts';
+import type { ChartInit } from './chart-init.ts';
+import { tones } from './chart-list.ts';
+import { ALL, type History, hostKey } from './history.ts';
+import { formatUnit } from './text.ts';
+
+const TITLES: Readonly<Record<string, string>> = {
+  host_cpu: 'Processor',
+  host_memory: 'Memory',
+  host_disk_busy: 'Busiest disk',
+  host_net_in: 'Received, bit/s',
+  host_net_out: 'Sent, bit/s',
+  host_tcp_retransmits: 'TCP retransmits per second',
+  host_udp_drops: 'UDP drops per second',
+  process_count: 'Processes running',
+  process_cpu: 'Cores by process',
+  process_memory: 'Memory by process',
+  host_log_lines: 'Log lines per second',
+};
+
+export const hostNames = (history: History): string[] => [...new Set(history.hosts.map(({ host }) => host))].sort();
+
+function extentOf(history: History, figure: HostFigure): { readonly high: number; readonly swing: number } {
+  let low = Number.POSITIVE_INFINITY;
+  let high = 0;
+  for (const value of history.column(hostKey(figure)) ?? []) {
+    if (value < low) low = value;
+    if (value > high) high = value;
+  }
+  return { high, swing: Math.max(0, high - low) };
+}
+
+export function hostCharts(history: History, host: string): ChartInit[] {
+  const figures = history.hosts.filter((figure) => host === ALL || figure.host === host);
+  return Object.entries(TITLES).flatMap(([metric, title]): ChartInit[] => {
+    const all = figures.filter((figure) => figure.metric === metric).map((figure) => ({ ...figure, ...extentOf(history, figure) }));
+    const unit = all.find(({ high }) => high > 0)?.unit;
+    if (unit === undefined) return [];
+    const lines = all
+      .sort((left, right) => right.swing - left.swing)
+      .slice(0, tones.length)
+      .map((figure) => ({ label: `${figure.host} ${figure.service}`.trimEnd(), read: () => history.column(hostKey(figure)) }))
+      // By name, so that lines keep their colours.
+      .sort((left, right) => (left.label < right.label ? -1 : 1))
+      .map((line, index) => ({ ...line, tone: tones[index] ?? 'dim' }));
+    return [
+      {
+        title: lines.length < all.length ? `${title}: the ${lines.length} of ${all.length} that moved most` : title,
+        // The axis has no room for "bit/s".
+        format: (value) => formatUnit(value, unit === 'bps' ? 'count' : unit),
+        ...(unit === 'percent' ? { range: [0, 1] } : {}),
+        lines,
+      },
+    ];
+  });
+}
