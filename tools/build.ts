@@ -35,6 +35,7 @@ const late: ReadonlyArray<readonly [source: string, bundle: string]> = [
 const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/main.ts', 'quilt-swarm.mjs'],
   ['node/worker/worker.ts', 'worker.mjs'],
+  ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
   ...late,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
 ];

@@ -6,6 +6,9 @@ import type { z } from 'zod';
 import type { Result } from '../base/errors.ts';
 import type { Surroundings } from '../goblin/types.ts';
 import type { Labels } from '../plan/fault-types.ts';
+import type { Trouble } from '../plan/trouble.ts';
+import type { ScoutFile } from '../scout/allow-file.ts';
+import type { Finder, FoundProcess } from '../scout/processes.ts';
 
 interface Described<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */
@@ -39,18 +42,64 @@ export interface Run {
   readonly input?: string;
 }
 
-export type Action = Run;
+/** A process of ours that uses something up. It ends with the watchdog, too. */
+export type Appetite = { readonly cores: number; readonly load: number } | { readonly bytes: number; readonly overMs: number };
 
-/** Holds when the program succeeds and what it prints lacks the text. */
-export type Check = Run & { readonly lacks: string };
+/** A soft limit of open files, on a process and on whatever has inherited it since `sinceTicks`. */
+export interface FileLimit {
+  readonly of: FoundProcess;
+  readonly kin: Finder;
+  readonly sinceTicks: number;
+  readonly soft: number;
+}
 
+export type Action =
+  | Run
+  /** Fails when none of them is left. */
+  | { readonly signal: NodeJS.Signals; readonly to: readonly FoundProcess[] }
+  /** A service, which outlives us. What is left of `after` is killed first; nothing is started when `unless` is found then. */
+  | { readonly start: readonly string[]; readonly after: readonly FoundProcess[]; readonly unless: Finder }
+  /** Into a file that is there. */
+  | { readonly write: string; readonly text: string }
+  /** A new file, as large as its file system has room. */
+  | { readonly fill: string; readonly leaveBytes: number }
+  | { readonly remove: string }
+  /** `cgroups`: folders. */
+  | { readonly hog: Appetite; readonly cgroups: readonly string[] }
+  /** Kills all that was started under this tag. */
+  | { readonly endMarked: string }
+  | { readonly lift: FileLimit; readonly toSoft: number };
+
+export type Check =
+  /** Holds when the program succeeds and what it prints lacks the text. */
+  | (Run & { readonly lacks?: string })
+  | { readonly notStopped: FoundProcess }
+  | { readonly runs: Finder; readonly after: readonly FoundProcess[] }
+  /** Holds when there is no such file, too. */
+  | { readonly file: string; readonly lacksLine: string }
+  | { readonly noFile: string }
+  | { readonly noneMarked: string }
+  | { readonly noneUnder: FileLimit };
+
+/** Changes are made in their order, and undone in the reverse. */
 export interface Change {
   /** "nft table inet quilt_3f2a" */
   readonly what: string;
   readonly make: readonly Action[];
   /** Not done when `isGone` holds already: what is there then is somebody else's. */
   readonly undo: readonly Action[];
-  readonly isGone: Check;
+  /** Null: it cannot be seen. Then `undo` is always done, and must succeed. */
+  readonly isGone: Check | null;
+  /** For what takes effect only a while after `make`, when `isGone` may still hold. */
+  readonly isAlwaysUndone?: boolean;
+  /** `isGone` may take as long as a service needs to start. */
+  readonly isSlow?: boolean;
+  /** All else is gone after a reboot, and not looked at. */
+  readonly outlivesBoot?: boolean;
+  /** Left out when this process has ended in the meantime. */
+  readonly on?: FoundProcess;
+  /** What only one fault may change at a time: "the root qdisc of eth0". */
+  readonly holds?: string;
 }
 
 /** For looking only. */
@@ -61,6 +110,8 @@ export interface Host {
 
 export interface HostContext extends Surroundings {
   readonly host: Host;
+  /** It allows all that `reach` names. */
+  readonly file: ScoutFile;
   /** Marks what is made as ours: `quilt_` and hexadecimal digits, another for each task. */
   readonly tag: string;
   readonly forMs: number;
@@ -84,6 +135,7 @@ export interface CallerFault<Options> extends Described<Options> {
   readonly actor: 'callers';
   /** Names of groups that the scenario must have. */
   groups(options: Options): readonly string[];
+  trouble(options: Options): Trouble;
 }
 
 /** A node of the swarm ends without a word. */

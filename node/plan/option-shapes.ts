@@ -151,3 +151,17 @@ export const jsonShape: z.ZodType<unknown> = z.json();
 export const headerNameShape = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a header name');
 export const headersShape = z.record(headerNameShape, z.string());
 export const nameShape = z.string().regex(/^[A-Za-z_][\w.-]{0,63}$/, 'expected a name of letters, digits, dots and dashes');
+
+const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(?:([kmgt])(i?))?b\s*$/i;
+
+/** '500MB', '1.5 GiB' -> bytes. */
+export const sizeShape = z
+  .string()
+  .refine((text) => SIZE.test(text), 'expected a size such as 500MB or 2GiB')
+  .transform((text) => {
+    const [, amount, prefix = ' ', binary] = SIZE.exec(text) ?? [];
+    return Math.round(Number(amount) * (binary ? 1024 : 1000) ** ' kmgt'.indexOf(prefix.toLowerCase()));
+  })
+  .meta({ description: 'Bytes: 500MB, 2GiB.' });
+
+export const absolutePathShape = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');

@@ -11,7 +11,7 @@ import { readSource, SCENARIO_BYTES_MAX } from '../../scenarios/source-map.ts';
 import { decodeText } from '../base/decode-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
-import { durationShape, nameShape, regexShape } from '../plan/option-shapes.ts';
+import { durationShape, nameShape, absolutePathShape as path, regexShape } from '../plan/option-shapes.ts';
 import { parseSelector } from './meters/exposition.ts';
 
 /** Of each map: its names become tags of series. */
@@ -19,7 +19,6 @@ const NAMES_MAX = 32;
 const FINDERS = ['comm', 'pattern', 'pidFile', 'unit', 'cgroup'] as const;
 
 const text = z.union([z.string(), z.number(), z.boolean()]).transform(String);
-const path = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');
 const program = z.array(text).min(1);
 
 /** A key whose lines are all commented out is null. */

@@ -21,7 +21,7 @@ export interface FoundProcess {
   readonly startTicks: string;
 }
 
-/** In the environment of the watchdog, and with the tag of a fault in that of all that is started for it. */
+/** This variable has a fault's tag in its watchdog, and in all that is started to make the fault. */
 export const MARK = 'QUILT_FAULT';
 
 /** The kernel cuts names there. */
@@ -47,6 +47,20 @@ export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: star
 export const statusOf = (pid: number, field: string): string =>
   new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(textOf(`/proc/${pid}/status`))?.[1] ?? '';
 
+export const isStopped = (found: FoundProcess): boolean => isRunning(found) && statusOf(found.pid, 'State').startsWith('T');
+
+export const softFileLimitOf = (pid: number): number => Number(/^Max open files\s+(\d+)/m.exec(textOf(`/proc/${pid}/limits`))?.[1]);
+
+/** False when it has ended; throws when it is not ours to signal. */
+export function maybeSignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return found.pid > 1 && isRunning(found) && process.kill(found.pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false;
+    throw error;
+  }
+}
+
 /** As the process was started with it. */
 export const variableOf = (pid: number, name: string): string | undefined =>
   textOf(`/proc/${pid}/environ`)
@@ -54,7 +68,7 @@ export const variableOf = (pid: number, name: string): string | undefined =>
     .find((each) => each.startsWith(`${name}=`))
     ?.slice(name.length + 1);
 
-const allPids = (): number[] => (process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : []);
+export const allPids = (): number[] => (process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : []);
 
 /** Oldest first. Reads one file for each process of the host: who asks often keeps the answer while it `isRunning`. */
 export function findProcesses(finder: Finder): FoundProcess[] {
@@ -67,13 +81,13 @@ export function findProcesses(finder: Finder): FoundProcess[] {
 
 export const findMarked = (mark: string): FoundProcess[] =>
   allPids()
-    .filter((pid) => variableOf(pid, MARK) === mark)
+    .filter((pid) => pid !== process.pid && variableOf(pid, MARK) === mark)
     .map(processOf);
 
-/** This process, its parent, and so on up to the first of the host. */
-export function ownLineage(): number[] {
+/** The process, its parent, and so on up to the first of the host. */
+export function lineageOf(first: number): number[] {
   const pids: number[] = [];
-  for (let pid = process.pid; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
+  for (let pid = first; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
   return [...pids, 1];
 }
 

@@ -71,6 +71,7 @@ describe('the programs a node starts', () => {
     expect(entryPaths(url('node', 'commands', 'parts', 'entries.ts'))).toEqual({
       node: join('/', 'somewhere', 'node', 'quilt-swarm.mjs'),
       worker: join('/', 'somewhere', 'node', 'worker', 'worker.ts'),
+      watchdog: join('/', 'somewhere', 'node', 'commands', 'parts', 'watchdog-main.ts'),
     });
   });
 
@@ -78,6 +79,7 @@ describe('the programs a node starts', () => {
     expect(entryPaths(url('dist', 'quilt-swarm.mjs'))).toEqual({
       node: join('/', 'somewhere', 'dist', 'quilt-swarm.mjs'),
       worker: join('/', 'somewhere', 'dist', 'worker.mjs'),
+      watchdog: join('/', 'somewhere', 'dist', 'watchdog.mjs'),
     });
   });
 });

@@ -9,6 +9,8 @@ export interface EntryPaths {
   node: string;
   /** Fork it. */
   worker: string;
+  /** Of a fault on a scout's host. */
+  watchdog: string;
 }
 
 export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
@@ -16,5 +18,6 @@ export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
   return {
     node: fileURLToPath(isSource ? new URL('../../quilt-swarm.mjs', moduleUrl) : moduleUrl),
     worker: fileURLToPath(new URL(isSource ? '../../worker/worker.ts' : './worker.mjs', moduleUrl)),
+    watchdog: fileURLToPath(new URL(isSource ? './watchdog-main.ts' : './watchdog.mjs', moduleUrl)),
   };
 }

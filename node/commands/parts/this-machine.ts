@@ -1,0 +1,34 @@
+// The real clock and environment for node/scout, in a scout, its watchdogs and `quilt-swarm heal` alike. What they start
+// gets none of our variables: these hold the ticket, and the mark of a fault.
+
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { childEnvironment } from '../../adapters/environment.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import type { HostClock, Machine } from '../../scout/machine.ts';
+import { entryPaths } from './entries.ts';
+
+/** nft and tc are in folders that cron and some logins leave out. */
+const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+
+const { nowMs, after } = createRuntimeClock(monotonicNowMs, wallNowMs);
+
+const clock: HostClock = {
+  nowMs,
+  at: (atMs, callback) => after(Math.ceil(atMs - nowMs()), callback),
+  until: (atMs, signal) =>
+    new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        signal?.removeEventListener('abort', wake);
+        resolve();
+      };
+      const cancel = clock.at(signal?.aborted ? 0 : atMs, wake);
+      signal?.addEventListener('abort', wake);
+    }),
+};
+
+export function thisMachine(): Machine {
+  const environment = Object.fromEntries(Object.entries(childEnvironment()).filter(([name]) => !name.startsWith('QUILT_')));
+  environment.PATH = environment.PATH ? `${environment.PATH}:${SYSTEM_PATH}` : SYSTEM_PATH;
+  return { clock, environment, watchdogPath: entryPaths().watchdog };
+}

@@ -1,0 +1,60 @@
+// clock: the time of day steps for one process, and steps back; the host's clock is never touched. The process must run
+// under libfaketime, which reads an offset from a file. `scout.yaml` names that file: were it taken from the process's
+// environment, the process could have root write anywhere.
+
+import { lstatSync } from 'node:fs';
+import { z } from 'zod';
+import { formatDuration, parseDuration } from '../base/duration.ts';
+import { ok } from '../base/errors.ts';
+import { nameShape } from '../plan/option-shapes.ts';
+import { plainTextOf } from '../scout/actions.ts';
+import { textOf } from '../scout/processes.ts';
+import { lacksNothing, refuse, victimOf } from '../scout/victims.ts';
+import type { HostFault } from './fault.ts';
+
+const stepMsOf = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
+
+const options = z.strictObject({
+  process: nameShape,
+  by: z
+    .string()
+    .refine((text) => Math.abs(stepMsOf(text)) >= 1, 'expected a step such as +1h or -30s, of a week at most')
+    .transform(stepMsOf),
+});
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'clock',
+  actor: 'scout',
+  summary: 'steps the clock of a process that runs under libfaketime',
+  options,
+  example: { process: 'mixer', by: '+1h' },
+  describe: ({ process, by }) => `the clock of ${process} is ${formatDuration(Math.abs(by))} ${by < 0 ? 'behind' : 'ahead'}`,
+  reach: ({ process }) => ({ processes: [process] }),
+  lacks: lacksNothing,
+  async changes({ process, by }, context) {
+    const victim = victimOf(process, context);
+    if (!victim.ok) return victim;
+    const file = victim.value.named.clockFile;
+    if (file === undefined) return refuse(`${process} has no clockFile in scout.yaml`, 'name its FAKETIME_TIMESTAMP_FILE there');
+    if (!victim.value.all.some(({ pid }) => textOf(`/proc/${pid}/maps`).includes('libfaketime')))
+      return refuse(
+        `${process} does not run under libfaketime`,
+        `start it with that in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
+      );
+    const before = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? plainTextOf(file) : '';
+    if (!/^[+-]\d+(\.\d+)?\s*$/.test(before)) return refuse(`${file} is not a file with an offset in seconds`, 'write +0 into it');
+    const offsetS = Number(before) + by / 1000;
+    const ours = `${offsetS < 0 ? '' : '+'}${offsetS}`;
+    const what = `the offset in ${file}`;
+    return ok([
+      {
+        what,
+        holds: what,
+        make: [{ write: file, text: `${ours}\n` }],
+        undo: [{ write: file, text: before }],
+        isGone: { file, lacksLine: ours },
+        outlivesBoot: true,
+      },
+    ]);
+  },
+};

@@ -1,0 +1,33 @@
+// crash-loop: a service is killed again and again. Each crash is a fault of its own in the journal, with the processes of
+// that moment, and ends with the service running.
+
+import { z } from 'zod';
+import { formatDuration } from '../base/duration.ts';
+import { durationShape, nameShape } from '../plan/option-shapes.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { downAndUp, lacksNothing } from '../scout/victims.ts';
+import type { HostFault } from './fault.ts';
+
+/** To start it, see it run and write down the next crash. */
+const UP_MS_MIN = 1000;
+
+const options = withShortForm(
+  'process',
+  z.string(),
+  z
+    .strictObject({ process: nameShape, every: durationShape.prefault('10s'), down: durationShape.prefault('1s') })
+    .refine(({ every, down }) => every >= down + UP_MS_MIN, { path: ['every'], error: 'must be at least 1s longer than down' }),
+);
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'crash-loop',
+  actor: 'scout',
+  summary: 'kills and starts a process or unit again and again',
+  options,
+  example: { process: 'mixer', every: '2s' },
+  describe: ({ process, every }) => `${process} crashes every ${formatDuration(every)}`,
+  reach: ({ process }) => ({ processes: [process] }),
+  lacks: lacksNothing,
+  rhythm: ({ every, down }) => ({ onMs: down, offMs: every - down }),
+  changes: ({ process }, context) => downAndUp(process, 'SIGKILL', context),
+};

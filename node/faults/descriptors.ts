@@ -1,0 +1,56 @@
+// descriptors: a process can open no more files or connections than it has (EMFILE). Its soft limit is lowered to its first
+// free number and not to zero, where poll(2) would fail in a way that no real shortage does. Children that are born
+// meanwhile inherit the limit, and are healed too.
+
+import { readdirSync } from 'node:fs';
+import { z } from 'zod';
+import { ok } from '../base/errors.ts';
+import { nameShape } from '../plan/option-shapes.ts';
+import { limitFiles } from '../scout/actions.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { softFileLimitOf } from '../scout/processes.ts';
+import { lacksUtility, refuse, victimOf } from '../scout/victims.ts';
+import type { HostFault } from './fault.ts';
+
+const options = withShortForm('process', z.string(), z.strictObject({ process: nameShape, leave: z.int().min(0).max(100_000).default(0) }));
+
+/** Below it, so many numbers are free. */
+function limitLeaving(pid: number, leave: number): number {
+  const open = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
+  let limit = 0;
+  for (let free = 0; open.has(limit) || free < leave; limit++) if (!open.has(limit)) free += 1;
+  return limit;
+}
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'descriptors',
+  actor: 'scout',
+  summary: 'a process or unit runs out of file descriptors',
+  options,
+  example: 'mixer',
+  describe: ({ process, leave }) => `${process} can open ${leave === 0 ? 'no' : `only ${leave}`} more files or connections`,
+  reach: ({ process }) => ({ processes: [process] }),
+  lacks: (host) => lacksUtility(host, 'prlimit'),
+  async changes({ process, leave }, context) {
+    const victim = victimOf(process, context);
+    if (!victim.ok) return victim;
+    const { named, all } = victim.value;
+    const sinceTicks = Number(all.at(-1)?.startTicks);
+    const changes = all.flatMap((on) => {
+      const before = softFileLimitOf(on.pid);
+      const limit = { of: on, kin: named, sinceTicks, soft: limitLeaving(on.pid, leave) };
+      if (!(limit.soft < before)) return [];
+      return {
+        what: `the limit of open files of ${process} (process ${on.pid})`,
+        on,
+        holds: `the limits of process ${on.pid}`,
+        make: [limitFiles(on.pid, limit.soft)],
+        undo: [{ lift: limit, toSoft: before }],
+        isGone: { noneUnder: limit },
+      };
+    });
+    return changes.length > 0
+      ? ok(changes)
+      : refuse(`${process} has no more than ${leave} descriptors left as it is`, 'leave fewer, or wait');
+  },
+};

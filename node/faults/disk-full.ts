@@ -1,0 +1,55 @@
+// disk-full: one file of ours takes the room that a file system has left, without a byte being written. What the file
+// system keeps in reserve for root stays free, as on a disk that a service has filled.
+
+import { readdirSync, statfsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { ok } from '../base/errors.ts';
+import { absolutePathShape, sizeShape } from '../plan/option-shapes.ts';
+import { formatBytes } from '../report/units.ts';
+import { isWritable } from '../scout/cgroups.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { lacksUtility, realFolderOf, refuse } from '../scout/victims.ts';
+import type { HostFault } from './fault.ts';
+
+const options = withShortForm('path', z.string(), z.strictObject({ path: absolutePathShape, leave: sizeShape.prefault('0B') }));
+
+/** For the scout's own store and log. Healing needs no room. */
+const SCOUT_BYTES = 50e6;
+
+function wouldStarveScout(folder: string, leaveBytes: number): boolean {
+  const { dev } = statSync(folder);
+  const { bfree, bavail, bsize } = statfsSync(folder);
+  const reserveBytes = process.geteuid?.() === 0 ? (bfree - bavail) * bsize : 0;
+  const open = readdirSync('/proc/self/fd').map((number) => statSync(`/proc/self/fd/${number}`, { throwIfNoEntry: false }));
+  return leaveBytes + reserveBytes < SCOUT_BYTES && open.some((file) => file?.isFile() && file.dev === dev);
+}
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'disk-full',
+  actor: 'scout',
+  summary: 'fills the file system of a folder',
+  options,
+  example: '/srv/recordings',
+  describe: ({ path, leave }) => `the disk of ${path} is full${leave === 0 ? '' : ` but for ${formatBytes(leave)}`}`,
+  reach: ({ path }) => ({ paths: [path] }),
+  lacks: (host) => lacksUtility(host, 'fallocate'),
+  async changes({ path, leave }, context) {
+    const folder = realFolderOf(path, context);
+    if (!folder.ok) return folder;
+    if (!isWritable(folder.value)) return refuse(`the scout may not write to ${path}`, 'name another folder on that disk');
+    if (wouldStarveScout(folder.value, leave))
+      return refuse(`the scout keeps its own files on the disk of ${path}`, 'add leave: 50MB, or put its --data and its output on another');
+    const file = join(folder.value, `${context.tag}.fill`);
+    return ok([
+      {
+        what: `the file ${file}`,
+        holds: `the room on device ${statSync(folder.value).dev}`,
+        make: [{ fill: file, leaveBytes: leave }],
+        undo: [{ remove: file }],
+        isGone: { noFile: file },
+        outlivesBoot: true,
+      },
+    ]);
+  },
+};

@@ -1,0 +1,33 @@
+// kill: a crash. Nothing is put back, because the question is whether the system does that by itself; for a service that
+// the scout is to bring back there is restart.
+
+import { z } from 'zod';
+import { ok } from '../base/errors.ts';
+import { nameShape } from '../plan/option-shapes.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { lacksNothing, victimOf } from '../scout/victims.ts';
+import type { HostFault } from './fault.ts';
+
+const options = withShortForm(
+  'process',
+  z.string(),
+  z.strictObject({ process: nameShape, signal: z.enum(['KILL', 'TERM', 'INT', 'ABRT', 'SEGV']).default('KILL') }),
+);
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'kill',
+  actor: 'scout',
+  summary: 'kills a process or unit, and leaves the rest to its supervisor',
+  options,
+  example: 'mixer',
+  describe: ({ process, signal }) => `${process} ${signal === 'KILL' ? 'is killed' : `gets SIG${signal}`}`,
+  isMoment: () => true,
+  reach: ({ process }) => ({ processes: [process] }),
+  lacks: lacksNothing,
+  async changes({ process, signal }, context) {
+    const victim = victimOf(process, context);
+    if (!victim.ok) return victim;
+    const { what, all } = victim.value;
+    return ok([{ what, make: [{ signal: `SIG${signal}`, to: all }], undo: [], isGone: null, holds: `the process ${process}` }]);
+  },
+};

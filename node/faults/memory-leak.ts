@@ -1,0 +1,32 @@
+// memory-leak: a process of ours takes memory at an even pace and keeps it, from the host or from the limit of a service's
+// cgroup. When none is left, it is the first that the kernel kills, and the fault ends there.
+
+import { z } from 'zod';
+import { durationShape, nameShape, sizeShape } from '../plan/option-shapes.ts';
+import { formatBytes } from '../report/units.ts';
+import { hogChanges } from '../scout/cgroups.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { lacksNothing } from '../scout/victims.ts';
+import type { HostFault } from './fault.ts';
+
+const options = withShortForm(
+  'size',
+  z.string(),
+  z.strictObject({
+    size: sizeShape.refine((bytes) => bytes >= 1e6, 'at least 1MB'),
+    over: durationShape.optional(),
+    within: nameShape.optional(),
+  }),
+);
+
+export const faultType: HostFault<z.output<typeof options>> = {
+  type: 'memory-leak',
+  actor: 'scout',
+  summary: 'takes more and more memory, beside a service or within its cgroup',
+  options,
+  example: { size: '50MB', within: 'mixer' },
+  describe: ({ size, within }) => `${formatBytes(size)} of memory leak away${within === undefined ? '' : ` within ${within}`}`,
+  reach: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
+  lacks: lacksNothing,
+  changes: async ({ size, over, within }, context) => hogChanges({ bytes: size, overMs: over ?? context.forMs / 2 }, within, context),
+};

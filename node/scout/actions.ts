@@ -1,0 +1,163 @@
+// What the actions and checks of faults/fault.ts do on a host, and how a person would type an action. A failure is thrown,
+// as a sentence. All of it may run as root in folders of other users, so no file is written through a link. In which order,
+// and what a failure means: watchdog.ts and undo.ts.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  lstatSync,
+  openSync,
+  readFileSync,
+  statfsSync,
+  unlinkSync,
+  writeSync,
+} from 'node:fs';
+import { clean } from '../base/clean-text.ts';
+import { words } from '../base/shell-words.ts';
+import type { Action, Check, FileLimit, Run } from '../faults/fault.ts';
+import { comesTrue, type Machine, runProgram } from './machine.ts';
+import {
+  allPids,
+  type FoundProcess,
+  findMarked,
+  findProcesses,
+  isRunning,
+  isStopped,
+  lineageOf,
+  matcherOf,
+  maybeSignal,
+  processOf,
+  softFileLimitOf,
+} from './processes.ts';
+
+/** A process with much memory takes seconds to give it back. */
+const DYING_MS_MAX = 10_000;
+/** A service that fails this soon has not been started, although it could be seen. */
+const STARTING_MS = 300;
+const FILLS_MAX = 64;
+const COMPLAINT_LENGTH_MAX = 200;
+
+/** But for a hog, which is started ahead of its time (hog.ts). */
+export async function perform(action: Action, machine: Machine): Promise<void> {
+  if ('run' in action) await succeed(action, machine);
+  else if ('start' in action) await start(action, machine);
+  else if ('write' in action) overwrite(action.write, action.text);
+  else if ('fill' in action) await fill(action.fill, action.leaveBytes, machine);
+  else if ('remove' in action) unlinkSync(action.remove);
+  else if ('endMarked' in action) await killAll(() => findMarked(action.endMarked), machine);
+  else if ('lift' in action) for (const pid of pidsUnder(action.lift)) await succeed(limitFiles(pid, action.toSoft), machine);
+  else if ('hog' in action) throw new Error('a hog undoes nothing');
+  else if (action.to.filter((each) => maybeSignal(each, action.signal)).length === 0)
+    throw new Error('the process has ended in the meantime');
+}
+
+export async function isMet(check: Check, machine: Machine): Promise<boolean> {
+  if ('notStopped' in check) return !isStopped(check.notStopped);
+  if ('runs' in check) return !check.after.some(isRunning) && findProcesses(check.runs).length > 0;
+  if ('noFile' in check) return isMissing(check.noFile);
+  if ('file' in check) return isMissing(check.file) || !plainTextOf(check.file).split('\n').includes(check.lacksLine);
+  if ('noneMarked' in check) return findMarked(check.noneMarked).length === 0;
+  if ('noneUnder' in check) return pidsUnder(check.noneUnder).length === 0;
+  const out = await succeed(check, machine);
+  return check.lacks === undefined || !out.includes(check.lacks);
+}
+
+/** Of an undo, for a shell, with the processes as they are now. */
+export function commandsOf(action: Action): string[] {
+  const kill = (signal: string, all: readonly FoundProcess[]) => all.filter(isRunning).map(({ pid }) => `kill -${signal.slice(3)} ${pid}`);
+  const print = (text: string): string => words('printf', '%b', text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'));
+  if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${words(...action.run)}`];
+  if ('signal' in action) return kill(action.signal, action.to);
+  if ('start' in action) return [...kill('SIGKILL', action.after), words('setsid', '-f', ...action.start)];
+  if ('write' in action) return [`${print(action.text)} > ${words(action.write)}`];
+  if ('remove' in action) return [words('rm', action.remove)];
+  if ('endMarked' in action) return kill('SIGKILL', findMarked(action.endMarked));
+  return 'lift' in action ? pidsUnder(action.lift).flatMap((pid) => commandsOf(limitFiles(pid, action.toSoft))) : [];
+}
+
+export const limitFiles = (pid: number, soft: number): Run => ({ run: ['prlimit', `--pid=${pid}`, `--nofile=${soft}:`] });
+
+const isMissing = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) === undefined;
+
+async function succeed(run: Run, machine: Machine): Promise<string> {
+  const { code, out, err } = await runProgram(run, machine);
+  if (code === 0) return out;
+  const said = clean(err.trim()).slice(0, COMPLAINT_LENGTH_MAX);
+  throw new Error(`${run.run[0]} ${code === null ? 'could not be started' : `ended with ${code}`}${said === '' ? '' : `: ${said}`}`);
+}
+
+/** Looks again after each round: one may have started another. */
+async function killAll(find: () => readonly FoundProcess[], { clock }: Machine): Promise<void> {
+  let dying: FoundProcess[] = [];
+  const areGone = await comesTrue(clock, DYING_MS_MAX, () => {
+    dying = [...dying, ...find().filter(({ pid }) => !dying.some((each) => each.pid === pid))].filter((each) =>
+      maybeSignal(each, 'SIGKILL'),
+    );
+    return dying.length === 0;
+  });
+  if (!areGone) throw new Error(`process ${dying[0]?.pid} does not end`);
+}
+
+async function start(
+  { start: [program = '', ...args], after, unless }: Extract<Action, { start: unknown }>,
+  machine: Machine,
+): Promise<void> {
+  await killAll(() => after, machine);
+  if (findProcesses(unless).length > 0) return;
+  const child = spawn(program, args, { env: machine.environment, cwd: '/', detached: true, stdio: 'ignore' });
+  await once(child, 'spawn');
+  child.unref();
+  await comesTrue(machine.clock, STARTING_MS, () => child.exitCode !== null);
+  if ((child.exitCode ?? 0) !== 0) throw new Error(`${program} ended with ${child.exitCode}`);
+}
+
+function withPlainFile<Value>(path: string, flags: number, use: (file: number) => Value): Value {
+  const file = openSync(path, flags | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    return use(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+export const plainTextOf = (path: string): string => withPlainFile(path, constants.O_RDONLY, (file) => readFileSync(file, 'utf8'));
+
+/** In place: it keeps its owner, needs no room, and is never empty for who reads it meanwhile. */
+export function overwrite(path: string, text: string): void {
+  withPlainFile(path, constants.O_WRONLY, (file) => {
+    const bytes = writeSync(file, text);
+    if (fstatSync(file).size > bytes) ftruncateSync(file, bytes);
+  });
+}
+
+/** A file system needs some of its room to keep track of the rest, so the last of it is taken in smaller and smaller pieces. */
+async function fill(path: string, leaveBytes: number, machine: Machine): Promise<void> {
+  const file = openSync(path, 'wx', 0o600);
+  const opened = `/proc/${process.pid}/fd/${file}`;
+  try {
+    let pieceBytes = Number.POSITIVE_INFINITY;
+    for (let round = 0; round < FILLS_MAX && !machine.signal?.aborted; round++) {
+      const { bavail, bsize } = statfsSync(opened);
+      pieceBytes = Math.floor(Math.min(pieceBytes, bavail * bsize - leaveBytes));
+      if (pieceBytes < bsize) return;
+      const run = ['fallocate', '-o', String(fstatSync(file).size), '-l', String(pieceBytes), opened];
+      await succeed({ run }, { ...machine, environment: { ...machine.environment, LC_ALL: 'C' } }).catch((error: Error) => {
+        if (!error.message.includes('No space left')) throw error;
+        pieceBytes /= 2;
+      });
+    }
+  } finally {
+    closeSync(file);
+  }
+}
+
+function pidsUnder({ of, kin, sinceTicks, soft }: FileLimit): number[] {
+  const isKin = matcherOf(kin);
+  const isHeir = (pid: number): boolean =>
+    Number(processOf(pid).startTicks) > sinceTicks && (isKin(pid) || (isRunning(of) && lineageOf(pid).includes(of.pid)));
+  return allPids().filter((pid) => softFileLimitOf(pid) === soft && (pid === of.pid ? isRunning(of) : isHeir(pid)));
+}

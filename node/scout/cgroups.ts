@@ -1,0 +1,66 @@
+// Where the cgroup of a process is in the file system, for one controller (cgroups(7)). A controller is in a hierarchy of
+// version 1 or else in the one of version 2, and a host may have both; inside a container only a part of a hierarchy is
+// mounted. We make no cgroups and move no foreign process: a hog joins the one that is there.
+
+import { accessSync, constants } from 'node:fs';
+import { join, relative } from 'node:path';
+import { ok, type Result } from '../base/errors.ts';
+import type { Appetite, Change, HostContext } from '../faults/fault.ts';
+import { textOf } from './processes.ts';
+import { refuse, victimOf } from './victims.ts';
+
+export interface Cgroup {
+  readonly version: 1 | 2;
+  /** Within its hierarchy. */
+  readonly path: string;
+  readonly folder: string;
+}
+
+/** From the texts of /proc/PID/cgroup and /proc/self/mountinfo. `controller`: as version 1 calls it. */
+export function cgroupIn(memberships: string, mountinfo: string, controller: string): Cgroup | null {
+  const lines = [...memberships.matchAll(/^\d+:([^:]*):(.*)$/gm)].map(([, names = '', path = '']) => ({ names: names.split(','), path }));
+  const old = lines.find(({ names }) => names.includes(controller));
+  const path = (old ?? lines.find(({ names }) => names[0] === ''))?.path;
+  if (path === undefined || path.startsWith('/..')) return null;
+  for (const [, root = '', at = '', type, options = ''] of mountinfo.matchAll(/^\S+ \S+ \S+ (\S+) (\S+) .* - (cgroup2?) \S+ (\S+)$/gm)) {
+    const isIts = old === undefined ? type === 'cgroup2' : options.split(',').includes(controller);
+    const below = relative(root, path);
+    if (isIts && !below.startsWith('..')) return { version: old === undefined ? 2 : 1, path, folder: join(at, below) };
+  }
+  return null;
+}
+
+export const cgroupOf = (pid: number, controller: string): Cgroup | null =>
+  cgroupIn(textOf(`/proc/${pid}/cgroup`), textOf('/proc/self/mountinfo'), controller);
+
+export function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** `within`: the name of a process, whose limits it then shares. */
+export function hogChanges(hog: Appetite, within: string | undefined, context: HostContext): Result<Change[]> {
+  const { tag } = context;
+  const cgroups = within === undefined ? ok([]) : foldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
+  if (!cgroups.ok) return cgroups;
+  const what = ['a process of ours', ...cgroups.value.slice(0, 1)].join(' in ');
+  return ok([{ what, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
+}
+
+function foldersOf(name: string, controllers: readonly string[], context: HostContext): Result<string[]> {
+  const victim = victimOf(name, context);
+  if (!victim.ok) return victim;
+  const folders = controllers.flatMap((controller) => {
+    const cgroup = cgroupOf(victim.value.oldest.pid, controller);
+    return cgroup === null || cgroup.path === '/' || cgroup.path === cgroupOf(process.pid, controller)?.path ? [] : [cgroup.folder];
+  });
+  if (folders.length === 0) return refuse(`${name} has no ${controllers[0]} cgroup of its own`, 'leave out within');
+  const closed = folders.find((folder) => !isWritable(join(folder, 'cgroup.procs')));
+  return closed === undefined
+    ? ok([...new Set(folders)])
+    : refuse(`the scout may not write to ${closed}`, 'start it as root, on the host itself');
+}

@@ -1,0 +1,226 @@
+// A scout's hands. In the seconds before a fault is due they ask `scout.yaml`, start a watchdog, have the type work out its
+// changes, and write these into the journal; only then does the watchdog hear of them. They change nothing on the host
+// themselves, except to heal after a watchdog that has died. Within this file a refusal is thrown.
+
+import { randomBytes } from 'node:crypto';
+import { assert } from '../base/assert.ts';
+import type { Change, FaultRegistry, HostFault } from '../faults/fault.ts';
+import type { Hands, Outcome, Surroundings, Task } from '../goblin/types.ts';
+import type { Fault } from '../plan/fault-types.ts';
+import { clashIn, otherRunIn } from './admission.ts';
+import type { ScoutFile } from './allow-file.ts';
+import { refusalOf } from './allowance.ts';
+import type { Journal } from './journal.ts';
+import { type Leash, startWatchdog } from './leash.ts';
+import { healCommand, healTag, touchedBy } from './leftovers.ts';
+import { hostOf, type Machine, messageOf, PROGRAM_MS_MAX } from './machine.ts';
+import { processOf } from './processes.ts';
+import type { Ending, Turn } from './watchdog.ts';
+
+export interface HandsInit {
+  readonly file: ScoutFile;
+  readonly journal: Journal;
+  readonly machine: Machine;
+  readonly loadTypes: () => Promise<FaultRegistry>;
+}
+
+interface Allowed {
+  readonly type: HostFault<unknown>;
+  readonly options: unknown;
+}
+
+interface Job {
+  readonly task: Task;
+  readonly tag: string;
+  /** The ends of the faults that are to be over when this one begins. */
+  readonly earlier: readonly Promise<void>[];
+  leash: Leash | null;
+  isApplied: boolean;
+  calledOff: string | null;
+}
+
+type Tell = (outcome: Outcome, atMs: number) => void;
+
+/** Each has a process, also while it only waits for its turn. */
+const JOBS_MAX = 32;
+/** Two cues for one swarm time come to moments that differ by the error of the clock's offset. */
+const SAME_MOMENT_MS = 100;
+
+const newTag = (kind: 'quilt' | 'run'): string => `${kind}_${randomBytes(6).toString('hex')}`;
+
+function refuseFor(why: string | null): void {
+  if (why !== null) throw new Error(why);
+}
+
+export const openHands = (init: HandsInit): Hands => new ScoutHands(init);
+
+class ScoutHands implements Hands {
+  readonly #init: HandsInit;
+  /** With the end of each. */
+  readonly #jobs = new Map<Job, Promise<void>>();
+  readonly #claimTag = newTag('run');
+  #hasClaim = false;
+  #leaseUntilMs = 0;
+  #closed: string | null = null;
+
+  constructor(init: HandsInit) {
+    this.#init = init;
+  }
+
+  async refusal(fault: Fault, surroundings: Surroundings): Promise<string | null> {
+    try {
+      const allowed = await this.#allowed(fault, surroundings);
+      refuseFor(await allowed.type.lacks(hostOf(this.#init.machine), allowed.options));
+      await this.#changes(allowed, { fault, surroundings, seed: 0 }, newTag('quilt'));
+      return null;
+    } catch (error) {
+      return messageOf(error);
+    }
+  }
+
+  carryOut(task: Task, tell: Tell): void {
+    const isEarlier = ({ atMs, fault }: Task): boolean => atMs + fault.forMs <= task.atMs + SAME_MOMENT_MS;
+    const earlier = [...this.#jobs].filter(([other]) => isEarlier(other.task)).map(([, end]) => end);
+    const calledOff = this.#jobs.size < JOBS_MAX ? this.#closed : `this scout has ${JOBS_MAX} faults in hand already`;
+    const job: Job = { task, tag: newTag('quilt'), earlier, leash: null, isApplied: false, calledOff };
+    const end = this.#follow(job, tell)
+      .catch(async (error) => ({ ending: await this.#salvage(job, messageOf(error)), atMs: this.#init.machine.clock.nowMs() }))
+      .then(({ ending, atMs }) => {
+        this.#jobs.delete(job);
+        tell(ending, atMs);
+      });
+    this.#jobs.set(job, end);
+  }
+
+  heal(id: string, why: string): void {
+    for (const job of this.#jobs.keys()) {
+      if (job.task.id !== id) continue;
+      job.calledOff = why;
+      job.leash?.send({ heal: why });
+    }
+  }
+
+  renew(untilMs: number): void {
+    if (untilMs === this.#leaseUntilMs) return;
+    // JSON has no infinities.
+    this.#leaseUntilMs = Math.max(0, Math.min(untilMs, Number.MAX_SAFE_INTEGER));
+    for (const { leash } of this.#jobs.keys()) leash?.send({ leaseUntilMs: this.#leaseUntilMs });
+  }
+
+  async close(): Promise<void> {
+    this.#closed = 'the scout ends';
+    for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closed);
+    await Promise.all(this.#jobs.values());
+    try {
+      if (this.#hasClaim) this.#init.journal.remove(this.#claimTag);
+    } catch {
+      // A claim is void when its process has ended.
+    }
+  }
+
+  async #allowed(fault: Fault, { runId }: Surroundings): Promise<Allowed> {
+    const { file, journal, loadTypes } = this.#init;
+    const type = (await loadTypes()).get(fault.type);
+    if (type === undefined) throw new Error(`this scout knows no fault ${fault.type}: give it the swarm's version of quilt-swarm`);
+    refuseFor(refusalOf(file, fault, type));
+    assert(type.actor === 'scout', 'others are refused');
+    refuseFor(process.platform === 'linux' ? otherRunIn(journal.pages(), runId) : 'faults on a host need Linux');
+    return { type, options: type.options.parse(fault.options) };
+  }
+
+  async #changes(
+    { type, options }: Allowed,
+    { fault, surroundings, seed }: Omit<Task, 'id' | 'atMs'>,
+    tag: string,
+  ): Promise<readonly Change[]> {
+    const { file, machine } = this.#init;
+    const changes = await type.changes(options, { ...surroundings, host: hostOf(machine), file, tag, forMs: fault.forMs, seed });
+    if (changes.ok) return changes.value;
+    throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
+  }
+
+  /** When it throws, there is no watchdog any more. */
+  async #follow(job: Job, tell: Tell): Promise<{ ending: Ending; atMs: number }> {
+    const { journal, machine } = this.#init;
+    const { fault, atMs, surroundings } = job.task;
+    const allowed = await this.#allowed(fault, surroundings);
+    refuseFor((await allowed.type.lacks(hostOf(machine), allowed.options)) ?? job.calledOff);
+    this.#claim(surroundings.runId);
+    const leash = await startWatchdog(job.tag, journal.folder, atMs + fault.forMs + PROGRAM_MS_MAX, machine);
+    job.leash = leash;
+    leash.send(job.calledOff === null ? { leaseUntilMs: this.#leaseUntilMs } : { heal: job.calledOff });
+    const rhythm = allowed.type.rhythm?.(allowed.options) ?? { onMs: fault.forMs, offMs: 0 };
+    const times = turnsOf(job.task, rhythm, machine.clock.nowMs);
+    let changes: readonly Change[] = [];
+    for await (const word of leash.words) {
+      if (word.is === 'over') {
+        // A turn may have been written down just when the watchdog ended.
+        if (word.ending.is !== 'stuck') await healTag(journal, job.tag, machine);
+        return word;
+      }
+      if (word.is === 'made') {
+        if (!job.isApplied) tell({ is: 'applied', touched: touchedBy(changes) }, word.atMs);
+        job.isApplied = true;
+        continue;
+      }
+      try {
+        changes = await this.#writeDown(job, allowed, leash).catch(async (error) => {
+          if (job.earlier.length === 0) throw error;
+          await Promise.all(job.earlier);
+          return this.#writeDown(job, allowed, leash);
+        });
+        leash.send({ turn: { changes, ...times.next().value } });
+      } catch (error) {
+        leash.send({ heal: messageOf(error) });
+      }
+    }
+    throw new Error('its watchdog died');
+  }
+
+  /** Writes and then looks, so that of two scouts at one moment at least one sees the other. */
+  #claim(runId: string): void {
+    const { journal } = this.#init;
+    if (this.#hasClaim) return;
+    journal.write(this.#claimTag, processOf(process.pid), { runId, name: '', changes: [] });
+    const other = otherRunIn(journal.pages(), runId);
+    if (other !== null) journal.remove(this.#claimTag);
+    refuseFor(other);
+    this.#hasClaim = true;
+  }
+
+  async #writeDown({ task, tag }: Job, allowed: Allowed, { watchdog }: Leash): Promise<readonly Change[]> {
+    const { file, journal } = this.#init;
+    // A fault that is healed while the type looks at the host has still shown it its damage.
+    const before = journal.pages();
+    const changes = await this.#changes(allowed, task, tag);
+    const clash = (pages = journal.pages()): string | null => clashIn(pages, tag, changes, file.allow.atOnce);
+    refuseFor(clash(before) ?? clash());
+    journal.write(tag, watchdog, { runId: task.surroundings.runId, name: task.fault.name, changes });
+    // Another scout of this run may have written at the same moment.
+    refuseFor(clash());
+    return changes;
+  }
+
+  async #salvage({ tag, leash, isApplied }: Job, why: string): Promise<Ending> {
+    const { journal, machine } = this.#init;
+    if (leash === null) return { is: 'refused', why };
+    try {
+      const healing = await healTag(journal, tag, machine);
+      return healing.is === 'stuck' ? healing : { is: isApplied ? 'healed' : 'refused', why };
+    } catch (error) {
+      return { is: 'stuck', why: `${why}, and ${messageOf(error)}`, commands: [healCommand(journal)] };
+    }
+  }
+}
+
+/** Turns keep to their grid, so that hosts flap together; those that a slow host has missed are left out. */
+function* turnsOf(
+  { atMs, fault }: Task,
+  { onMs, offMs }: { onMs: number; offMs: number },
+  nowMs: () => number,
+): Generator<Omit<Turn, 'changes'>, never> {
+  const everyMs = onMs + offMs;
+  const last = Math.ceil(fault.forMs / Math.max(1, everyMs)) - 1;
+  for (let turn = 0; ; turn = Math.min(last, Math.max(turn + 1, Math.round((nowMs() - atMs) / everyMs))))
+    yield { atMs: atMs + turn * everyMs, forMs: Math.min(onMs, fault.forMs - turn * everyMs), isLast: turn >= last };
+}

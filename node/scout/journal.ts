@@ -1,0 +1,163 @@
+// The faults of a host on its disk: a file each, whole and synced before anything is made, and removed when all is seen to
+// be gone. A file's name says which process answers for it, so taking it over is a rename that only one can win, and
+// healing needs no room on the disk. What stands here is run, often by root: only a folder and files that nobody else can
+// write are believed.
+
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Change } from '../faults/fault.ts';
+import { type FoundProcess, isRunning, processOf, textOf } from './processes.ts';
+
+const VERSION = 1;
+/** tag.boot.pid.start.json, or .draft while it is written. */
+const FILE_NAME = /^((?:quilt|run)_[0-9a-f]+)\.([0-9a-f-]*)\.(\d+)\.(\d*)\.(json|draft)$/;
+const NOBODY: FoundProcess = { pid: 0, startTicks: '' };
+
+export interface Entry {
+  readonly version: number;
+  readonly bootId: string;
+  /** `net:[4026531840]`. Each network namespace counts as a host. */
+  readonly network: string;
+  readonly runId: string;
+  readonly name: string;
+  readonly changes: readonly Change[];
+}
+
+export interface Page {
+  readonly path: string;
+  readonly tag: string;
+  /** claim: a scout's word that its run has the host, also between faults. */
+  readonly kind: 'fault' | 'claim' | 'draft';
+  /** Null when it has ended. */
+  readonly keeper: FoundProcess | null;
+  /** Null when it is damaged, of another version, or not to be believed. */
+  readonly entry: Entry | null;
+}
+
+export const bootId = (): string => textOf('/proc/sys/kernel/random/boot_id').trim();
+export const networkOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/net`);
+
+const isOnlyOurs = ({ uid, mode }: Stats): boolean => uid === process.geteuid?.() && (mode & 0o022) === 0;
+const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
+
+function withOpen<Value>(path: string, use: (file: number) => Value): Value {
+  const file = openSync(path, 'r');
+  try {
+    return use(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+function entryIn(file: number): Entry | null {
+  const entry: Entry | null = isOnlyOurs(fstatSync(file)) ? JSON.parse(readFileSync(file, 'utf8')) : null;
+  return entry?.version === VERSION && Array.isArray(entry.changes) ? entry : null;
+}
+
+/** Throws what the file system throws. */
+export class Journal {
+  readonly folder: string;
+
+  constructor(folder: string) {
+    this.folder = folder;
+  }
+
+  pages(): Page[] {
+    if (!this.#isThere()) return [];
+    const pages: Page[] = [];
+    for (const name of readdirSync(this.folder)) {
+      const [, tag, boot, pid, startTicks = '', ending] = FILE_NAME.exec(name) ?? [];
+      if (tag === undefined) continue;
+      const path = join(this.folder, name);
+      const named = { pid: Number(pid), startTicks };
+      const keeper = boot === bootId() && isRunning(named) ? named : null;
+      const kind = ending === 'draft' ? 'draft' : tag.startsWith('run') ? 'claim' : 'fault';
+      try {
+        pages.push({ path, tag, kind, keeper, entry: withOpen(path, entryIn) });
+      } catch (error) {
+        // Removed or renamed since the folder was listed.
+        if (isMissing(error) && !readdirSync(this.folder).includes(name)) return this.pages();
+        pages.push({ path, tag, kind, keeper, entry: null });
+      }
+    }
+    return pages;
+  }
+
+  write(tag: string, keeper: FoundProcess, content: Pick<Entry, 'runId' | 'name' | 'changes'>): void {
+    if (!this.#isThere()) this.#makeFolder();
+    const entry: Entry = { version: VERSION, bootId: bootId(), network: networkOf('self'), ...content };
+    const draft = this.#pathOf(tag, keeper, 'draft');
+    writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
+    renameSync(draft, this.#pathOf(tag, keeper));
+    withOpen(this.folder, fsyncSync);
+  }
+
+  /** Not synced, to be on time: it counts until the next boot, after which every fault is taken to have begun. */
+  setBegun(tag: string, hasBegun: boolean): void {
+    if (hasBegun) writeFileSync(this.#begunPath(tag), '', { mode: 0o600 });
+    else rmSync(this.#begunPath(tag), { force: true });
+  }
+
+  hasBegun(tag: string): boolean {
+    return existsSync(this.#begunPath(tag));
+  }
+
+  /** False when another was faster. */
+  maybeTake({ path, tag }: Page): boolean {
+    try {
+      renameSync(path, this.#pathOf(tag));
+      return true;
+    } catch (error) {
+      // A disk that has become read-only is no reason to leave the host broken.
+      return !isMissing(error);
+    }
+  }
+
+  /** Of what this process keeps: for the next who tries. */
+  leave(tag: string): void {
+    renameSync(this.#pathOf(tag), this.#pathOf(tag, NOBODY));
+  }
+
+  /** Of what this process keeps. */
+  remove(tag: string): void {
+    this.setBegun(tag, false);
+    for (const ending of ['draft', 'json']) rmSync(this.#pathOf(tag, undefined, ending), { force: true });
+  }
+
+  #pathOf(tag: string, { pid, startTicks } = processOf(process.pid), ending = 'json'): string {
+    return join(this.folder, [tag, bootId(), pid, startTicks, ending].join('.'));
+  }
+
+  #begunPath(tag: string): string {
+    return join(this.folder, `${tag}.begun`);
+  }
+
+  #isThere(): boolean {
+    const state = statSync(this.folder, { throwIfNoEntry: false });
+    if (state === undefined || (state.isDirectory() && isOnlyOurs(state))) return state !== undefined;
+    throw new Error(
+      `the journal ${this.folder} must be a folder that only this user can write: chown and chmod 700 it, or set QUILT_JOURNAL`,
+    );
+  }
+
+  #makeFolder(): void {
+    const first = mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+    if (this.#isThere() && first !== undefined)
+      for (let made = this.folder; made.startsWith(first); made = dirname(made)) withOpen(dirname(made), fsyncSync);
+  }
+}

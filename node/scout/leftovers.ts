@@ -1,0 +1,109 @@
+// Healing from the journal alone, without a swarm, a scenario or the fault's type: after a reboot, after scout and watchdog
+// were killed together, or because a person says so. A fault whose watchdog lives is never undone behind its back: the
+// watchdog is asked to end, and killed when it does not.
+
+import { rmSync } from 'node:fs';
+import { fail, ok, type Result } from '../base/errors.ts';
+import { words } from '../base/shell-words.ts';
+import type { Change } from '../faults/fault.ts';
+import { bootId, type Entry, type Journal, networkOf, type Page } from './journal.ts';
+import { comesTrue, type Machine, messageOf } from './machine.ts';
+import { allPids, type FoundProcess, isRunning, MARK, maybeSignal, textOf, variableOf } from './processes.ts';
+import { type Healing, undoAll } from './undo.ts';
+
+export interface Leftover {
+  readonly name: string;
+  readonly runId: string;
+  readonly touched: readonly string[];
+  readonly outcome: Healing;
+}
+
+/** Longer than three undos that hang. A watchdog that needs more hangs itself. */
+export const HEALING_MS_MAX = 120_000;
+const TOUCHED_MAX = 16;
+
+export function touchedBy(changes: readonly Change[]): string[] {
+  const all = changes.map(({ what }) => what);
+  return all.length <= TOUCHED_MAX ? all : [...all.slice(0, TOUCHED_MAX - 1), `and ${all.length - TOUCHED_MAX + 1} more`];
+}
+
+/** `orphans`: only what nobody answers for, and what can be reached from here. */
+export async function healLeftovers(journal: Journal, machine: Machine, which: 'orphans' | 'all'): Promise<Result<Leftover[]>> {
+  try {
+    const pages = journal.pages();
+    for (const { kind, keeper, path } of pages) if (kind !== 'fault' && keeper === null) rmSync(path, { force: true });
+    const isOrphan = ({ keeper, entry }: Page): boolean => keeper === null && (entry === null || otherNetworkOf(entry) === null);
+    const healing = pages
+      .filter((page) => page.kind === 'fault' && (which === 'all' || isOrphan(page)))
+      .map(async ({ tag, keeper, entry }): Promise<Leftover> => {
+        if (keeper !== null && variableOf(keeper.pid, MARK) === tag) await dismiss(keeper, machine);
+        const outcome = await healTag(journal, tag, machine);
+        return { name: entry?.name ?? tag, runId: entry?.runId ?? '', touched: touchedBy(entry?.changes ?? []), outcome };
+      });
+    return ok(await Promise.all(healing));
+  } catch (error) {
+    return fail({ code: 'QUILT_JOURNAL', message: messageOf(error), hint: 'heal as the user that the scout runs as' });
+  }
+}
+
+async function dismiss(watchdog: FoundProcess, { clock }: Machine): Promise<void> {
+  maybeSignal(watchdog, 'SIGTERM');
+  maybeSignal(watchdog, 'SIGCONT');
+  if (!(await comesTrue(clock, HEALING_MS_MAX, () => !isRunning(watchdog)))) maybeSignal(watchdog, 'SIGKILL');
+}
+
+/** Of a fault whose watchdog has ended. Waits for whoever else is at it. */
+export async function healTag(journal: Journal, tag: string, machine: Machine): Promise<Healing> {
+  let outcome: Healing | null = null;
+  await comesTrue(machine.clock, HEALING_MS_MAX, async () => {
+    const page = journal.pages().find((each) => each.tag === tag && each.kind === 'fault');
+    outcome = page === undefined ? { is: 'healed' } : await maybeHeal(journal, page, machine);
+    return outcome !== null;
+  });
+  return outcome ?? { is: 'stuck', why: 'another process is healing it, and does not come to an end', commands: [healCommand(journal)] };
+}
+
+export const healCommand = ({ folder }: Journal): string => words('env', `QUILT_JOURNAL=${folder}`, 'quilt-swarm', 'heal');
+
+async function maybeHeal(journal: Journal, page: Page, machine: Machine): Promise<Healing | null> {
+  const { tag, path, entry, keeper } = page;
+  if (keeper !== null) return null;
+  if (entry === null) {
+    const why = `${path} is damaged, of another version, or open to other users: undo by hand what it lists, then remove it`;
+    return { is: 'stuck', why, commands: [words('cat', path)] };
+  }
+  const network = otherNetworkOf(entry);
+  if (network !== null)
+    return {
+      is: 'stuck',
+      why: 'it is in another network namespace',
+      commands: [`${words('nsenter', `--net=${network}`)} ${healCommand(journal)}`],
+    };
+  if (!journal.maybeTake(page)) return null;
+  const outcome = await undoAll(whatMayBeLeft(journal, tag, entry), machine);
+  if (outcome.is === 'healed') journal.remove(tag);
+  else journal.leave(tag);
+  return outcome;
+}
+
+function whatMayBeLeft(journal: Journal, tag: string, entry: Entry): Change[] {
+  if (entry.bootId !== bootId()) return entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
+  // Last, so undone first: a program that has outlived the watchdog would make its change after the undo.
+  const inFlight: Change = { what: 'programs of the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
+  return journal.hasBegun(tag) ? [...entry.changes, inFlight] : [inFlight];
+}
+
+/** The way into the entry's network namespace, when that is not ours and still there: from here its rules would seem gone. */
+function otherNetworkOf(entry: Entry): string | null {
+  if (entry.bootId !== bootId() || entry.network === networkOf('self')) return null;
+  const mounts = textOf('/proc/self/mountinfo').split('\n');
+  const named = mounts.map((line) => line.split(' ')).find(([, , , root]) => root === entry.network)?.[4];
+  const inside = allPids().find((pid) => {
+    try {
+      return networkOf(pid) === entry.network;
+    } catch {
+      return false;
+    }
+  });
+  return named ?? (inside === undefined ? null : `/proc/${inside}/ns/net`);
+}

@@ -1,0 +1,51 @@
+// Takes changes back, the last one first, and believes only the check: an undo that fails while the thing is gone has
+// healed, and one that succeeds while it is still there has not. One change that is stuck does not keep the others from
+// being undone. The same for the watchdog, for a scout that has lost it, and for `quilt-swarm heal`.
+
+import type { Change } from '../faults/fault.ts';
+import type { Outcome } from '../goblin/types.ts';
+import { commandsOf, isMet, perform } from './actions.ts';
+import { comesTrue, type Machine, messageOf } from './machine.ts';
+
+export type Healing = Extract<Outcome, { is: 'healed' | 'stuck' }>;
+
+const ATTEMPTS = 3;
+const AGAIN_AFTER_MS = 250;
+const SETTLE_MS = 1000;
+const SETTLE_MS_SLOW = 30_000;
+
+export async function undoAll(changes: readonly Change[], machine: Machine): Promise<Healing> {
+  const reasons: string[] = [];
+  const commands: string[] = [];
+  for (const change of changes.toReversed()) {
+    const failure = await undo(change, machine);
+    if (failure === null) continue;
+    reasons.push(`${change.what}: ${failure}`);
+    commands.push(...change.undo.flatMap(commandsOf));
+  }
+  return reasons.length === 0 ? { is: 'healed' } : { is: 'stuck', why: reasons.join('; '), commands };
+}
+
+/** Why it is still there, or null. */
+async function undo({ undo: actions, isGone: check, isAlwaysUndone, isSlow }: Change, machine: Machine): Promise<string | null> {
+  const { clock } = machine;
+  let doubt = 'it is not as before';
+  const isGone = async (): Promise<boolean> => {
+    try {
+      return check !== null && (await isMet(check, machine));
+    } catch (error) {
+      doubt = messageOf(error);
+      return false;
+    }
+  };
+  if (!isAlwaysUndone && (await isGone())) return null;
+  for (let attempt = 1; ; attempt++) {
+    const failures: string[] = [];
+    for (const action of actions) await perform(action, machine).catch((error) => failures.push(messageOf(error)));
+    // What has succeeded is not done again: it might start a service twice.
+    if (failures.length === 0)
+      return check === null || (await comesTrue(clock, isSlow ? SETTLE_MS_SLOW : SETTLE_MS, isGone)) ? null : `undone, but ${doubt}`;
+    if (await comesTrue(clock, AGAIN_AFTER_MS, isGone)) return null;
+    if (attempt === ATTEMPTS) return failures.join(', ');
+  }
+}

@@ -1,0 +1,90 @@
+// Plays the example of one fault type, as process 1 of network, mount and process namespaces of its own, and prints the host's
+// state before, during and after. The host has what examples name: a process `mixer` in cgroups of its own and under
+// libfaketime, a disk at /srv/recordings, a command `switch-off`, a peer in zone b; and rules of somebody else.
+
+import { execSync, spawn } from 'node:child_process';
+import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { openHostHands } from '../../node/commands/parts/host-hands.ts';
+import type { Outcome } from '../../node/goblin/types.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
+import { allPids, findProcesses, isStopped, maybeSignal, textOf } from '../../node/scout/processes.ts';
+import { faultOf, LONG_MS, play, scoutFileOf } from './fault-lab.ts';
+import { until } from './until.ts';
+
+export interface Staged {
+  readonly outcomes: readonly Outcome[];
+  readonly before: Record<string, unknown>;
+  readonly during: Record<string, unknown>;
+  readonly after: Record<string, unknown>;
+  readonly journal: readonly string[];
+}
+
+if (process.pid !== 1) throw new Error('only in namespaces of its own');
+const [name = '', cgroup = ''] = process.argv.slice(2);
+const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: 'utf8' });
+
+sh(`mount -t tmpfs -o size=32m stage /srv; cd /srv; mkdir recordings; truncate -s 16M disk; mkfs.ext4 -q disk; mount -o loop disk recordings
+  echo theirs > recordings/call.wav; echo +0 > clock; sync -f recordings
+  ip link set lo up; ip link add v0 type veth peer name v1; ip address add 10.77.0.1/24 dev v0; ip link set v0 up; ip link set v1 up
+  nft 'add table inet theirs; add chain inet theirs in { type filter hook input priority 0; }; add rule inet theirs in tcp dport 9 drop'`);
+
+const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
+const folders = (isUnified ? [''] : ['/cpu', '/memory', '/blkio']).map((controller) => `/sys/fs/cgroup${controller}${cgroup}`);
+const inCgroups = (pattern: string): string[] => folders.flatMap((folder) => globSync(`${folder}/${pattern}`).sort().map(textOf));
+const faked = `env LD_PRELOAD=${globSync('/usr/lib/*/faketime/libfaketime.so.1')[0]} FAKETIME_TIMESTAMP_FILE=/srv/clock FAKETIME_NO_CACHE=1`;
+sh('mount -t tmpfs stage /dev/shm');
+writeFileSync('/srv/start', `${folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('\n')}\nexec ${faked} sleep 600`);
+const mixer = { cgroup, start: ['sh', '/srv/start'], clockFile: '/srv/clock' };
+const commands = { 'switch-off': { run: ['touch', '/srv/recordings/off'], undo: ['rm', '-f', '/srv/recordings/off'] } };
+const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
+const hands = openHostHands(scoutFileOf({ processes: { mixer }, allow }), '/srv/journal');
+const isUp = (): boolean => findProcesses({ comm: 'sleep' }).length > 0;
+
+const state = () => ({
+  rules: sh('nft -a list ruleset; tc -d qdisc show; ip -4 route'),
+  files: readdirSync('/srv/recordings'),
+  isFull: sh('stat -f -c %a /srv/recordings') === '0\n',
+  offset: textOf('/srv/clock'),
+  hoursAhead: Math.abs(Math.round(Number(sh(`echo $(($(${faked} date +%s) - $(date +%s)))`)) / 3600)),
+  throttles: inCgroups('{io.max,blkio.throttle.*_device}'),
+  members: inCgroups('cgroup.procs').map((pids) => pids.split('\n').length - 1),
+  mixers: findProcesses(mixer).map((each) => [
+    isStopped(each),
+    textOf(`/proc/${each.pid}/limits`),
+    textOf(`/proc/${each.pid}/oom_score_adj`),
+  ]),
+});
+const processes = (): string[] => allPids().flatMap((pid) => textOf(`/proc/${pid}/cmdline`) || []);
+
+async function stage(): Promise<Staged> {
+  const type = (await loadFaultTypes()).get(name);
+  const startMixer = () => spawn('sh', ['/srv/start'], { stdio: 'ignore' }).unref();
+  startMixer();
+  await until('the mixer runs', () => isUp() && textOf(`/proc/${findProcesses(mixer)[0]?.pid}/stat`).includes(') S '));
+  const before = { ...state(), processes: processes() };
+  const calm = JSON.stringify(state());
+  const isMoment = type?.isMoment?.(type.options.parse(type.example)) === true;
+  const playing = play(hands, faultOf(name, type?.example, isMoment ? 0 : LONG_MS));
+  const first = await playing.first;
+  let during = state();
+  await until('the fault shows', () => {
+    during = state();
+    return first.is !== 'applied' || JSON.stringify(during) !== calm;
+  });
+  const last = await playing.heal();
+  await hands.close();
+  // As its supervisor would.
+  if (isMoment && !isUp()) startMixer();
+  await until('the mixer runs', isUp);
+  return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*') };
+}
+
+for (const folder of folders) mkdirSync(folder);
+try {
+  process.stdout.write(JSON.stringify(await stage()));
+} finally {
+  await hands.close();
+  for (const each of findProcesses(mixer)) maybeSignal(each, 'SIGKILL');
+  await until('the cgroups are empty', () => inCgroups('cgroup.procs').join('') === '');
+  for (const folder of folders) rmdirSync(folder);
+}
