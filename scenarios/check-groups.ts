@@ -8,6 +8,7 @@ import { suggestion } from '../node/base/suggest.ts';
 import type { MachineFacts } from '../node/endpoints/endpoint.ts';
 import { filesOf } from '../node/http/bodies.ts';
 import { linkProblems, missingFiles } from '../node/http/link.ts';
+import { IMPAIRED_TYPES, NETWORK_TAG } from '../node/plan/impairment.ts';
 import type { DataTable, MeetingCall, ValidGroup } from '../node/plan/scenario-types.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 import { checkLoad } from './check-load.ts';
@@ -112,6 +113,7 @@ export function checkGroup(
   const pause = written.pause ?? null;
   const load = checkLoad(written.load, { bySize, stay, pause, path }, facts.deadlineMs, findings);
   const gracefulStopMs = written.gracefulStop ?? facts.gracefulStopMs;
+  if (behavior !== null) checkImpaired(written, path, facts, findings);
   if (load === null || behavior === null || findings.length > before) return null;
   return {
     name,
@@ -126,6 +128,7 @@ export function checkGroup(
     pause,
     constraints: written.constraints,
     tags: { ...facts.tags, ...written.tags },
+    ...(written.impairment && { impairment: written.impairment }),
     data,
     dataRowFirst: 0,
     gracefulStopMs,
@@ -151,6 +154,26 @@ function meetingsOf(written: WrittenGroup, path: readonly PropertyKey[], facts: 
   if (wanted === 'none' && written.perMeeting !== undefined)
     return complain('meetings', 'none contradicts perMeeting', 'leave one of them out');
   return wanted === 'none' ? null : wanted;
+}
+
+function checkImpaired(
+  { impairment, type, tags }: WrittenGroup,
+  path: readonly PropertyKey[],
+  facts: GroupFacts,
+  findings: Finding[],
+): void {
+  if (impairment === undefined) return;
+  const complain = (message: string, hint: string): void => {
+    findings.push({ path: [...path, 'impairment'], part: 'key', code: 'QUILT_IMPAIRMENT', message, hint });
+  };
+  if (!IMPAIRED_TYPES.includes(type)) {
+    const hint = ['hls', 'viewer'].includes(type)
+      ? 'give its stream slow `lines`'
+      : "let a scout impair the server's side: the faults loss, delay, bandwidth";
+    complain(`only packets of the types ${IMPAIRED_TYPES.join(', ')} can be impaired, and this group is ${type}`, hint);
+  }
+  if (NETWORK_TAG in { ...facts.tags, ...tags })
+    complain(`it sets the tag ${NETWORK_TAG}, which the group has already`, 'give your own tag another name');
 }
 
 function dataOf(written: WrittenGroup, path: readonly PropertyKey[], facts: GroupFacts, findings: Finding[]): DataTable | null {

@@ -3,6 +3,7 @@
 
 import type { z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
+import { NETWORK_TAG } from '../node/plan/impairment.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS } from '../node/report/builtin-metrics.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 import { HOST_METRICS } from '../node/report/host-metrics.ts';
@@ -26,6 +27,8 @@ export interface Emitting {
   readonly metrics: readonly MetricDeclaration[];
   /** Tags of the group, which every sample carries. */
   readonly tags: Readonly<Record<string, string>>;
+  /** Values of the tag that its `impairment` sets. */
+  readonly networks?: readonly string[];
   /** All values that a tag of the type can have; of tags that are not here, any. */
   readonly tagValues: Readonly<Record<string, readonly string[]>>;
 }
@@ -203,6 +206,7 @@ function checkTags(
       continue;
     }
     const values = new Set(emitters.flatMap((emitter) => (Object.hasOwn(emitter.tags, tag) ? [emitter.tags[tag]!] : [])));
+    if (tag === NETWORK_TAG) for (const network of emitters.flatMap(({ networks = [] }) => networks)) values.add(network);
     if (values.has(value)) continue;
     const known = ['group', ...(declaration.tags ?? []), ...new Set(emitters.flatMap((emitter) => Object.keys(emitter.tags)))];
     if (values.size === 0) complain(`${metric} carries no tag ${tag}`, suggestion(tag, known));

@@ -7,6 +7,7 @@ import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { suggestion } from '../node/base/suggest.ts';
 import type { FaultRegistry } from '../node/faults/fault.ts';
+import { withCleanRest } from '../node/plan/impairment.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../node/plan/scenario-types.ts';
 import {
   type Behavior,
@@ -201,6 +202,7 @@ function groupsOf(work: Work, facts: GroupFacts): { groups: ValidGroup[]; emitte
         type: kind.type,
         metrics: behavior === null ? kind.metrics : metricsOfBehavior(behavior),
         tags,
+        networks: group?.impairment === undefined ? [] : withCleanRest(group.impairment).map((part) => part.name),
         tagValues: behavior === null ? {} : (kind.tagValues?.(behavior.options) ?? {}),
       });
     const valid = group === undefined ? null : checkGroup(name, index, group, behavior, facts, work.findings);

@@ -7,6 +7,9 @@ export interface NetworkCause {
   readonly cause: string;
 }
 
+/** What the fault `cut` did. It counts as the network's doing, which it plays. */
+export const CUT = { side: 'target', cause: 'cut', example: 'a fault of this run cut the connection' } as const;
+
 const CAUSES: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connect-refused',
   ECONNRESET: 'reset',
@@ -22,6 +25,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'unreachable',
   ENETUNREACH: 'unreachable',
   EHOSTDOWN: 'unreachable',
+  QUILT_CUT: CUT.cause,
   QUILT_PROXY: 'proxy-refused',
   ENOTFOUND: 'dns',
   EAI_AGAIN: 'dns',

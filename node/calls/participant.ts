@@ -62,6 +62,10 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     clock.at(clock.nowMs() + graceMs * HANG_UP_SHARE, () => conversation.abandon());
   }
 
+  cut(): void {
+    this.#signalling.cut?.();
+  }
+
   async #open(): Promise<boolean> {
     try {
       return await this.#signalling.open(this.#group.behavior.isCalling ? null : this);

@@ -4,6 +4,7 @@
 
 import type { Rng } from '../base/rng.ts';
 import type { MediaPort, MediaStream, RemoteMedia, SrtpKey } from '../media/engine-types.ts';
+import type { Mile } from '../media/mile.ts';
 import { scriptBitsPerSecond } from '../media/packet-script.ts';
 import type { KindMedia, MediaGroup, MediaKind, MediaPorts } from './media-group.ts';
 import type { CallMedia } from './types.ts';
@@ -37,6 +38,7 @@ export class CallStreams implements CallMedia {
   readonly #group: MediaGroup;
   readonly #ports: MediaPorts;
   readonly #rng: Rng;
+  readonly #mile: Mile | undefined;
   readonly #streams = new Map<MediaKind, OpenStream>();
   /** Null before anything was agreed on. */
   #agreed: readonly AgreedStream[] | null = null;
@@ -48,10 +50,11 @@ export class CallStreams implements CallMedia {
   #startMs = 0;
   #onFirstPacket: (atMs: number) => void = () => {};
 
-  constructor(group: MediaGroup, ports: MediaPorts, rng: Rng) {
+  constructor(group: MediaGroup, ports: MediaPorts, rng: Rng, mile?: Mile) {
     this.#group = group;
     this.#ports = ports;
     this.#rng = rng;
+    this.#mile = mile;
     this.cname = rng.uint32().toString(36);
     this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
   }
@@ -191,6 +194,7 @@ export class CallStreams implements CallMedia {
       dtmfPayloadType,
       srtp,
       series,
+      mile: this.#mile,
       onFirstPacket: (atMs) => this.#heard(atMs),
     });
   }

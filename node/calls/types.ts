@@ -15,6 +15,8 @@ export interface Signalling<C extends Call = Call> {
   open(taker: CallTaker<C> | null): Promise<boolean>;
   /** A new call; its times count from `dueMs`. Null: there is none to make, and that has been told. */
   dial(dueMs: number): C | null;
+  /** The network is gone for a moment: calls end without a word to the peer. */
+  cut?(): void;
   /** Drops all without a word to anybody; also when `open` has failed half way. */
   close(): void;
 }

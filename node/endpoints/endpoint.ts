@@ -7,6 +7,7 @@ import type { ZodType } from 'zod';
 import type { Clock } from '../base/clock.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
+import type { Mile } from '../media/mile.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../report/stats-types.ts';
 
@@ -60,7 +61,7 @@ export interface EndpointType<Options = unknown> {
    * workers for more. Left out: few at a time, which nobody needs to count.
    */
   readonly connections?: (options: Options) => HeldConnections;
-  /** Called once per worker and group before the run: shared agents, pools, compiled templates. */
+  /** Called once per worker and group (and part of its `impairment`) before the run: shared agents, pools, compiled templates. */
   readonly prepare: (group: GroupContext<Options>) => Promise<EndpointFactory>;
 }
 
@@ -100,6 +101,9 @@ export interface EndpointFactory {
 /** `leave`: as planned; `drain`: the run ends; `now`: without goodbyes. */
 export type LeaveReason = 'leave' | 'drain' | 'now';
 
+/** `over`: as wished. `lost`: against its will, which is a drop when it was up, and else an attempt that failed. */
+export type SessionEvent = 'up' | 'over' | 'lost';
+
 /** One simulated participant's life. */
 export interface Endpoint {
   /**
@@ -113,6 +117,11 @@ export interface Endpoint {
    * is made only for who looks at it and is as large as all the rest of a life.
    */
   readonly leave?: () => void;
+  /**
+   * The fault `cut`: it loses its connections now, without a goodbye, and goes on as after any such loss. Types that have
+   * it are listed in plan/trouble.ts.
+   */
+  readonly cut?: () => void;
 }
 
 export interface EndpointShare {
@@ -151,6 +160,8 @@ export interface EndpointContext {
   readonly signal: AbortSignal;
   /** The reason of the signal, without making one; null while the endpoint may stay. */
   readonly leaving: LeaveReason | null;
+  /** Its own network, for the packet engine's streams and for WebRTC links. Left out: nothing is ever impaired. */
+  readonly mile?: Mile;
   /** Tags of the group, to be put on every sample by the recorder already. */
   readonly tags: Tags;
   /** The target did something wrong: counted with its cause; `stage` e.g. 'join', 'request'. */
@@ -161,6 +172,8 @@ export interface EndpointContext {
   readonly joined: () => void;
   /** The target ended its stay before its time: it counts as one that did not get in. */
   readonly thrownOut: () => void;
+  /** For types that hold a call or session: what a fault dropped, kept out and let back in is counted from this. */
+  session?(event: SessionEvent): void;
 }
 
 export interface GeneratorNotes {

@@ -112,6 +112,10 @@ export class HttpChannel implements Channel {
     this.#client.giveUp();
   }
 
+  cut(): void {
+    this.#client.cut();
+  }
+
   release(): void {
     this.#client.release();
   }

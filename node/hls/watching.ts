@@ -154,6 +154,7 @@ export class Watching {
       if (end !== 'failed') return end;
       this.#player = null;
       series.restarts.add(1);
+      context.session?.('lost');
       // Who has watched for a while since has forgotten the last time.
       if ((this.#outage?.sinceMs ?? dueMs) - dueMs > RESTART_MS_MAX) failures = 0;
       const waitMs = drawThinkMs(options.restart ?? RESTART, context.rng.float) * 2 ** Math.min(10, failures++);
@@ -199,6 +200,10 @@ export class Watching {
   leave(): void {
     this.#restarting.wake();
     this.#player?.leave();
+  }
+
+  cut(): void {
+    for (const channel of this.#channels) channel.cut();
   }
 
   async #watch(dueMs: number, onPicture: () => void): Promise<PlayerEnd> {
@@ -265,6 +270,7 @@ export class Watching {
         series.firstFrame.record(atMs - (this.#hasPicture ? dueMs : this.#dueMs));
         this.#hasPicture = true;
         this.#endOutage(atMs);
+        this.#init.context.session?.('up');
         onPicture();
       },
       stalled: (forMs) => series.stallDuration.record(forMs),

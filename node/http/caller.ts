@@ -101,6 +101,10 @@ export class Caller implements RequestObserver {
     this.#client.leaveBy(atMs);
   }
 
+  cut(): void {
+    this.#client.cut();
+  }
+
   release(): void {
     this.#client.release();
   }

@@ -114,6 +114,12 @@ export class HttpClient implements ExchangeOwner {
     this.#exchange.forgetBody();
   }
 
+  /** What is on its way fails, and the next request needs a new connection unless those are shared. */
+  cut(): void {
+    this.#exchange.sever();
+    this.release();
+  }
+
   /** Gives up the participant's own connections. */
   release(): void {
     this.#init.transport.connections.release(this.#own);

@@ -5,6 +5,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../base/clock.ts';
+import { CUT } from '../base/network-cause.ts';
 import { type BodyText, bodyText } from './body.ts';
 import type { HttpAnswer, HttpRequest, HttpTerms, RequestEnd, SharedMemory } from './types.ts';
 
@@ -173,6 +174,11 @@ export class Exchange implements HttpAnswer {
     const carrier = this.#carrier;
     this.#end(ended, this.#clock.nowMs());
     carrier?.abort(new Error(ended));
+  }
+
+  /** The fault `cut`: it fails, as with a connection that breaks. */
+  sever(): void {
+    if (this.#isOpen) this.#giveUp('QUILT_CUT', CUT.example);
   }
 
   /** The request goes out now, on what can still take it back. */

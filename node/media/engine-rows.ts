@@ -24,6 +24,9 @@ export const PACKETS_SENT = 9;
 export const OCTETS_SENT = 10;
 /** On the wire, modulo 2^32. */
 export const BYTES_RECEIVED = 11;
+/** 1: what is sent, or received, takes the stream's detour (engine-detour.ts). */
+export const IS_UP_IMPAIRED = 12;
+export const IS_DOWN_IMPAIRED = 13;
 export const ROW_INTS = 16;
 
 /** What is known of a stream when it begins; each field is the column of its name. */

@@ -8,9 +8,13 @@ import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../wire/srtp.ts';
 import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from './demux.ts';
 import { DigitQueue } from './digit-queue.ts';
+import { Detour, type DetourParts } from './engine-detour.ts';
 import type { EnginePort } from './engine-port.ts';
-import { BYTES_RECEIVED, IS_RECEIVING, OCTETS_SENT, PACKETS_SENT, REMOTE, type StreamRows } from './engine-rows.ts';
+import { BYTES_RECEIVED, IS_DOWN_IMPAIRED, IS_RECEIVING, IS_UP_IMPAIRED, OCTETS_SENT, PACKETS_SENT, REMOTE } from './engine-rows.ts';
 import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
+import type { Mile } from './mile.ts';
+import { IP_UDP_BYTES } from './mile-lane.ts';
+import type { Arrival } from './mile-way.ts';
 import { quickestCipher } from './openssl.ts';
 import type { CompiledScript, Pacer } from './pacer.ts';
 import type { PacketNetwork, PayloadStore } from './packet-batch.ts';
@@ -23,8 +27,6 @@ import type { SeriesCounts } from './series-counts.ts';
 import type { NetAddress } from './udp.ts';
 import type { Wheel } from './wheel.ts';
 
-/** IPv4 20, UDP 8: what a packet has on the wire beside its RTP bytes. */
-export const IP_UDP_BYTES = 28;
 const PACKET_BYTES_MAX = 2_048;
 /** Of a stream that is closed: its peer may have stopped a moment before we heard that the call is over. */
 const LAST_SILENCE_MS = 1000;
@@ -38,13 +40,14 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** What all streams of an engine share. */
-export interface StreamParts {
+export interface StreamParts extends DetourParts {
   readonly nowMs: () => number;
   readonly random: () => number;
   readonly network: PacketNetwork;
   readonly pacer: Pacer<PayloadStore>;
   readonly table: ReceiveTable;
-  readonly rows: StreamRows;
+  /** By stream; made when its last mile is first impaired. */
+  readonly detours: (Detour | null)[];
   readonly demux: Demux;
   /** Entry 2 x id: end of an interval; 2 x id + 1: RTCP report. */
   readonly chores: Wheel;
@@ -72,6 +75,8 @@ export class EngineStream implements MediaStream {
   readonly #dtmfReceiver: DtmfDetector | null;
   /** Of the session, for RTCP's share of it. */
   readonly #bitsPerSecond: number;
+  readonly #store: PayloadStore | null;
+  #detour: Detour | null = null;
   remote: NetAddress;
   #remoteRtcp: NetAddress;
   readonly #digits = new DigitQueue();
@@ -95,6 +100,7 @@ export class EngineStream implements MediaStream {
     this.port = port as EnginePort;
     this.counts = counts;
     this.#parts = parts;
+    this.#store = compiled?.source ?? null;
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
@@ -147,16 +153,32 @@ export class EngineStream implements MediaStream {
     this.#quality?.begin(this.#facts(beginMs));
     if (this.#quality !== null) this.#awaitInterval(beginMs);
     this.#awaitReport(beginMs, true);
+    this.#parts.detours[this.id] = null;
+    this.init.mile?.watch(this);
+  }
+
+  mileChanged({ up, down }: Mile): void {
+    if (up === null && down === null && this.#detour === null) return;
+    const { id, port } = this;
+    const { rows, detours } = this.#parts;
+    const sendRtp: Arrival = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote);
+    const sendRtcp: Arrival = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
+    this.#detour ??= new Detour({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#parts);
+    this.#detour.up = up;
+    this.#detour.down = down;
+    detours[id] = this.#detour;
+    rows.set(id, IS_UP_IMPAIRED, up === null ? 0 : 1);
+    rows.set(id, IS_DOWN_IMPAIRED, down === null ? 0 : 1);
   }
 
   // ---- sending ----
 
   /** A packet of the script, where the payload cannot go out as it is stored. */
-  sendProtected(markerAndType: number, sequence: number, timestamp: number, store: PayloadStore, payload: number): void {
-    this.#sendCopied(markerAndType, sequence, timestamp, store.bytes.subarray(store.offsets[payload], store.offsets[payload + 1]));
+  sendProtected(markerAndType: number, sequence: number, timestamp: number, store: PayloadStore, payload: number, dueMs: number): void {
+    this.#sendCopied(markerAndType, sequence, timestamp, store.bytes.subarray(store.offsets[payload], store.offsets[payload + 1]), dueMs);
   }
 
-  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array): void {
+  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number): void {
     const { bytes, view } = scratch;
     bytes[0] = 0x80;
     bytes[1] = markerAndType;
@@ -166,7 +188,9 @@ export class EngineStream implements MediaStream {
     bytes.set(payload, RTP_HEADER_BYTES);
     let length = RTP_HEADER_BYTES + payload.length;
     if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
-    this.port.rtpSocket.send(scratch.head(length), this.remote);
+    const detour = this.#detour;
+    if (detour?.up) detour.rtpOut.carry(detour.up, bytes, 0, length, dueMs);
+    else this.port.rtpSocket.send(scratch.head(length), this.remote);
     const { rows } = this.#parts;
     rows.add(this.id, PACKETS_SENT, 1);
     rows.add(this.id, OCTETS_SENT, payload.length);
@@ -201,7 +225,7 @@ export class EngineStream implements MediaStream {
     const { pacer } = this.#parts;
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
       const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType as number);
-      this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload);
+      this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
     }
     pacer.wakeAt(this.id, this.#digits.nextMs);
   }
@@ -286,7 +310,10 @@ export class EngineStream implements MediaStream {
   #sendRtcp(bytes: Uint8Array): void {
     scratch.bytes.set(bytes);
     const length = this.#srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
-    this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
+    const detour = this.#detour;
+    // A goodbye cannot wait: its port may be closed next.
+    if (detour?.up && !this.#hasSentBye) detour.rtcpOut.carry(detour.up, scratch.bytes, 0, length, this.#parts.nowMs());
+    else this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
   }
 
   #reportFacts(nowMs: number): ReportFacts {
@@ -369,8 +396,9 @@ export class EngineStream implements MediaStream {
     if (silentMs >= LAST_SILENCE_MS) this.counts.series.gapMs.record(silentMs);
     pacer.close(this.id);
     chores.remove(this.id * 2 + 1);
-    this.#sendRtcp(this.rtcp.goodbye(this.#reportFacts(nowMs())));
     this.#hasSentBye = true;
+    this.#detour?.endSending();
+    if (this.init.mile?.isCut !== true) this.#sendRtcp(this.rtcp.goodbye(this.#reportFacts(nowMs())));
   }
 
   totals(): MediaTotals {
@@ -399,6 +427,8 @@ export class EngineStream implements MediaStream {
     this.sendBye();
     this.#lastTotals = this.totals();
     this.#isOpen = false;
+    this.init.mile?.unwatch(this);
+    this.#detour?.close();
     this.#parts.forget(this);
     return this.#lastTotals;
   }

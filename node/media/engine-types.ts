@@ -3,6 +3,7 @@
 // arenas. One engine a worker process, shared by all groups.
 
 import type { SrtpKey } from '../wire/srtp.ts';
+import type { Mile } from './mile.ts';
 import type { PacketNetwork } from './packet-batch.ts';
 import type { PacketScript } from './packet-script.ts';
 import type { NetAddress } from './udp.ts';
@@ -66,6 +67,8 @@ export interface MediaStreamInit {
   readonly dtmfPayloadType: number | null;
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
   readonly series: MediaSeries;
+  /** Of the caller whose stream it is. */
+  readonly mile?: Mile | undefined;
   /** Once: the first valid packet. */
   readonly onFirstPacket?: (atMs: number) => void;
   readonly onDtmf?: (digit: string, durationMs: number) => void;

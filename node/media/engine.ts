@@ -6,14 +6,18 @@
 
 import { parseRtcp } from '../wire/rtcp.ts';
 import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../wire/rtp.ts';
+import { DelayLine } from './delay-line.ts';
 import { Demux, type DemuxStream } from './demux.ts';
+import type { Detour } from './engine-detour.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
 import {
   BYTES_RECEIVED,
   COUNTS,
   DTMF_TYPE,
+  IS_DOWN_IMPAIRED,
   IS_PROTECTED,
   IS_RECEIVING,
+  IS_UP_IMPAIRED,
   OCTETS_SENT,
   PACKETS_SENT,
   PORT,
@@ -24,8 +28,9 @@ import {
   SSRC,
   StreamRows,
 } from './engine-rows.ts';
-import { EngineStream, IP_UDP_BYTES, type StreamParts } from './engine-stream.ts';
+import { EngineStream, type StreamParts } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
+import { IP_UDP_BYTES, type Lane } from './mile-lane.ts';
 import { type CompiledScript, compileScript, Pacer } from './pacer.ts';
 import type { PacketNetwork, PacketSink, PayloadStore } from './packet-batch.ts';
 import type { PacketScript } from './packet-script.ts';
@@ -64,6 +69,7 @@ class Engine implements MediaEngine, PacketSink {
   /** By payload memory: a script is shared by all streams of a group, and forgotten with it. */
   readonly #scripts = new WeakMap<PacketScript, CompiledScript<PayloadStore>>();
   readonly #streams: (EngineStream | undefined)[] = [];
+  readonly #detours: (Detour | null)[] = [];
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
@@ -101,6 +107,12 @@ class Engine implements MediaEngine, PacketSink {
       chores: this.#chores,
       intervalMs: init.qualityIntervalMs ?? INTERVAL_MS,
       rtcpIntervalMs: init.rtcpIntervalMs ?? RTCP_INTERVAL_MS,
+      line: new DelayLine(network, nowMs),
+      detours: this.#detours,
+      rtpArrived: (id, { bytes, view }, length, atMs) => {
+        if (this.#rows.get(id, IS_RECEIVING) === 1) this.#receiveRtp(id, bytes, view, 0, length, atMs);
+      },
+      rtcpArrived: (port, bytes, from, atMs) => this.#receiveRtcp(port, bytes, from, atMs),
       forget: (stream) => this.#forget(stream),
     };
     network.setSink(this);
@@ -161,6 +173,7 @@ class Engine implements MediaEngine, PacketSink {
     this.#chores.remove(id * 2 + 1);
     this.#demux.remove(stream.demuxStream);
     this.#streams[id] = undefined;
+    this.#detours[id] = null;
     this.#freeStreams.push(id);
     this.#streamCount -= 1;
   }
@@ -193,12 +206,16 @@ class Engine implements MediaEngine, PacketSink {
     this.#lateness.add(lateMs);
     counts.series.sendLatenessMs.record(lateMs);
     if (row[at + IS_PROTECTED] === 1)
-      return (this.#streams[id] as EngineStream).sendProtected(markerAndType, sequence, timestamp, source, packet);
+      return (this.#streams[id] as EngineStream).sendProtected(markerAndType, sequence, timestamp, source, packet, this.#nowMs - lateMs);
     const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
     row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
     row[at + OCTETS_SENT] = (row[at + OCTETS_SENT] as number) + octets;
     counts.packetsSent += 1;
     counts.bytesSent += octets + RTP_HEADER_BYTES + IP_UDP_BYTES;
+    if (row[at + IS_UP_IMPAIRED] === 1) {
+      const detour = this.#detours[id] as Detour;
+      return detour.sendStored(markerAndType, sequence, timestamp, packet, octets + RTP_HEADER_BYTES, this.#nowMs - lateMs);
+    }
     const { rtpSocket } = this.#ports[row[at + PORT] as number] as EnginePort;
     rtpSocket.push(markerAndType, sequence, timestamp, row[at + SSRC] as number, source, packet, row[at + REMOTE] as number, id);
   }
@@ -216,18 +233,27 @@ class Engine implements MediaEngine, PacketSink {
       return;
     }
     if (isRtcpTag(tag) || (port.isMuxed && isRtcp(this.#received[offset + 1] as number))) {
-      this.#receiveRtcp(port, offset, length, from, atMs);
+      this.#routeRtcp(port, offset, length, from, atMs);
       return;
     }
     const ssrc = this.#view.getInt32(offset + 8);
     let id = this.#demux.flows.find(port.id, from, ssrc);
     if (id < 0) id = this.#learn(port, offset, from, ssrc, atMs);
-    if (id < 0) return;
-    if (this.#rows.get(id, IS_RECEIVING) === 1) this.#receiveRtp(id, offset, length, atMs);
+    if (id < 0 || this.#rows.get(id, IS_RECEIVING) === 0) return;
+    if (this.#rows.get(id, IS_DOWN_IMPAIRED) === 1) this.#divertRtp(id, offset, length, atMs);
+    else this.#receiveRtp(id, this.#received, this.#view, offset, length, atMs);
   }
 
-  #receiveRtp(id: number, offset: number, wireLength: number, atMs: number): void {
-    const bytes = this.#received;
+  #divertRtp(id: number, offset: number, length: number, atMs: number): void {
+    const detour = this.#detours[id] as Detour;
+    const firstWord = this.#view.getInt32(offset);
+    const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
+    const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
+    if (isHeaderEnough) detour.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
+    else detour.rtpIn.carry(detour.down as Lane, this.#received, offset, offset + length, atMs);
+  }
+
+  #receiveRtp(id: number, bytes: Uint8Array, view: DataView, offset: number, wireLength: number, atMs: number): void {
     const row = this.#rows.ints;
     const at = id * ROW_INTS;
     const counts = this.#counts[row[at + COUNTS] as number] as SeriesCounts;
@@ -246,7 +272,7 @@ class Engine implements MediaEngine, PacketSink {
     }
     const payloadType = (bytes[offset + 1] as number) & 0x7f;
     const isDigit = payloadType === row[at + DTMF_TYPE];
-    const timestamp = this.#view.getInt32(offset + 4);
+    const timestamp = view.getInt32(offset + 4);
     const isOther = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.takesPayloadType(payloadType) !== true;
     if (isOther) {
       const isValid = this.#table.isValid(id);
@@ -254,7 +280,7 @@ class Engine implements MediaEngine, PacketSink {
       // It is numbered with the others, and not missing from them (RFC 3550, A.3).
       if (!isValid) return;
     }
-    const outcome = this.#table.receive(id, this.#view.getUint16(offset + 2), timestamp, atMs, !isDigit && !isOther);
+    const outcome = this.#table.receive(id, view.getUint16(offset + 2), timestamp, atMs, !isDigit && !isOther);
     const wireBytes = wireLength + IP_UDP_BYTES;
     if (outcome === ACCEPTED) {
       counts.packetsReceived += 1;
@@ -283,15 +309,27 @@ class Engine implements MediaEngine, PacketSink {
     return id;
   }
 
-  #receiveRtcp(port: EnginePort, offset: number, length: number, from: number, atMs: number): void {
+  #routeRtcp(port: EnginePort, offset: number, length: number, from: number, atMs: number): void {
     if (length < 8) return port.counts?.reject('rtcp');
-    // A copy: callbacks may see it later.
-    let bytes: Uint8Array = this.#received.slice(offset, offset + length);
-    const sender = this.#view.getUint32(offset + 4);
+    const stream = this.#demux.ofReporter(port.id, from, this.#view.getUint32(offset + 4)) ?? this.#firstReportedOn(port, offset, length);
+    const detour = stream === undefined ? null : this.#detours[stream.id];
+    if (detour?.down) detour.rtcpIn.carry(detour.down, this.#received, offset, offset + length, atMs, from);
+    else this.#receiveRtcp(port, this.#received.slice(offset, offset + length), from, atMs);
+  }
+
+  /** A peer that sends no RTP is known only by whom its receiver report speaks of. */
+  #firstReportedOn(port: EnginePort, offset: number, length: number): DemuxStream | undefined {
+    return length < 12 ? undefined : this.#demux.byOwnSsrc(port.id, this.#view.getUint32(offset + 8));
+  }
+
+  /** `copy`: callbacks may see it later. */
+  #receiveRtcp(port: EnginePort, copy: Uint8Array, from: number, atMs: number): void {
+    let bytes = copy;
+    const sender = new DataView(copy.buffer, copy.byteOffset).getUint32(4);
     const reporter = this.#demux.ofReporter(port.id, from, sender);
     const reporting = reporter === undefined ? undefined : this.#streams[reporter.id];
     if (reporting?.srtpReceiver) {
-      const opened = reporting.srtpReceiver.unprotectRtcp(bytes, 0, length);
+      const opened = reporting.srtpReceiver.unprotectRtcp(bytes, 0, bytes.length);
       if (opened < 0) return reporting.counts.reject('auth');
       bytes = bytes.subarray(0, opened);
     }
@@ -317,6 +355,8 @@ class Engine implements MediaEngine, PacketSink {
     if (this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX) health.taint('media sent late');
     if (this.#skipped > 0) health.taint('media left out: it was more than 200 ms late');
     this.#skipped = 0;
+    const taint = this.#parts.line.takeTaint();
+    if (taint !== null) health.taint(taint);
     const { receiveDrops } = network.counters();
     if (receiveDrops > this.#socketDrops) health.socketDrops(receiveDrops - this.#socketDrops);
     this.#socketDrops = receiveDrops;
@@ -330,6 +370,7 @@ class Engine implements MediaEngine, PacketSink {
     for (const stream of this.#streams) stream?.close();
     this.flush();
     for (const port of this.#ports) port?.close();
+    this.#parts.line.close();
     this.#leaveTurns();
   }
 }

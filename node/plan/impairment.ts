@@ -8,7 +8,7 @@ import { bitrateShape, durationShape, nameShape, shareShape } from './option-sha
 
 /** Of one direction. Shares are from 0 to 1. */
 export interface Conditions {
-  /** Between bursts. */
+  /** Of each packet by itself, beside what bursts take. */
   readonly loss: number;
   /** Means: from the start of one to that of the next, and of one. */
   readonly bursts: { readonly everyMs: number; readonly lengthMs: number; readonly loss: number } | null;
@@ -39,10 +39,16 @@ export interface MixPart extends Impairment {
 export const IMPAIRED_TYPES: readonly string[] = ['rtp', 'sip', 'webrtc'];
 export const NETWORK_TAG = 'network';
 /** Its value for the rest of a group. */
-export const CLEAN_NETWORK = 'clean';
+const CLEAN_NETWORK = 'clean';
+
+/** The parts of a group, with the rest where there is one. */
+export function withCleanRest(mix: readonly MixPart[]): readonly MixPart[] {
+  const share = mix.reduce((rest, part) => rest - part.share, 1);
+  return share < 1e-9 ? mix : [...mix, { name: CLEAN_NETWORK, share, up: null, down: null }];
+}
 
 /** Of a delay, and of a queue: all packets of that time lie in memory. */
-const WAIT_MS_MAX = 5_000;
+export const WAIT_MS_MAX = 5_000;
 const QUEUE_MS = 200;
 /** Each has its own series of every metric of the group. */
 const PARTS_MAX = 8;

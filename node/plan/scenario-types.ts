@@ -8,6 +8,7 @@ import type { NodeLossPolicy } from '../core/messages.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import type { CallOptions, LinkOptions } from './call-shape.ts';
 import type { Timetable } from './fault-types.ts';
+import type { MixPart } from './impairment.ts';
 import type { Spread } from './option-shapes.ts';
 
 /**
@@ -75,6 +76,8 @@ export interface ValidGroup {
   readonly pause: Spread | null;
   readonly constraints: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
+  /** Left out when all its callers have a clean network. */
+  readonly impairment?: readonly MixPart[];
   readonly data: DataTable | null;
   /** First row of `data` that is this group's: groups that share unique data do not share rows. */
   readonly dataRowFirst: number;

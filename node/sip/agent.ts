@@ -95,6 +95,13 @@ export class Agent implements SipAgent, StackAgent {
     this.#identity.calls.add(call);
   }
 
+  cut(): void {
+    const { init, port, calls } = this.#identity;
+    for (const call of [...calls]) call.cut();
+    if (init.localSocket === 'own') port.cut();
+    for (const registration of this.#registrations) if (registration.state() === 'registered') registration.refresh();
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -4,6 +4,7 @@
 // 15.1.2; RFC 6086); its end. How a call comes to stand is outgoing-call.ts and incoming-call.ts. All waiting of a call
 // is one deadline in the stack's wheel: `wakeAtMs` is the earliest of its reasons.
 
+import { CUT } from '../base/network-cause.ts';
 import { parseRetryAfter } from '../wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from '../wire/sip/message.ts';
 import { SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
@@ -133,6 +134,11 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.#refusePeerOffer();
     this.drop();
     listener?.(event, this);
+  }
+
+  /** Only its listener hears of it. */
+  cut(): void {
+    this.finish({ kind: 'ended', by: 'cut', reason: CUT.example, atMs: this.core.clock.nowMs(), responseMs: null });
   }
 
   /** Forgets the call without a word to anybody. */

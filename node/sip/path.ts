@@ -24,6 +24,8 @@ export interface Port {
   /** `host`: an IP literal. */
   readonly pathTo: (transport: SipTransportName, host: string, port: number) => Path;
   readonly connectionCount: () => number;
+  /** Ends its connections; the next message opens another. */
+  readonly cut: () => void;
   readonly close: () => Promise<void>;
 }
 

@@ -6,6 +6,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../base/clock.ts';
+import { CUT } from '../base/network-cause.ts';
 import { Connection } from './connection.ts';
 import type { Path, Port, PortEvents } from './path.ts';
 import type { SipCountKind, SipLimits, SipTls, SipTransportName } from './types.ts';
@@ -178,6 +179,10 @@ export class StreamPool {
         connection.end('half-open');
       } else if (keepAliveMs > 0 && connection.isEstablished && nowMs - connection.activeAtMs >= keepAliveMs / 2) connection.ping();
     }
+  }
+
+  cut(): void {
+    for (const connection of [...this.#all.keys()]) connection.end(CUT.example);
   }
 
   async close(): Promise<void> {

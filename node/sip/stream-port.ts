@@ -44,6 +44,10 @@ export class StreamPort implements Port {
     return this.#streams.connectionCount();
   }
 
+  cut(): void {
+    this.#streams.cut();
+  }
+
   close(): Promise<void> {
     return this.#streams.close();
   }

@@ -153,6 +153,8 @@ export interface SipAgent {
   readonly invite: (init: InviteInit) => OutgoingCall;
   /** OPTIONS, MESSAGE ... outside of a dialog. */
   readonly request: (init: RequestInit) => void;
+  /** Its network was gone for a moment: calls end without a word to the peer, own connections too, and it registers anew. */
+  readonly cut: () => void;
   /**
    * Drops its calls and registration without a word to anybody, closes its own socket. `unregister` and `bye` come
    * first.
@@ -268,7 +270,7 @@ export type CallEvent =
   /** `responseMs`: BYE to its final response, where we sent it; null for the others, and when none came. */
   | {
       readonly kind: 'ended';
-      readonly by: 'local' | 'remote' | 'timeout' | 'session-timer' | 'transport' | 'protocol';
+      readonly by: 'local' | 'remote' | 'timeout' | 'session-timer' | 'transport' | 'protocol' | 'cut';
       readonly reason: string;
       readonly atMs: number;
       readonly responseMs: number | null;

@@ -107,6 +107,10 @@ export class UdpPort implements Port {
     return this.#init.streams.connectionCount();
   }
 
+  cut(): void {
+    this.#init.streams.cut();
+  }
+
   async close(): Promise<void> {
     this.#isOpen = false;
     this.#paths.clear();

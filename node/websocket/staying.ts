@@ -68,6 +68,10 @@ export class Staying implements VisitHost {
     this.#init.onOver(false);
   }
 
+  cut(): void {
+    this.#visit?.cut();
+  }
+
   /** No more messages are owed. To be called when the endpoint's life ends without leave(). */
   leaveAudience(): void {
     if (this.seat !== NO_SEAT) this.#group.audience?.leave(this.seat, this.#group.clock.nowMs());
@@ -94,6 +98,7 @@ export class Staying implements VisitHost {
       this.leaveAudience();
       return onOver(false);
     }
+    context.session?.('lost');
     if (reconnect?.resets === true && this.#visit?.hasOpened) this.#lost = 0;
     if (reconnect === undefined || this.#lost >= reconnect.attempts) return onOver(context.leaving === null);
     const waitMs = reconnectWaitMs(reconnect, this.#lost++, context.rng.float);

@@ -3,6 +3,7 @@
 // nobody asked for are counted with their cause. Whether to come back is the endpoint type's decision.
 
 import type { TimerEntry } from '../base/clock.ts';
+import { CUT } from '../base/network-cause.ts';
 import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
 import type { Place } from '../http/types.ts';
@@ -90,6 +91,13 @@ export class Visit implements ConnectionListener {
     for (const message of compiled.goodbye) this.#session?.say(message);
     connection.close(options.closeCode);
     this.#limitAt(clock.nowMs() + graceMs * CLOSE_SHARE, () => this.#end('left'));
+  }
+
+  cut(): void {
+    if (this.#isOver || this.#connection === null) return;
+    if (!this.hasOpened) return this.onRefused(CUT);
+    this.#fail(CUT.cause, CUT.example);
+    this.#end('lost');
   }
 
   #leftWaiting(connection: Connection): void {

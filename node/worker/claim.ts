@@ -21,6 +21,7 @@ export interface ClaimLoad {
   /** Told to stop before its time: another node may go on with it. */
   readonly isStopping: () => boolean;
   readonly activeCount: () => number;
+  readonly running: () => RunningLife[];
   /** Facts of these meetings have come. */
   readonly meetingsKnown: (meetings: ReadonlySet<number>) => void;
   /**
@@ -124,6 +125,10 @@ class Claim implements ClaimLoad {
 
   activeCount(): number {
     return this.#active.size;
+  }
+
+  running(): RunningLife[] {
+    return [...this.#active.values()];
   }
 
   meetingsKnown(meetings: ReadonlySet<number>): void {

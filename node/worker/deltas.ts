@@ -35,9 +35,11 @@ export function createDeltas({ timers, statistics, health, send, groups, claims,
   let entry: TimerEntry | null = null;
 
   const deliver = (nowMs: number, figures: WorkerHealth): void => {
-    for (const { factory } of groups()) factory.flush?.();
+    const parts = groups().flatMap((group) => group.parts);
+    for (const { factory } of parts) factory.flush?.();
     const { series, errors } = statistics.snapshot();
-    for (const { factory } of groups()) series.push(...(factory.takeSeries?.() ?? []));
+    for (const { factory } of parts) series.push(...(factory.takeSeries?.() ?? []));
+    for (const { sessions } of groups()) series.push(...sessions.takeMeetings());
     const { load, levels } = loadOf(groups(), claims(), takeEnded(), nowMs);
     send({ type: 'delta', series: [...series, ...levels], errors, load, health: figures });
   };

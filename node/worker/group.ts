@@ -1,13 +1,17 @@
 // A group of the scenario in one worker: its prepared endpoint factory, its tagged statistics, and the counts of its
 // lives. Shared by all claims of the group that this worker runs, so that pools and compiled templates exist once.
+// A group with `impairment` is prepared once for each network, so that all that a type measures has that tag.
 
 import { metricsOfBehavior } from '../../scenarios/check-groups.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Admission, EndpointFactory, EndpointType, GeneratorNotes } from '../endpoints/endpoint.ts';
+import { type Impairment, type MixPart, NETWORK_TAG, withCleanRest } from '../plan/impairment.ts';
 import type { ValidGroup } from '../plan/scenario-types.ts';
+import { placesOf } from '../plan/trouble.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import type { Statistics } from '../report/stats.ts';
 import type { Recorder, Tags } from '../report/stats-types.ts';
+import { createSessions, type Sessions } from './sessions.ts';
 
 export interface LevelCounts {
   active: number;
@@ -21,16 +25,25 @@ export interface GroupCounts extends LevelCounts {
   failed: number;
 }
 
+/** The endpoints of a group that are on the same kind of network; mostly all. */
+export interface GroupPart {
+  readonly share: number;
+  readonly impairment: Impairment;
+  readonly tags: Tags;
+  readonly factory: EndpointFactory;
+  readonly joinDuration: ReturnType<Recorder['trend']>;
+  readonly startLateness: ReturnType<Recorder['trend']>;
+}
+
 export interface WorkerGroup {
   readonly name: string;
-  readonly tags: Tags;
   readonly gracefulStopMs: number;
-  readonly factory: EndpointFactory;
+  readonly parts: readonly GroupPart[];
+  readonly partOf: (endpointIndex: number) => GroupPart;
   readonly load: GroupCounts;
   /** Of all groups of the worker together. */
   readonly all: LevelCounts;
-  readonly joinDuration: ReturnType<Recorder['trend']>;
-  readonly startLateness: ReturnType<Recorder['trend']>;
+  readonly sessions: Sessions;
   readonly targetFault: (cause: string, example: string) => void;
   readonly generatorFault: (cause: string, example: string) => void;
 }
@@ -38,6 +51,7 @@ export interface WorkerGroup {
 export interface GroupInit {
   readonly group: ValidGroup;
   readonly type: EndpointType<unknown>;
+  readonly seed: number;
   readonly statistics: Statistics;
   readonly clock: Clock;
   readonly wallNowMs: () => number;
@@ -52,9 +66,45 @@ export interface GroupInit {
 
 /** Rejects when the type cannot be prepared: then the group cannot run here at all. */
 export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
-  const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
-  const tags: Tags = { ...group.tags, group: group.name };
+  const { group, type, statistics } = init;
   statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior }));
+  const parts: GroupPart[] = [];
+  try {
+    for (const part of group.impairment === undefined ? [null] : withCleanRest(group.impairment)) parts.push(await preparePart(init, part));
+  } catch (error) {
+    await closeParts(parts);
+    throw error;
+  }
+  const placeOf = placesOf('mix', init.seed, group.index);
+  return {
+    name: group.name,
+    gracefulStopMs: group.gracefulStopMs,
+    parts,
+    partOf(endpointIndex) {
+      let place = placeOf(endpointIndex);
+      for (const part of parts) {
+        place -= part.share;
+        if (place < 0) return part;
+      }
+      return parts.at(-1) as GroupPart;
+    },
+    load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
+    all: init.all,
+    sessions: createSessions(group.name, statistics.tagged({ ...group.tags, group: group.name })),
+    targetFault: (cause, example) => statistics.error('target', group.name, cause, example),
+    generatorFault(cause, example) {
+      statistics.error('generator', group.name, cause, example);
+      init.onGeneratorFault(cause);
+    },
+  };
+}
+
+export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> =>
+  Promise.allSettled(parts.map(({ factory }) => factory.close()));
+
+async function preparePart(init: GroupInit, part: MixPart | null): Promise<GroupPart> {
+  const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
+  const tags: Tags = { ...group.tags, group: group.name, ...(part && { [NETWORK_TAG]: part.name }) };
   const recorder = statistics.tagged(tags);
   const factory = await type.prepare({
     group: group.name,
@@ -68,18 +118,11 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     scenarioFolder,
   });
   return {
-    name: group.name,
+    share: part?.share ?? 1,
+    impairment: part ?? { up: null, down: null },
     tags,
-    gracefulStopMs: group.gracefulStopMs,
     factory,
-    load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
-    all: init.all,
     joinDuration: recorder.trend(METRIC.joinDuration),
     startLateness: recorder.trend(METRIC.startLateness),
-    targetFault: (cause, example) => statistics.error('target', group.name, cause, example),
-    generatorFault(cause, example) {
-      statistics.error('generator', group.name, cause, example);
-      init.onGeneratorFault(cause);
-    },
   };
 }

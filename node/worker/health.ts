@@ -53,7 +53,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
       const elapsedMs = Math.max(1, nowMs - lastMs);
       last = {
         cpuCores: (cpu.user + cpu.system) / 1000 / elapsedMs,
-        memoryMb: process.memoryUsage.rss() / 1e6,
+        memoryMb: residentMb() ?? last.memoryMb,
         // The monitor reports the time between two of its ticks, of which its own period is no delay.
         loopDelayMsMax: Math.max(tickLateMs, delay.max / 1e6 - RESOLUTION_MS, 0),
         latenessMsP99: percentile(buckets, 0.99),
@@ -84,4 +84,13 @@ function percentile(buckets: Uint32Array, share: number): number {
     if (total > 0 && seen >= total * share) return FIRST_MS * 2 ** (index / 4);
   }
   return 0;
+}
+
+/** Null when no descriptor is left to read it with: just then the delta must go out, which says so. */
+function residentMb(): number | null {
+  try {
+    return process.memoryUsage.rss() / 1e6;
+  } catch {
+    return null;
+  }
 }

@@ -16,7 +16,7 @@ import type { EndpointRegistry } from '../runtime/registry.ts';
 import { type ClaimLoad, createClaimLoad } from './claim.ts';
 import { createDeltas } from './deltas.ts';
 import { createGrant } from './grant.ts';
-import type { WorkerGroup } from './group.ts';
+import { closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
 import { type LifeScope, startLife } from './life.ts';
 import { createMeetingDesk, type MeetingDesk } from './meetings.ts';
@@ -24,6 +24,7 @@ import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restarts.ts';
 import { setUp } from './setup.ts';
 import { createTimers } from './timers.ts';
+import { createTroubles, type Troubles } from './troubles.ts';
 
 export interface WorkerHostInit {
   readonly nowMs: () => number;
@@ -48,6 +49,7 @@ interface Ready {
   readonly scenario: ValidScenario;
   readonly groups: readonly WorkerGroup[];
   readonly desk: MeetingDesk;
+  readonly troubles: Troubles;
 }
 
 export function createWorkerHost(init: WorkerHostInit): WorkerHost {
@@ -119,6 +121,12 @@ class Host implements WorkerHost {
       case 'teardown':
         this.#ready?.desk.teardown(message.id, message.meetings);
         break;
+      case 'trouble':
+        this.#ready?.troubles.add(message.trouble);
+        break;
+      case 'relieve':
+        this.#ready?.troubles.end(message.id);
+        break;
       case 'exit':
         this.close().finally(this.#init.onExit);
         break;
@@ -138,7 +146,7 @@ class Host implements WorkerHost {
     this.#timers.close();
     this.#health.close();
     await this.#ready?.desk.close();
-    await Promise.allSettled((this.#ready?.groups ?? []).map((group) => group.factory.close()));
+    await closeParts((this.#ready?.groups ?? []).flatMap(({ parts }) => parts));
   }
 
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
@@ -159,7 +167,12 @@ class Host implements WorkerHost {
     const { scenario, groups, admitTarget } = result.value;
     const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
     const desk = createMeetingDesk({ scenario, clock: this.#timers, admitTarget, send: this.#init.send, readFile });
-    this.#ready = { scenario, groups, desk };
+    const troubles = createTroubles({
+      clock: this.#timers,
+      groupNames: groups.map(({ name }) => name),
+      running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
+    });
+    this.#ready = { scenario, groups, desk, troubles };
     // What the process did to get up (loading, parsing) is no second of the run.
     this.#health.take(this.#timers.nowMs(), 0);
     this.#deltas.start();
@@ -191,13 +204,14 @@ class Host implements WorkerHost {
     load.begin();
   }
 
-  #scopeOf({ scenario, desk }: Ready, group: WorkerGroup, { t0Ms, shard }: LoadMessage): LifeScope {
+  #scopeOf({ scenario, desk, troubles }: Ready, group: WorkerGroup, { t0Ms, shard }: LoadMessage): LifeScope {
     return {
       group,
       timers: this.#timers,
       share: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
       seed: scenario.seed,
       runStartMs: t0Ms,
+      impairmentsOf: troubles.impairmentsOf,
       valuesOf: (life) => valuesFor(life, scenario, life.meetingIndex < 0 ? null : desk.factsOf(life.meetingIndex)),
     };
   }

@@ -4,10 +4,13 @@
 // never the target's.
 
 import type { TimerEntry } from '../base/clock.ts';
-import { keyedRng, type Rng } from '../base/rng.ts';
-import type { Endpoint, EndpointContext, EndpointShare, LeaveReason } from '../endpoints/endpoint.ts';
+import { hashInts, keyedRng, type Rng } from '../base/rng.ts';
+import type { Endpoint, EndpointContext, EndpointShare, LeaveReason, SessionEvent } from '../endpoints/endpoint.ts';
+import { Mile } from '../media/mile.ts';
+import type { Impairment } from '../plan/impairment.ts';
 import type { EndpointLife } from '../plan/plan-types.ts';
-import type { WorkerGroup } from './group.ts';
+import type { GroupPart, WorkerGroup } from './group.ts';
+import type { SessionState } from './sessions.ts';
 import type { Timers } from './timers.ts';
 
 export interface RunningLife {
@@ -16,6 +19,9 @@ export interface RunningLife {
   readonly leave: (reason: LeaveReason, graceMs: number) => void;
   /** Moves the planned leave. */
   readonly leaveAt: (atMs: number) => void;
+  readonly cut: () => void;
+  /** An impairment has begun or ended for it. */
+  readonly reimpair: () => void;
 }
 
 /** What all lives of a claim have in common, made once for them. */
@@ -25,6 +31,8 @@ export interface LifeScope {
   readonly share: EndpointShare;
   readonly seed: number;
   readonly runStartMs: number;
+  /** Those of faults, now. */
+  readonly impairmentsOf: (life: EndpointLife) => readonly Impairment[];
   readonly valuesOf: (life: EndpointLife) => Readonly<Record<string, string>>;
 }
 
@@ -50,10 +58,12 @@ class Life implements RunningLife, EndpointContext {
   #endpoint: Endpoint | null = null;
   #values: Readonly<Record<string, string>> | null = null;
   #rng: Rng | null = null;
+  #mile: Mile | null = null;
   #controller: AbortController | null = null;
   /** The planned leave, and after that the end of the grace. */
   #stop: TimerEntry;
   #graceMs: number;
+  #session: SessionState = 'none';
   #isJoined = false;
   #hasFailed = false;
   #isGone = false;
@@ -82,6 +92,17 @@ class Life implements RunningLife, EndpointContext {
     this.#rng ??= keyedRng(this.#scope.seed, groupIndex, endpointIndex, lifeIndex);
     return this.#rng;
   }
+  get mile(): Mile {
+    if (this.#mile === null) {
+      const { groupIndex, endpointIndex, lifeIndex } = this.life;
+      this.#mile = new Mile(this.#scope.timers, hashInts(this.#scope.seed, groupIndex, endpointIndex, lifeIndex));
+      this.reimpair();
+    }
+    return this.#mile;
+  }
+  get #part(): GroupPart {
+    return this.#scope.group.partOf(this.endpointIndex);
+  }
   get share(): EndpointShare {
     return this.#scope.share;
   }
@@ -102,11 +123,12 @@ class Life implements RunningLife, EndpointContext {
     return this.#controller.signal;
   }
   get tags(): EndpointContext['tags'] {
-    return this.#scope.group.tags;
+    return this.#part.tags;
   }
   get fail(): EndpointContext['fail'] {
     return (cause, example) => {
       this.#hasFailed = true;
+      this.#scope.group.sessions.hit(this.life.meetingIndex);
       this.#scope.group.targetFault(cause, example);
     };
   }
@@ -120,7 +142,7 @@ class Life implements RunningLife, EndpointContext {
     return () => {
       if (this.#isJoined) return;
       this.#isJoined = true;
-      this.#scope.group.joinDuration.record(this.#scope.timers.nowMs() - this.dueMs);
+      this.#part.joinDuration.record(this.#scope.timers.nowMs() - this.dueMs);
     };
   }
   get thrownOut(): EndpointContext['thrownOut'] {
@@ -130,14 +152,20 @@ class Life implements RunningLife, EndpointContext {
     };
   }
 
+  session(event: SessionEvent): void {
+    const { group, timers } = this.#scope;
+    if (!this.#isGone) this.#session = group.sessions.step(this.#session, event, timers.nowMs());
+  }
+
   start(): void {
     const { group, timers } = this.#scope;
     group.load.started++;
+    group.sessions.attend(this.life.meetingIndex, 1);
     for (const level of [group.load, group.all]) {
       level.active++;
       level.activePeak = Math.max(level.activePeak, level.active);
     }
-    group.startLateness.record(timers.nowMs() - this.dueMs);
+    this.#part.startLateness.record(timers.nowMs() - this.dueMs);
     // A create() or run() that throws at once must look like a run() that rejects: the owner has not taken this life
     // into its books yet.
     this.#live().then(
@@ -148,7 +176,7 @@ class Life implements RunningLife, EndpointContext {
 
   #live(): Promise<void> {
     try {
-      this.#endpoint = this.#scope.group.factory.create(this);
+      this.#endpoint = this.#part.factory.create(this);
       return this.#endpoint.run();
     } catch (error) {
       return Promise.reject(error);
@@ -172,6 +200,18 @@ class Life implements RunningLife, EndpointContext {
     this.#stop = this.#planLeave(atMs);
   }
 
+  cut(): void {
+    if (this.#isGone || this.leaving !== null) return;
+    const mile = this.#mile;
+    if (mile !== null) mile.isCut = true;
+    this.#endpoint?.cut?.();
+    if (mile !== null) mile.isCut = false;
+  }
+
+  reimpair(): void {
+    this.#mile?.set([this.#part.impairment, ...this.#scope.impairmentsOf(this.life)]);
+  }
+
   #planLeave(atMs: number): TimerEntry {
     const { timers, group } = this.#scope;
     return timers.at(atMs, () => this.leave('leave', group.gracefulStopMs));
@@ -193,9 +233,11 @@ class Life implements RunningLife, EndpointContext {
 
   #gone(): void {
     if (this.#isGone) return;
+    this.session('over');
     this.#isGone = true;
     const { group, timers } = this.#scope;
     timers.cancel(this.#stop);
+    group.sessions.attend(this.life.meetingIndex, -1);
     group.load.active--;
     group.all.active--;
     // An endpoint that never got in, or was thrown out, has failed as a whole; single failures on the way are in the error counts.

@@ -11,7 +11,7 @@ import type { GeneratorNotes } from '../endpoints/endpoint.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
 import type { Statistics } from '../report/stats.ts';
 import type { EndpointRegistry } from '../runtime/registry.ts';
-import { type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
+import { closeParts, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
 import type { ToWorker } from './protocol.ts';
 import { createAdmission } from './targets.ts';
 
@@ -48,6 +48,7 @@ export async function setUp(message: Extract<ToWorker, { type: 'setup' }>, parts
         await prepareGroup({
           group,
           type,
+          seed: parsed.value.seed,
           statistics,
           clock,
           wallNowMs,
@@ -60,7 +61,7 @@ export async function setUp(message: Extract<ToWorker, { type: 'setup' }>, parts
         }),
       );
     } catch (error) {
-      await Promise.allSettled(groups.map(({ factory }) => factory.close()));
+      await closeParts(groups.flatMap((prepared) => prepared.parts));
       return fail({ code: 'QUILT_WORKER_PREPARE', message: `group ${group.name} (${group.type}): ${(error as Error).message}` });
     }
   }

@@ -68,6 +68,19 @@ describe('the worker pool', () => {
     expect(bad.events).toMatchObject([{ type: 'prepared', problem: 'no python3' }]);
   });
 
+  it('tells a successor of the impairments that still hold', async () => {
+    const { clock, workers, pool, ready } = lab(1);
+    ready();
+    const atMs = clock.nowMs();
+    for (const [id, forMs] of Object.entries({ over: 100, healed: 9000, lasting: 9000 }))
+      pool.trouble({ id, groups: [], share: 1, what: { up: null, down: null }, seed: 1, atMs, untilMs: atMs + forMs });
+    pool.relieve('healed');
+    workers[0]?.die();
+    await clock.advance(1000);
+    ready();
+    expect(workers[1]?.sent.filter(({ type }) => type === 'trouble')).toMatchObject([{ trouble: { id: 'lasting' } }]);
+  });
+
   it('spreads claims evenly by cost and shares the restart rate', () => {
     const { workers, ready, load, loadsOf } = lab(2);
     ready();

@@ -58,6 +58,11 @@ class Viewer implements Endpoint {
     this.#watching?.leave();
   }
 
+  cut(): void {
+    this.#caller.cut();
+    this.#watching?.cut();
+  }
+
   async run(): Promise<void> {
     const context = this.#context;
     const { joined } = context;

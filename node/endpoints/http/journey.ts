@@ -63,6 +63,10 @@ export class Journey implements Endpoint {
     this.#caller.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * share);
   }
 
+  cut(): void {
+    this.#caller.cut();
+  }
+
   async run(): Promise<void> {
     const { signal, dueMs } = this.#context;
     signal.addEventListener('abort', this, { once: true });

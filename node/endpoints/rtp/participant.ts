@@ -91,6 +91,7 @@ export class RtpParticipant implements Endpoint {
         dtmfPayloadType: null,
         srtp,
         series,
+        mile: this.#context.mile,
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),
       });
       this.#streams.push({ stream, port, isReceiving, received: 0 });

@@ -175,7 +175,12 @@ export class SipPhone implements Signalling<SipLine>, CallRegistration {
   #newMedia(): SdpMedia {
     const { media, options } = this.#group;
     const { rtcpMux: isMuxed, srtp } = options.media;
-    return new SdpMedia({ group: media, ports: this.#ports!, rng: this.#context.rng, isMuxed, isSecure: srtp === 'sdes' });
+    const { rng, mile } = this.#context;
+    return new SdpMedia({ group: media, ports: this.#ports!, rng, mile, isMuxed, isSecure: srtp === 'sdes' });
+  }
+
+  cut(): void {
+    this.#agent?.cut();
   }
 
   close(): void {

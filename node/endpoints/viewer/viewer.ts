@@ -42,6 +42,12 @@ export class Viewer implements Endpoint {
     this.#staying?.leave();
   }
 
+  cut(): void {
+    this.#caller.cut();
+    this.#watching?.cut();
+    this.#staying?.cut();
+  }
+
   async run(): Promise<void> {
     const { before, after, audience } = this.#group;
     const { clock } = audience.init;

@@ -46,6 +46,11 @@ export class Participant implements Endpoint {
     this.#staying?.leave();
   }
 
+  cut(): void {
+    this.#caller?.cut();
+    this.#staying?.cut();
+  }
+
   async #runWithCalls(caller: Caller, cookies: CookieJar): Promise<void> {
     const { before, after, staying } = this.#group;
     const { clock } = staying;

@@ -6,12 +6,14 @@ import { createRng } from '../../../node/base/rng.ts';
 import { createMediaEngine } from '../../../node/media/engine.ts';
 import type { MediaEngine, MediaPort, MediaSeries } from '../../../node/media/engine-types.ts';
 import { createMediaSeries } from '../../../node/media/metrics.ts';
+import { Mile } from '../../../node/media/mile.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../../node/media/packet-script.ts';
 import { profileScript } from '../../../node/media/sources.ts';
 import { createUdpNetwork } from '../../../node/media/udp-network.ts';
 import { createStatistics } from '../../../node/report/stats.ts';
 import { createHealthMeter } from '../../../node/worker/health.ts';
 import type { FromWorker } from '../../../node/worker/protocol.ts';
+import { createTimers } from '../../../node/worker/timers.ts';
 import { type EngineLoadInit, type FromChild, PREFIX } from './engine-load.ts';
 
 const HOST = '127.0.0.1';
@@ -29,6 +31,7 @@ const engine: MediaEngine = createMediaEngine({
   random: rng.float,
   health: { taint: health.taint, socketDrops: health.noteSocketDrops },
 });
+const timers = createTimers({ nowMs: monotonicNowMs, onFired: health.noteLateMs, onFault: (error) => health.taint(String(error)) });
 let nextDeltaMs = monotonicNowMs() + PERIOD_MS;
 let timer: NodeJS.Timeout;
 
@@ -66,7 +69,9 @@ async function open(load: EngineLoadInit): Promise<void> {
   const startMs = monotonicNowMs() + LEAD_MS;
   for (let endpoint = 0; endpoint < load.endpoints; endpoint++) {
     const port = ports[endpoint % ports.length] as MediaPort;
-    for (const { script, series } of kinds) openStream(load, endpoint, port, script, series, startMs);
+    const mile = new Mile(timers, endpoint);
+    if (load.impairment !== undefined) mile.set([load.impairment]);
+    for (const kind of kinds) openStream(load, endpoint, { ...kind, port, mile }, startMs);
   }
   send({ type: 'opened', network: network.kind });
 }
@@ -74,13 +79,14 @@ async function open(load: EngineLoadInit): Promise<void> {
 function openStream(
   load: EngineLoadInit,
   endpoint: number,
-  port: MediaPort,
-  script: PacketScript,
-  series: MediaSeries,
+  { port, script, series, mile }: { port: MediaPort; script: PacketScript; series: MediaSeries; mile: Mile },
   startMs: number,
 ): void {
   const payloadType = script.kind === 'audio' ? 0 : 96;
+  // As people come: in no phase with each other.
+  const startAtMs = startMs + rng.float() * script.cycleMs;
   engine.openStream({
+    mile,
     port,
     remote: {
       host: HOST,
@@ -90,12 +96,12 @@ function openStream(
     },
     ssrc: rng.uint32(),
     firstSequence: rng.below(0x10000),
-    firstTimestamp: rng.uint32(),
+    // The machine's clock, so that a far end on it knows when each packet was due.
+    firstTimestamp: Math.round((startAtMs * script.clockRateHz) / 1000) >>> 0,
     cname: `bench-${endpoint}`,
     script: load.isSending ? script : null,
     sendPayloadType: payloadType,
-    // As people come: in no phase with each other.
-    startAtMs: startMs + rng.float() * script.cycleMs,
+    startAtMs,
     receive: load.isReceiving
       ? {
           payloadTypes: [payloadType],

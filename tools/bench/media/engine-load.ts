@@ -2,6 +2,7 @@
 // what a worker does - one engine, real statistics folded into a delta every second, the worker's own health meter - so
 // that its CPU is what media costs in a worker, signalling left out.
 
+import type { Impairment } from '../../../node/plan/impairment.ts';
 import { type Lab, message, type Program } from './lab.ts';
 
 export type Profile = 'audio-80k' | 'video-150k';
@@ -21,6 +22,8 @@ export interface EngineLoadInit {
   readonly localPort: number | null;
   /** SSRC of endpoint 0's peer, counting up; null: the peer echoes. */
   readonly remoteSsrc: number | null;
+  /** Of every endpoint. */
+  readonly impairment?: Impairment | undefined;
 }
 
 export type FromChild = { readonly type: 'started' } | { readonly type: 'opened'; readonly network: 'mmsg' | 'dgram' };

@@ -1,0 +1,167 @@
+// Where impaired packets wait for their time, all of one network together. A packet is three numbers in a row of a typed
+// array; what they mean its taker knows. Unlike wheel.ts it keeps the order of what is due together, and it hands over
+// socket by socket, so that what was delayed still leaves in batches. It takes no memory and no turns before its first
+// packet. What does not fit is lost, and that is the generator's doing (P8).
+
+import type { PacketNetwork } from './packet-batch.ts';
+import { PacketCells } from './packet-cells.ts';
+
+/** A time in an object that is used again: as an argument it would be a new one on the heap for each packet. */
+export interface Due {
+  readonly dueMs: number;
+}
+
+export interface Taker {
+  /** Takers of the same small number are served together. */
+  readonly batch: number;
+  take(first: number, second: number, third: number, due: Due): void;
+}
+
+/** 40 MB: five seconds of all that a core can send. */
+const PACKETS_MAX = 2 ** 20;
+const SLOTS_PER_MS = 4;
+/** 16 s: more than the longest delay, jitter and queue together. */
+const SLOTS = 2 ** 16;
+const BATCHES = 32;
+/** So far ahead the next packet is looked for. */
+const HORIZON_SLOTS = 20 * SLOTS_PER_MS;
+/** Row 0 is never used. */
+const NONE = 0;
+
+// A row of 32 bytes, as integers and as doubles.
+const NEXT = 0;
+const BATCH = 1;
+const WORDS = 2;
+const INTS = 8;
+const DUE = 3;
+const DOUBLES = 4;
+
+export class DelayLine {
+  /** For takers whose packets are bytes. */
+  readonly cells = new PacketCells();
+  readonly nowMs: () => number;
+  readonly #network: Pick<PacketNetwork, 'joinTurns' | 'wake'>;
+  readonly #takers: (Taker | null)[] = [null];
+  #ints = new Int32Array(0);
+  #doubles = new Float64Array(0);
+  /** The first and the last row of each list: those of the slots, then those of the batches. */
+  #ends = new Int32Array(0);
+  readonly #due = { dueMs: Number.NaN };
+  #free = NONE;
+  #size = 0;
+  /** Slots, not wrapped: the last that was worked off, and the one for which a turn was asked. */
+  #done = 0;
+  #awaited = Number.POSITIVE_INFINITY;
+  #hasOverflowed = false;
+  #leaveTurns: (() => void) | null = null;
+
+  constructor(network: Pick<PacketNetwork, 'joinTurns' | 'wake'>, nowMs: () => number) {
+    this.#network = network;
+    this.nowMs = nowMs;
+  }
+
+  /** False: there is no room. The numbers are of 32 bits. */
+  maybeHold(taker: Taker, first: number, second: number, third: number, { dueMs }: Due): boolean {
+    if (this.#size === PACKETS_MAX - 1) {
+      this.overflow();
+      return false;
+    }
+    if (this.#size++ === 0) this.#begin();
+    const row = this.#free === NONE ? this.#newRow() : this.#free;
+    const ints = this.#ints;
+    const at = row * INTS;
+    this.#free = ints[at + NEXT] as number;
+    this.#takers[row] = taker;
+    ints[at + BATCH] = taker.batch & (BATCHES - 1);
+    ints[at + WORDS] = first;
+    ints[at + WORDS + 1] = second;
+    ints[at + WORDS + 2] = third;
+    this.#doubles[row * DOUBLES + DUE] = dueMs;
+    const slot = Math.min(this.#done + SLOTS, Math.max(this.#done + 1, Math.ceil(dueMs * SLOTS_PER_MS)));
+    this.#append(slot & (SLOTS - 1), row);
+    if (slot < this.#awaited) {
+      this.#awaited = slot;
+      this.#network.wake();
+    }
+    return true;
+  }
+
+  /** A packet was lost for want of room. */
+  overflow(): void {
+    this.#hasOverflowed = true;
+  }
+
+  /** Why not to trust what was measured since the last call; null: no reason. */
+  takeTaint(): string | null {
+    const taint = this.#hasOverflowed ? 'more impaired media than a worker can delay' : null;
+    this.#hasOverflowed = false;
+    return taint;
+  }
+
+  close(): void {
+    this.#leaveTurns?.();
+  }
+
+  #begin(): void {
+    this.#done = Math.floor(this.nowMs() * SLOTS_PER_MS);
+    if (this.#leaveTurns !== null) return;
+    this.#ends = new Int32Array((SLOTS + BATCHES) * 2);
+    this.#leaveTurns = this.#network.joinTurns((nowMs) => this.#advance(nowMs));
+  }
+
+  #advance(nowMs: number): number {
+    if (this.#size === 0) return Number.POSITIVE_INFINITY;
+    const until = Math.floor(nowMs * SLOTS_PER_MS);
+    const last = Math.min(until, this.#done + SLOTS);
+    for (let slot = this.#done + 1; slot <= last; slot++) {
+      for (let row = this.#shift(slot & (SLOTS - 1)); row !== NONE; row = this.#shift(slot & (SLOTS - 1)))
+        this.#append(SLOTS + (this.#ints[row * INTS + BATCH] as number), row);
+    }
+    this.#done = Math.max(this.#done, until);
+    for (let list = SLOTS; list < SLOTS + BATCHES; list++) {
+      for (let row = this.#shift(list); row !== NONE; row = this.#shift(list)) this.#handOver(row);
+    }
+    let next = this.#done + 1;
+    while (next < this.#done + HORIZON_SLOTS && this.#ends[(next & (SLOTS - 1)) * 2] === NONE) next++;
+    this.#awaited = this.#size === 0 ? Number.POSITIVE_INFINITY : next;
+    return this.#awaited / SLOTS_PER_MS;
+  }
+
+  /** The row is free before the taker is called, who may hold an answer. */
+  #handOver(row: number): void {
+    const ints = this.#ints;
+    const at = row * INTS + WORDS;
+    const taker = this.#takers[row] as Taker;
+    this.#takers[row] = null;
+    ints[row * INTS + NEXT] = this.#free;
+    this.#free = row;
+    this.#size--;
+    this.#due.dueMs = this.#doubles[row * DOUBLES + DUE] as number;
+    taker.take(ints[at] as number, ints[at + 1] as number, ints[at + 2] as number, this.#due);
+  }
+
+  #append(list: number, row: number): void {
+    const ends = this.#ends;
+    this.#ints[row * INTS + NEXT] = NONE;
+    if (ends[list * 2] === NONE) ends[list * 2] = row;
+    else this.#ints[(ends[list * 2 + 1] as number) * INTS + NEXT] = row;
+    ends[list * 2 + 1] = row;
+  }
+
+  #shift(list: number): number {
+    const row = this.#ends[list * 2] as number;
+    if (row !== NONE) this.#ends[list * 2] = this.#ints[row * INTS + NEXT] as number;
+    return row;
+  }
+
+  #newRow(): number {
+    const row = this.#takers.push(null) - 1;
+    if (row * INTS >= this.#ints.length) {
+      const grown = new Int32Array(Math.max(256, row * 2) * INTS);
+      grown.set(this.#ints);
+      this.#ints = grown;
+      this.#doubles = new Float64Array(grown.buffer);
+    }
+    return row;
+  }
+}

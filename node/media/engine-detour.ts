@@ -1,0 +1,106 @@
+// The way that the packets of one stream take while its caller's last mile is impaired. They are counted as sent before it
+// and as received behind it, so both ends measure what it does. Plain RTP waits without its payload: what is sent lies in
+// the script, and of what is received only the header is read. All else is copied (mile-way.ts).
+
+import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
+import type { DelayLine, Due, Taker } from './delay-line.ts';
+import type { EnginePort } from './engine-port.ts';
+import { REMOTE, SSRC, type StreamRows } from './engine-rows.ts';
+import type { Lane } from './mile-lane.ts';
+import { type Arrival, Way } from './mile-way.ts';
+import type { PacketSocket, PayloadStore } from './packet-batch.ts';
+import { PacketScratch } from './packet-scratch.ts';
+
+/** The engine behind the last mile. */
+export interface DetourParts {
+  readonly line: DelayLine;
+  readonly rows: StreamRows;
+  readonly rtpArrived: (stream: number, packet: PacketScratch, length: number, atMs: number) => void;
+  readonly rtcpArrived: (port: EnginePort, bytes: Uint8Array, from: number, atMs: number) => void;
+}
+
+export interface DetourInit {
+  readonly id: number;
+  readonly port: EnginePort;
+  /** Null: the stream sends no script. */
+  readonly store: PayloadStore | null;
+  readonly sendRtp: Arrival;
+  readonly sendRtcp: Arrival;
+}
+
+const header = new PacketScratch(RTP_HEADER_BYTES);
+
+export class Detour implements Taker {
+  up: Lane | null = null;
+  down: Lane | null = null;
+  readonly batch: number;
+  readonly #id: number;
+  readonly #parts: DetourParts;
+  readonly #socket: PacketSocket;
+  /** Null when nothing is sent any more. */
+  #store: PayloadStore | null;
+  #isOpen = true;
+  readonly rtpOut: Way;
+  readonly rtcpOut: Way;
+  readonly rtpIn: Way;
+  /** Its note is the sender's NetAddress.index. */
+  readonly rtcpIn: Way;
+
+  constructor({ id, port, store, sendRtp, sendRtcp }: DetourInit, parts: DetourParts) {
+    const { line, rtpArrived, rtcpArrived } = parts;
+    this.batch = port.id;
+    this.#id = id;
+    this.#parts = parts;
+    this.#socket = port.rtpSocket;
+    this.#store = store;
+    this.rtpOut = new Way(line, 'up', port.id, sendRtp);
+    this.rtcpOut = new Way(line, 'up', port.id, sendRtcp);
+    this.rtpIn = new Way(line, 'down', port.id, (packet, length, atMs) => rtpArrived(id, packet, length, atMs));
+    this.rtcpIn = new Way(line, 'down', port.id, ({ bytes }, length, atMs, from) => rtcpArrived(port, bytes.slice(0, length), from, atMs));
+  }
+
+  /** A packet of the script, `length` bytes with its header. */
+  sendStored(markerAndType: number, sequence: number, timestamp: number, payload: number, length: number, atMs: number): void {
+    this.#carry(this.up as Lane, (markerAndType << 16) | (sequence & 0xffff), timestamp, payload, length, atMs);
+  }
+
+  /** A packet of which only the first two words and the length matter. */
+  receiveHeader(firstWord: number, timestamp: number, length: number, atMs: number): void {
+    this.#carry(this.down as Lane, firstWord, timestamp, length, length, atMs);
+  }
+
+  #carry(lane: Lane, firstWord: number, timestamp: number, payloadOrLength: number, length: number, atMs: number): void {
+    for (let copies = lane.pass(atMs, length); copies > 0; copies--) {
+      if (!lane.mustWait) this.take(firstWord, timestamp, payloadOrLength, lane);
+      else this.#parts.line.maybeHold(this, firstWord, timestamp, payloadOrLength, lane);
+    }
+  }
+
+  /** What was received has RTP's version in its first word, which makes it negative; what is sent gets it from the socket. */
+  take(firstWord: number, timestamp: number, payloadOrLength: number, due: Due): void {
+    const id = this.#id;
+    const { rows, rtpArrived } = this.#parts;
+    if (firstWord < 0) {
+      header.view.setInt32(0, firstWord);
+      header.view.setInt32(4, timestamp);
+      if (this.#isOpen) rtpArrived(id, header, payloadOrLength, due.dueMs);
+    } else if (this.#store !== null) {
+      const sequence = firstWord & 0xffff;
+      this.#socket.push(firstWord >> 16, sequence, timestamp, rows.get(id, SSRC), this.#store, payloadOrLength, rows.get(id, REMOTE), id);
+    }
+  }
+
+  /** Nothing may follow a goodbye. */
+  endSending(): void {
+    this.#store = null;
+    this.rtpOut.close();
+    this.rtcpOut.close();
+  }
+
+  /** After `endSending`. The stream's number may be another's from now on. */
+  close(): void {
+    this.#isOpen = false;
+    this.rtpIn.close();
+    this.rtcpIn.close();
+  }
+}

@@ -1,0 +1,62 @@
+// A group's calls and sessions in one worker, counted from what its endpoints tell: who is in, dropped, was refused or
+// came back, and in which meetings something went wrong. What is made of it is report/impact.
+
+import type { SessionEvent } from '../endpoints/endpoint.ts';
+import { meetingRows, SESSION_ROW } from '../report/session-rows.ts';
+import type { Recorder, Series } from '../report/stats-types.ts';
+
+/** Of one life. A number: it dropped at this time, and is not back. */
+export type SessionState = 'none' | 'up' | number;
+
+export interface Sessions {
+  readonly step: (state: SessionState, event: SessionEvent, nowMs: number) => SessionState;
+  /** A life comes to its meeting, or goes. Below zero is no meeting. */
+  readonly attend: (meeting: number, by: 1 | -1) => void;
+  readonly hit: (meeting: number) => void;
+  /** Since the last call. */
+  readonly takeMeetings: () => Series[];
+}
+
+export function createSessions(group: string, recorder: Recorder): Sessions {
+  const up = recorder.gauge(SESSION_ROW.up);
+  const out = recorder.gauge(SESSION_ROW.out);
+  const begun = recorder.counter(SESSION_ROW.begun);
+  const dropped = recorder.counter(SESSION_ROW.dropped);
+  const refused = recorder.counter(SESSION_ROW.refused);
+  const reconnect = recorder.trend(SESSION_ROW.reconnect);
+  const attending = new Map<number, number>();
+  const hit = new Set<number>();
+
+  const move = (from: SessionState, to: SessionState): SessionState => {
+    if (from !== 'none') (from === 'up' ? up : out).add(-1);
+    if (to !== 'none') (to === 'up' ? up : out).add(1);
+    return to;
+  };
+  return {
+    step(state, event, nowMs) {
+      switch (event) {
+        case 'up':
+          if (state === 'none') begun.add(1);
+          else if (state !== 'up') reconnect.record(nowMs - state);
+          return move(state, 'up');
+        case 'lost':
+          (state === 'up' ? dropped : refused).add(1);
+          return state === 'up' ? move(state, nowMs) : state;
+        case 'over':
+          return move(state, 'none');
+      }
+    },
+    attend(meeting, by) {
+      if (meeting >= 0) attending.set(meeting, (attending.get(meeting) ?? 0) + by);
+    },
+    hit(meeting) {
+      if (attending.has(meeting)) hit.add(meeting);
+    },
+    takeMeetings() {
+      const rows = meetingRows(group, attending.keys(), hit);
+      hit.clear();
+      for (const [meeting, lives] of attending) if (lives === 0) attending.delete(meeting);
+      return rows;
+    },
+  };
+}

@@ -1,0 +1,199 @@
+// The callers' last mile without a network: its language, the fate of packets, and what the engine measures behind it.
+
+import { describe, expect, it } from 'vitest';
+import { DelayLine } from '../../node/media/delay-line.ts';
+import { createMediaEngine } from '../../node/media/engine.ts';
+import { Mile } from '../../node/media/mile.ts';
+import { Lane } from '../../node/media/mile-lane.ts';
+import { Way } from '../../node/media/mile-way.ts';
+import type { PacketNetwork } from '../../node/media/packet-batch.ts';
+import { mixShape } from '../../node/plan/impairment.ts';
+import { placesOf } from '../../node/plan/trouble.ts';
+import { tone } from '../support/media-lab.ts';
+import { keepSeries } from '../support/media-series.ts';
+import { createStillNetwork } from '../support/still-network.ts';
+
+const LOST = -1;
+const laneOf = (written: unknown, seed = 1): Lane => new Lane(mixShape.parse(written)[0]!.up!, seed);
+const fatesOf = (lane: Lane, count: number, everyMs = 20): number[] =>
+  Array.from({ length: count }, (_, at) => (lane.pass(at * everyMs, 172) === 0 ? LOST : lane.dueMs));
+const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
+const expectNear = (value: number, asked: number, off = 0.05): void => expect(Math.abs(value / asked - 1), `${value}`).toBeLessThan(off);
+
+describe('the words', () => {
+  it('lets what is written win over the preset, and a direction over both', () => {
+    expect(mixShape.parse({ preset: '3g', bandwidth: '1Mbit', loss: '4%', down: { loss: '0%' } })).toMatchObject([
+      { name: '3g', share: 1, up: { loss: 0.04, rateBps: 1e6, delayMs: 100 }, down: { loss: 0, rateBps: 1e6 } },
+    ]);
+  });
+
+  it.each([
+    [{ share: '5%' }, 'impairs nothing'],
+    [{ delay: '10ms', jitter: '20ms' }, 'needs a delay of at least'],
+    [[{ preset: '3g' }, { preset: '4g', share: '5%' }], 'add up to 105%'],
+    [{ name: 'clean', loss: '1%' }, 'is taken'],
+  ])('refuses %j', (written, words) => expect(mixShape.safeParse(written).error?.message).toContain(words));
+
+  it('meets a share of few endpoints closely, and a fault meets its share of each network', () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const inMix = placesOf('mix', seed, 0);
+      const inFault = placesOf('fault', seed, 0);
+      const onWifi = [...Array(1000).keys()].filter((index) => inMix(index) < 0.05);
+      expect(Math.abs(onWifi.filter((index) => index < 100).length - 5)).toBeLessThanOrEqual(2);
+      expectNear(onWifi.filter((index) => inFault(index) < 0.5).length, 25, 0.3);
+    }
+  });
+});
+
+describe('a lane', () => {
+  it('repeats with its seed', () => {
+    expect(fatesOf(laneOf('bad-wifi'), 500)).toEqual(fatesOf(laneOf('bad-wifi'), 500));
+    expect(fatesOf(laneOf('bad-wifi', 2), 500)).not.toEqual(fatesOf(laneOf('bad-wifi'), 500));
+  });
+
+  it('loses in bursts of the length and frequency asked for, and holds nothing back', () => {
+    const fates = fatesOf(laneOf({ bursts: { every: '1s', length: '200ms' } }), 300_000, 10);
+    expectNear(fates.filter((fate) => fate === LOST).length, 60_000);
+    expectNear(fates.filter((fate, at) => fate === LOST && fates[at - 1] === (at - 1) * 10).length, 3000, 0.08);
+  });
+
+  it('lets its bandwidth through, behind a queue that is bounded', () => {
+    const waitsMs = fatesOf(laneOf({ bandwidth: '40kbit' }), 1000).flatMap((fate, at) => (fate === LOST ? [] : [fate - at * 20]));
+    expectNear(waitsMs.length, 500);
+    expect(Math.max(...waitsMs)).toBe(200 + 40);
+  });
+});
+
+describe('the delay line', () => {
+  it('hands over datagrams of all sizes whole and in order, also after a stall', () => {
+    const network = createStillNetwork();
+    let nowMs = 0;
+    const arrived: string[] = [];
+    const way = new Way(new DelayLine(network, () => nowMs), 'down', 0, (packet, length) =>
+      arrived.push(Buffer.from(packet.head(length)).toString()),
+    );
+    const lane = laneOf({ delay: '50ms', jitter: '50ms' });
+    const sent = Array.from({ length: 2000 }, (_, at) => ''.padEnd((at * 37) % 2000, String(at)));
+    for (const text of sent) {
+      way.carry(lane, new TextEncoder().encode(`x${text}`), 1, text.length + 1, nowMs);
+      nowMs += 0.125;
+      network.pass(nowMs);
+    }
+    network.pass(60_000);
+    expect(arrived).toEqual(sent);
+  });
+
+  it("is bounded, and says that it is the generator's doing", () => {
+    const line = new DelayLine(createStillNetwork(), () => 0);
+    const taker = { batch: 0, take() {} };
+    let held = 0;
+    while (line.maybeHold(taker, 0, 0, 0, { dueMs: 100 })) held++;
+    expect([held, line.takeTaint(), line.takeTaint()]).toEqual([2 ** 20 - 1, expect.stringContaining('impaired'), null]);
+  });
+});
+
+/** One stream against an echo that takes no time. */
+async function echoedCall(isSecure = false) {
+  const still = createStillNetwork();
+  let nowMs = 0;
+  const timers: { atMs: number; callback: () => void }[] = [];
+  const wire: Uint8Array[] = [];
+  const network: PacketNetwork = {
+    ...still,
+    openPackets: async (init) => ({
+      ...(await still.openPackets(init)),
+      send: (bytes) => wire.push(bytes.slice()),
+      push(markerAndType, sequence, timestamp, ssrc) {
+        const packet = Buffer.alloc(172);
+        for (const [at, word] of [(0x80 << 24) | (markerAndType << 16) | (sequence & 0xffff), timestamp, ssrc].entries())
+          packet.writeInt32BE(word | 0, at * 4);
+        wire.push(packet);
+      },
+    }),
+  };
+  const taints: unknown[] = [];
+  const note = (reason: unknown): void => void taints.push(reason);
+  const engine = createMediaEngine({ nowMs: () => nowMs, network, random: () => 0.5, health: { taint: note, socketDrops: note } });
+  const mile = new Mile({ nowMs: () => nowMs, at: (atMs, callback) => timers.push({ atMs, callback }) as never }, 7);
+  const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
+  const series = keepSeries();
+  const digits: string[] = [];
+  const key = { suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: new Uint8Array(30) } as const;
+  const stream = engine.openStream({
+    port,
+    remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: null },
+    ssrc: 0x9000_0001,
+    firstSequence: 65_000,
+    firstTimestamp: 0xffff_0000,
+    cname: 'test',
+    script: tone,
+    sendPayloadType: 0,
+    startAtMs: 20,
+    receive: { payloadTypes: [0], clockRateHz: 8000, codec: 'PCMU', expectedBitsPerSecond: 80_000 },
+    dtmfPayloadType: 101,
+    srtp: isSecure ? { send: key, receive: key } : null,
+    series,
+    mile,
+    onDtmf: (digit) => digits.push(digit),
+  });
+  const pass = (ms: number): void => {
+    for (const untilMs = nowMs + ms; nowMs < untilMs; ) {
+      nowMs += 2;
+      while (timers[0] !== undefined && timers[0].atMs <= nowMs) timers.shift()?.callback();
+      still.pass(nowMs);
+      for (const packet of wire.splice(0)) still.receive(port.rtp.port, packet, still.address('127.0.0.1', 4000), nowMs);
+    }
+    engine.flush();
+  };
+  return { mile, stream, series, taints, digits, wire, pass };
+}
+
+describe('a stream behind a last mile', () => {
+  it.each([
+    ['up', false],
+    ['down', false],
+    ['up', true],
+    ['down', true],
+  ])('measures what is done to it %s (SRTP: %s), and none of it as its own lateness', async (direction, isSecure) => {
+    const { mile, stream, series, taints, digits, pass } = await echoedCall(isSecure);
+    mile.set(mixShape.parse({ [direction]: { loss: '20%', delay: '100ms', jitter: '9ms' } }));
+    pass(100_000);
+    stream.sendDtmf('47');
+    pass(1000);
+    const { lost, packetsExpected, reordered } = stream.totals();
+    expectNear(lost / packetsExpected, 0.2, 0.08);
+    expectNear(mean(series.values.roundTripMs), 100);
+    expectNear(mean(series.values.jitterMs), 6, 0.1);
+    expect(Math.max(...series.values.mos)).toBeLessThan(3.5);
+    expect([reordered, Math.max(...series.values.sendLatenessMs), taints, digits]).toEqual([0, 0, [], ['4', '7']]);
+  });
+
+  it('gets two impairments at once', async () => {
+    const { mile, stream, pass } = await echoedCall();
+    mile.set([...mixShape.parse({ down: { reorder: '5%' } }), ...mixShape.parse({ down: { duplicate: '10%' } })]);
+    pass(100_000);
+    expectNear(stream.totals().reordered, 250, 0.2);
+    expectNear(stream.totals().duplicates, 500, 0.1);
+  });
+
+  it('heals without loss or disorder', async () => {
+    const { mile, stream, pass } = await echoedCall();
+    mile.set(mixShape.parse({ delay: '1s' }));
+    pass(3000);
+    mile.set([]);
+    pass(2000);
+    expect(stream.totals()).toMatchObject({ packetsSent: 250, packetsReceived: 250, reordered: 0 });
+    expect([mile.up, mile.down]).toEqual([null, null]);
+  });
+
+  it.each([false, true])('says goodbye unless it is cut (%s), and nothing arrives afterwards', async (isCut) => {
+    const { mile, stream, series, wire, pass } = await echoedCall();
+    mile.set(mixShape.parse({ delay: '100ms' }));
+    pass(1000);
+    mile.isCut = isCut;
+    const { packetsReceived } = stream.close();
+    expect(wire.splice(0)).toHaveLength(isCut ? 0 : 1);
+    pass(1000);
+    expect([series.sums.packetsReceived, series.rejections.size]).toEqual([packetsReceived, 0]);
+  });
+});
