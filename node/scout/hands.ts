@@ -32,8 +32,10 @@ interface Allowed {
 interface Job {
   readonly task: Task;
   readonly tag: string;
-  /** The ends of the faults that are to be over when this one begins. */
-  readonly earlier: readonly Promise<void>[];
+  /** The faults that are to be over when this one begins, with their ends. */
+  readonly earlier: ReadonlyMap<Job, Promise<void>>;
+  /** Once it is in the journal, or never will be. */
+  readonly written: PromiseWithResolvers<void>;
   leash: Leash | null;
   isApplied: boolean;
   calledOff: string | null;
@@ -80,13 +82,14 @@ class ScoutHands implements Hands {
 
   carryOut(task: Task, tell: Tell): void {
     const isEarlier = ({ atMs, fault }: Task): boolean => atMs + fault.forMs <= task.atMs + SAME_MOMENT_MS;
-    const earlier = [...this.#jobs].filter(([other]) => isEarlier(other.task)).map(([, end]) => end);
+    const earlier = new Map([...this.#jobs].filter(([other]) => isEarlier(other.task)));
     const calledOff = this.#jobs.size < JOBS_MAX ? this.#closed : `this scout has ${JOBS_MAX} faults in hand already`;
-    const job: Job = { task, tag: newTag('quilt'), earlier, leash: null, isApplied: false, calledOff };
+    const job: Job = { task, tag: newTag('quilt'), earlier, written: Promise.withResolvers(), leash: null, isApplied: false, calledOff };
     const end = this.#follow(job, tell)
       .catch(async (error) => ({ ending: await this.#salvage(job, messageOf(error)), atMs: this.#init.machine.clock.nowMs() }))
       .then(({ ending, atMs }) => {
         this.#jobs.delete(job);
+        job.written.resolve();
         tell(ending, atMs);
       });
     this.#jobs.set(job, end);
@@ -164,11 +167,7 @@ class ScoutHands implements Hands {
         continue;
       }
       try {
-        changes = await this.#writeDown(job, allowed, leash).catch(async (error) => {
-          if (job.earlier.length === 0) throw error;
-          await Promise.all(job.earlier);
-          return this.#writeDown(job, allowed, leash);
-        });
+        changes = await this.#writeInOrder(job, allowed, leash);
         leash.send({ turn: { changes, ...times.next().value } });
       } catch (error) {
         leash.send({ heal: messageOf(error) });
@@ -186,6 +185,20 @@ class ScoutHands implements Hands {
     if (other !== null) journal.remove(this.#claimTag);
     refuseFor(other);
     this.#hasClaim = true;
+  }
+
+  /** What an earlier fault stands in the way of is tried again when that is healed, and so comes a little late. */
+  async #writeInOrder(job: Job, allowed: Allowed, leash: Leash): Promise<readonly Change[]> {
+    await Promise.all([...job.earlier.keys()].map(({ written }) => written.promise));
+    try {
+      return await this.#writeDown(job, allowed, leash);
+    } catch (error) {
+      if (job.earlier.size === 0) throw error;
+      await Promise.all(job.earlier.values());
+      return await this.#writeDown(job, allowed, leash);
+    } finally {
+      job.written.resolve();
+    }
   }
 
   async #writeDown({ task, tag }: Job, allowed: Allowed, { watchdog }: Leash): Promise<readonly Change[]> {

@@ -20,6 +20,8 @@ export interface Leftover {
 
 /** Longer than three undos that hang. A watchdog that needs more hangs itself. */
 export const HEALING_MS_MAX = 120_000;
+/** While the kernel loads a program, its mark cannot be read. */
+const SECOND_LOOK_MS = 100;
 const TOUCHED_MAX = 16;
 
 export function touchedBy(changes: readonly Change[]): string[] {
@@ -27,12 +29,15 @@ export function touchedBy(changes: readonly Change[]): string[] {
   return all.length <= TOUCHED_MAX ? all : [...all.slice(0, TOUCHED_MAX - 1), `and ${all.length - TOUCHED_MAX + 1} more`];
 }
 
-/** `orphans`: only what nobody answers for, and what can be reached from here. */
+/** `orphans`: only what has lost its watchdog or its scout, and can be reached from here. */
 export async function healLeftovers(journal: Journal, machine: Machine, which: 'orphans' | 'all'): Promise<Result<Leftover[]>> {
   try {
     const pages = journal.pages();
     for (const { kind, keeper, path } of pages) if (kind !== 'fault' && keeper === null) rmSync(path, { force: true });
-    const isOrphan = ({ keeper, entry }: Page): boolean => keeper === null && (entry === null || otherNetworkOf(entry) === null);
+    const hasScout = ({ network }: Entry): boolean =>
+      pages.some(({ kind, keeper, entry }) => kind === 'claim' && keeper !== null && entry?.network === network);
+    const isOrphan = ({ keeper, entry }: Page): boolean =>
+      entry === null ? keeper === null : (keeper === null || !hasScout(entry)) && otherNetworkOf(entry) === null;
     const healing = pages
       .filter((page) => page.kind === 'fault' && (which === 'all' || isOrphan(page)))
       .map(async ({ tag, keeper, entry }): Promise<Leftover> => {
@@ -80,17 +85,21 @@ async function maybeHeal(journal: Journal, page: Page, machine: Machine): Promis
       commands: [`${words('nsenter', `--net=${network}`)} ${healCommand(journal)}`],
     };
   if (!journal.maybeTake(page)) return null;
-  const outcome = await undoAll(whatMayBeLeft(journal, tag, entry), machine);
+  const outcome = await undoWhatIsLeft(journal, tag, entry, machine);
   if (outcome.is === 'healed') journal.remove(tag);
   else journal.leave(tag);
   return outcome;
 }
 
-function whatMayBeLeft(journal: Journal, tag: string, entry: Entry): Change[] {
-  if (entry.bootId !== bootId()) return entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
-  // Last, so undone first: a program that has outlived the watchdog would make its change after the undo.
+async function undoWhatIsLeft(journal: Journal, tag: string, entry: Entry, machine: Machine): Promise<Healing> {
+  const lasting = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
+  if (entry.bootId !== bootId()) return undoAll(lasting, machine);
+  // A program that has outlived the watchdog would make its change after the undo.
   const inFlight: Change = { what: 'programs of the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
-  return journal.hasBegun(tag) ? [...entry.changes, inFlight] : [inFlight];
+  const first = await undoAll([inFlight], machine);
+  if (!journal.hasBegun(tag)) return first;
+  await machine.clock.until(machine.clock.nowMs() + SECOND_LOOK_MS);
+  return undoAll([...entry.changes, inFlight], machine);
 }
 
 /** The way into the entry's network namespace, when that is not ours and still there: from here its rules would seem gone. */

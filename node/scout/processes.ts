@@ -73,7 +73,7 @@ export const allPids = (): number[] => (process.platform === 'linux' ? readdirSy
 /** Oldest first. Reads one file for each process of the host: who asks often keeps the answer while it `isRunning`. */
 export function findProcesses(finder: Finder): FoundProcess[] {
   return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile))
-    .filter((pid) => pid !== process.pid && textOf(`/proc/${pid}/cmdline`) !== '' && !variableOf(pid, MARK))
+    .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, MARK))
     .map(processOf)
     .filter(({ startTicks }) => startTicks !== '')
     .sort((one, other) => Number(one.startTicks) - Number(other.startTicks));

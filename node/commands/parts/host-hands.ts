@@ -29,7 +29,7 @@ export const openHostHands = (file: ScoutFile, folder = journalFolder()): Hands 
 export const healHost = (folder = journalFolder()): Promise<Result<Leftover[]>> =>
   healLeftovers(new Journal(resolve(folder)), thisMachine(), 'all');
 
-/** Only what has lost its watchdog. */
+/** Only what has lost its watchdog or its scout. */
 export const healHostLeftovers = (folder = journalFolder()): Promise<Result<Leftover[]>> =>
   healLeftovers(new Journal(resolve(folder)), thisMachine(), 'orphans');
 

@@ -1,0 +1,218 @@
+// Nothing stays broken: each way in which a fault ends, with real watchdogs, on processes and files of the test's own.
+
+import { type ChildProcess, execSync, spawn } from 'node:child_process';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { healHost, healHostLeftovers } from '../../node/commands/parts/host-hands.ts';
+import { thisMachine } from '../../node/commands/parts/this-machine.ts';
+import type { Change } from '../../node/faults/fault.ts';
+import type { Hands } from '../../node/goblin/types.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
+import { openHands } from '../../node/scout/hands.ts';
+import { bootId, Journal } from '../../node/scout/journal.ts';
+import { startWatchdog } from '../../node/scout/leash.ts';
+import { type FoundProcess, findProcesses, isRunning, isStopped, maybeSignal, processOf, textOf } from '../../node/scout/processes.ts';
+import { faultOf, LONG_MS, play, SURROUNDINGS, scoutFileOf } from '../support/fault-lab.ts';
+import { until } from '../support/until.ts';
+
+describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
+  const root = mkdtempSync(join(tmpdir(), 'quilt-watchdog-'));
+  const machine = { ...thisMachine(), watchdogPath: join(root, 'watchdog.mjs') };
+  const PAUSE = faultOf('pause', 'mixer');
+  const ENDED = { pid: process.pid, startTicks: '1' };
+  let folder: string;
+  let journal: Journal;
+  let child: ChildProcess;
+  let mixer: FoundProcess;
+  let hands: Hands;
+  const at = (name: string): string => join(folder, name);
+  const sh = (script: string): string[] => ['sh', '-c', `cd "$0"; ${script}`, folder];
+  const faults = () => journal.pages().filter(({ kind }) => kind === 'fault');
+  const signalWatchdog = (signal: NodeJS.Signals) => maybeSignal(faults()[0]!.keeper!, signal);
+  const removal = (name: string): Change => ({
+    what: name,
+    make: [{ run: ['touch', at(name)] }],
+    undo: [{ remove: at(name) }],
+    isGone: { noFile: at(name) },
+  });
+
+  function open(): Hands {
+    const commands = {
+      copy: { run: sh('cat journal/quilt*.json > copy'), undo: ['true'] },
+      slow: { run: sh('echo $$ > maker; exec sleep 200'), undo: sh('cat /proc/$(cat maker)/cmdline > seen; true') },
+      half: { run: sh('touch half; echo no luck >&2; exit 3'), undo: sh('rm half') },
+      stubborn: { run: sh('touch broken'), undo: sh('test -e key && rm broken'), healed: sh('test ! -e broken') },
+      misspelt: { run: ['true'], undo: [at('none')] },
+    };
+    const processes = { mixer: { pidFile: at('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
+    const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, atOnce: 2 } });
+    return openHands({ file, journal, machine, loadTypes: loadFaultTypes });
+  }
+
+  // From the sources, each start would cost five times as much.
+  beforeAll(
+    () =>
+      void buildSync({
+        entryPoints: [thisMachine().watchdogPath],
+        outfile: machine.watchdogPath,
+        bundle: true,
+        platform: 'node',
+        format: 'esm',
+      }),
+  );
+  beforeEach(async () => {
+    folder = mkdtempSync(join(root, 'host-'));
+    journal = new Journal(at('journal'));
+    child = spawn('sleep', ['200']);
+    mixer = processOf(child.pid!);
+    writeFileSync(at('pid'), String(mixer.pid));
+    hands = open();
+    await until('it runs', () => findProcesses({ pidFile: at('pid') }).length > 0);
+  });
+  afterEach(async () => {
+    await hands.close();
+    for (const each of [mixer, ...findProcesses({ pidFile: at('pid') })]) maybeSignal(each, 'SIGKILL');
+  });
+  afterAll(() => rmSync(root, { recursive: true }));
+
+  it('is on disk with its undo before it is made, and ends with its time', async () => {
+    expect(await play(hands, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
+    expect(JSON.parse(textOf(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
+    await hands.close();
+    expect(readdirSync(journal.folder)).toEqual([]);
+  });
+
+  it.each<[string, () => unknown, string]>([
+    ['the lease lapses', () => hands.renew(monotonicNowMs() + 20), 'lease'],
+    ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died'],
+    ['the scout ends while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && hands.close(), 'scout ends'],
+    ['a person heals the host', () => healHost(journal.folder), 'SIGTERM'],
+  ])('is healed when %s', async (_, happen, why) => {
+    const { first, last } = play(hands, PAUSE);
+    expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
+    await until('it stands still', () => isStopped(mixer));
+    const watchdog = faults()[0]!.keeper!;
+    expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
+    await happen();
+    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(why) });
+    expect([isStopped(mixer), isRunning(watchdog), faults()]).toEqual([false, false, []]);
+  });
+
+  it("is healed when the scout's pipe closes, as at kill -9", async () => {
+    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
+    const leash = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, machine);
+    leash.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
+    leash.send({ turn: { changes: [removal('made')], atMs: 0, forMs: LONG_MS, isLast: true } });
+    const seen: boolean[] = [];
+    for await (const { is } of leash.words) if (is === 'made' && seen.push(existsSync(at('made')))) break;
+    expect([...seen, existsSync(at('made'))]).toEqual([true, false]);
+  });
+
+  it('has a watchdog that ends by itself', async () => {
+    const { words } = await startWatchdog('quilt_1', journal.folder, 0, machine);
+    let last: unknown;
+    for await (const word of words) last = word;
+    expect(last).toMatchObject({ ending: { why: expect.stringContaining('time to live') } });
+  });
+
+  it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is being made, at a %s of the watchdog', async (signal) => {
+    const { last } = play(hands, faultOf('command', 'slow'));
+    await until('it is being made', () => textOf(at('maker')) !== '');
+    signalWatchdog(signal);
+    expect((await last).is).toBe('refused');
+    expect([existsSync(at('seen')), textOf(at('seen'))]).toEqual([true, '']);
+  });
+
+  it('is not undone when it has not begun', async () => {
+    const { last } = play(hands, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
+    await until('it is written down', () => faults().length > 0);
+    signalWatchdog('SIGKILL');
+    expect([(await last).is, isRunning(mixer)]).toEqual(['refused', true]);
+  });
+
+  it('is taken back when it fails halfway, and not begun without its undo', async () => {
+    expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh ended with 3: no luck' });
+    expect(existsSync(at('half'))).toBe(false);
+    expect(await hands.refusal(faultOf('command', 'misspelt'), SURROUNDINGS)).toContain('there is no program');
+  });
+
+  it('is stuck with commands that work, and stays in the journal until it is gone', async () => {
+    const stuck = await play(hands, faultOf('command', 'stubborn', 1)).last;
+    await hands.close();
+    expect(await open().refusal(PAUSE, { ...SURROUNDINGS, runId: 'second' })).toContain('quilt-swarm heal');
+    writeFileSync(at('key'), '');
+    execSync(stuck.is === 'stuck' ? stuck.commands.join('\n') : 'false');
+    expect(existsSync(at('broken'))).toBe(false);
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ name: 'command', outcome: { is: 'healed' } }] });
+    expect(readdirSync(journal.folder)).toEqual([]);
+  });
+
+  it('has its thing alone, and its run has the host until the scout ends', async () => {
+    const second = () => open().refusal(PAUSE, { ...SURROUNDINGS, runId: 'second' });
+    const copy = play(hands, faultOf('command', 'copy'));
+    await copy.first;
+    expect(await play(hands, faultOf('command', 'copy')).last).toEqual({
+      is: 'refused',
+      why: expect.stringContaining('has the command copy'),
+    });
+    const pause = play(hands, PAUSE);
+    await pause.first;
+    expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: expect.stringContaining('allow.atOnce') });
+    await Promise.all([copy.heal(), pause.heal()]);
+    expect(await second()).toContain('run first plays faults on this host');
+    await hands.close();
+    expect(await second()).toBeNull();
+  });
+
+  it('may follow another on the same thing without a gap', async () => {
+    const atMs = monotonicNowMs();
+    const plays = [atMs, atMs + 200].map((each) => play(hands, faultOf('pause', 'mixer', 200), each).last);
+    expect(await Promise.all(plays)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
+  });
+
+  it('comes in turns, each with the processes of its moment', async () => {
+    expect(await play(hands, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
+      is: 'healed',
+    });
+    expect([textOf(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
+  });
+
+  it('spares a process that has only the number of the one that was paused', async () => {
+    child.kill('SIGSTOP');
+    await until('it stands still', () => isStopped(mixer));
+    const former = { ...mixer, startTicks: '1' };
+    const change: Change = {
+      what: '',
+      make: [],
+      undo: [{ signal: 'SIGCONT', to: [former] }],
+      isGone: { notStopped: former },
+      isAlwaysUndone: true,
+    };
+    journal.write('quilt_1', former, { runId: '', name: '', changes: [change] });
+    journal.setBegun('quilt_1', true);
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'healed' } }] });
+    expect(isStopped(mixer)).toBe(true);
+  });
+
+  it('is cleared after a reboot as far as it outlives one', async () => {
+    for (const name of ['lasting', 'foreign']) writeFileSync(at(name), '');
+    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [{ ...removal('lasting'), outlivesBoot: true }, removal('foreign')] });
+    const { path } = faults()[0]!;
+    writeFileSync(path, textOf(path).replace(bootId(), 'an earlier boot'));
+    await healHostLeftovers(journal.folder);
+    expect([existsSync(at('lasting')), existsSync(at('foreign')), faults()]).toEqual([false, true, []]);
+  });
+
+  it('is not taken from a journal that others can write', async () => {
+    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
+    chmodSync(faults()[0]!.path, 0o666);
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
+    chmodSync(journal.folder, 0o777);
+    expect(await healHost(journal.folder)).toMatchObject({ problems: [{ code: 'QUILT_JOURNAL' }] });
+    expect(await play(hands, PAUSE).last).toEqual({ is: 'refused', why: expect.stringContaining('only this user') });
+  });
+});

@@ -1,0 +1,130 @@
+// scout.yaml: how it is read, what it allows, and how its names lead to processes and cgroups.
+
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { lookAtHost } from '../../node/commands/parts/host-hands.ts';
+import type { Reach } from '../../node/faults/fault.ts';
+import { faultType as pause } from '../../node/faults/pause.ts';
+import { throttlesOf } from '../../node/faults/slow-disk.ts';
+import { ONLY_WATCHING, parseScoutFile, readScoutFile } from '../../node/scout/allow-file.ts';
+import { refusalOf } from '../../node/scout/allowance.ts';
+import { cgroupIn } from '../../node/scout/cgroups.ts';
+import { findProcesses } from '../../node/scout/processes.ts';
+import { realFolderOf, victimOf } from '../../node/scout/victims.ts';
+import { faultOf, SURROUNDINGS, scoutFileOf } from '../support/fault-lab.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'quilt-scout-file-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function saved(name: string, content: string | Buffer): string {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+}
+
+describe('reading', () => {
+  it("takes the manual's example, also as Windows saves it", () => {
+    const manual = readFileSync(new URL('../../node/faults/README.md', import.meta.url), 'utf8');
+    const text = /^# scout\.yaml\n[^`]*/m.exec(manual)?.[0] ?? '';
+    const read = readScoutFile(saved('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
+    expect(read).toMatchObject({ value: { allow: { atOnce: 2, longest: 120_000 } } });
+    expect(read).toEqual(parseScoutFile(text, 'scout.yaml'));
+  });
+
+  it.each(['', 'allow:\n  # faults: all\n'])('allows nothing with %j', (text) => {
+    expect(parseScoutFile(text, 'scout.yaml')).toEqual({ ok: true, value: ONLY_WATCHING });
+  });
+
+  it.each([
+    ['allow: { longst: 1m }', /did you mean longest/],
+    ['allow: { faults: [paus] }', /did you mean pause/],
+    ['allow: { processes: [mixer] }', /not named under processes/],
+    ['allow: { ports: [70000] }', /1 to 65535/],
+    ['allow: { peers: [10.0.0.0/33] }', /a network such as/],
+    ['allow: { commands: { a: { run: [x] } } }', /undo/],
+    ['processes: { a: { comm: a, unit: a } }', /exactly one/],
+    ['processes: { a: { cgroup: / } }', /not the root/],
+    ['processes: { a: { unit: "*" } }', /one unit/],
+  ])('refuses %s', (text, said) => {
+    const read = parseScoutFile(`\n${text}`, 'scout.yaml', ['pause']);
+    expect(read).toMatchObject({ problems: [{ line: 2 }] });
+    expect(JSON.stringify(read)).toMatch(said);
+  });
+});
+
+describe('allowing', () => {
+  const file = scoutFileOf({
+    processes: { mixer: { comm: 'mixer' }, sshd: { comm: 'sshd' } },
+    allow: {
+      faults: ['pause'],
+      processes: ['mixer'],
+      ports: ['10-20'],
+      peers: ['10.1.0.0/16', 'db.example', { zone: 'b' }],
+      paths: ['/srv/a'],
+    },
+  });
+  const refusal = (reach: Reach, forMs?: number) => refusalOf(file, faultOf('pause', 'mixer', forMs), { ...pause, reach: () => reach });
+
+  it('takes what lies within, as long as the file says', () => {
+    const peers = ['10.1.2.0/24', '10.1.0.1', 'DB.example', { zone: 'b', role: 'media' }];
+    expect(refusal({ processes: ['mixer'], ports: [10, 20], peers, paths: ['/srv/a', '/srv/a/b/'] })).toBeNull();
+    expect(refusal({}, 300_001)).toContain('allow.longest');
+  });
+
+  it.each<Reach>([
+    { processes: ['sshd'] },
+    { processes: ['constructor'] },
+    { ports: [10, 21] },
+    { ports: 'all' },
+    { peers: 'all' },
+    { peers: ['10.1.0.0/8'] },
+    { peers: ['::/16'] },
+    { peers: [{ role: 'media' }] },
+    { paths: ['/srv/ab'] },
+    { paths: ['/srv/a/../b'] },
+    { commands: ['toString'] },
+  ])('denies %j', (reach) => {
+    expect(refusal(reach)).toContain(`allow.${Object.keys(reach)[0]}`);
+  });
+});
+
+describe.skipIf(process.platform !== 'linux')('victims', () => {
+  const contextOf = (written: unknown) => ({ ...SURROUNDINGS, host: lookAtHost(), file: scoutFileOf(written), tag: '', forMs: 0, seed: 0 });
+
+  it('are never the scout or what started it', () => {
+    for (const pid of [1, process.ppid, process.pid])
+      expect(victimOf('a', contextOf({ processes: { a: { pidFile: saved('pid', `${pid}\n`) } } })).ok).toBe(false);
+  });
+
+  it('are not taken from a pid file that is older than they are', () => {
+    const pidFile = saved('pid', `${process.ppid}\n`);
+    expect(findProcesses({ pidFile })).toHaveLength(1);
+    utimesSync(pidFile, 1, 1);
+    expect(findProcesses({ pidFile })).toEqual([]);
+  });
+
+  it('are not behind a link that leads out of the allowed paths', () => {
+    symlinkSync('..', join(folder, 'out'));
+    const context = contextOf({ allow: { paths: [folder] } });
+    expect([folder, join(folder, 'out')].map((path) => realFolderOf(path, context).ok)).toEqual([true, false]);
+  });
+});
+
+describe('cgroups', () => {
+  it('are found in either version, and in the part that a container sees', () => {
+    const mounts = '30 24 0:26 / /cg/two rw shared:4 - cgroup2 cgroup2 rw\n31 24 0:27 /box /cg/cpu rw - cgroup cgroup rw,cpu,cpuacct\n';
+    expect(cgroupIn('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'cpu')).toEqual({ version: 1, path: '/box/a', folder: '/cg/cpu/a' });
+    expect(cgroupIn('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'memory')).toEqual({ version: 2, path: '/b', folder: '/cg/two/b' });
+    expect(cgroupIn('3:cpu,cpuacct:/other\n', mounts, 'cpu')).toBeNull();
+    expect(cgroupIn('0::/../other\n', mounts, 'cpu')).toBeNull();
+  });
+
+  it('of version 2 keep a lower limit on a disk, and get theirs back', () => {
+    const before = '8:0 rbps=500 wbps=max riops=9000 wiops=max';
+    saved('io.max', `18:0 rbps=1 wbps=1 riops=1 wiops=1\n${before}\n`);
+    expect(throttlesOf({ version: 2, path: '/a', folder }, '8:0', 1000)).toMatchObject([
+      { make: [{ text: '8:0 rbps=500 wbps=1000 riops=9000 wiops=max' }], undo: [{ text: before }] },
+    ]);
+  });
+});
