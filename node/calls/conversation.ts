@@ -141,11 +141,16 @@ export class Conversation<C extends Call> implements CallListener {
     const { media } = this.#call;
     const { options, pin } = this.#group.behavior;
     media.start(atMs, () => {
-      if (options.joinedWhen === 'media') this.#context.joined();
+      if (options.joinedWhen === 'media') this.#join();
     });
-    if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#context.joined();
+    if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
     if (pin === null || this.#isPinPressed) this.#act();
     else this.#after(pin.afterMs, () => this.#press(pin.digits));
+  }
+
+  #join(): void {
+    this.#context.joined();
+    if (this.#end === null) this.#context.session?.('up');
   }
 
   useless(cause: string, detail: string): void {
@@ -290,6 +295,7 @@ export class Conversation<C extends Call> implements CallListener {
   #fail(cause: string, detail: string, { side, retryAfterMs }: Pick<CallFailure, 'side' | 'retryAfterMs'> = OF_THE_CALL): void {
     if (this.#end !== null) return;
     this.#end = { kind: 'failed', retryAfterMs };
+    this.#context.session?.(side === 'target' ? 'lost' : 'over');
     tell({ cause, detail, side }, this.#group.series, this.#context);
   }
 
@@ -314,6 +320,8 @@ export class Conversation<C extends Call> implements CallListener {
     // Who leaves while it rings does not know how the call would have gone.
     if (end.kind !== 'failed' && isUnanswered) series.unanswered.add(1);
     else series.callFailed[this.#call.direction].add(end.kind === 'failed');
+    // Who was called does not call back.
+    if (end.kind !== 'failed' || this.#call.direction === 'in') this.#context.session?.('over');
     this.#onEnd(end);
   }
 

@@ -3,6 +3,7 @@
 
 import { ok } from '../base/errors.ts';
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../report/compare-judge.ts';
+import { stuckOf } from '../report/impact/words.ts';
 import type { Summary, ThresholdResult } from '../report/summary-types.ts';
 import { formatMeasured, formatValue } from '../report/units.ts';
 import type { OutputType } from './output.ts';
@@ -41,16 +42,19 @@ function suiteText(suite: string, cases: readonly Case[], seconds: number): stri
   ].join('\n');
 }
 
-const failureOf = ({ state, observed, limit, unit }: ThresholdResult): string | null =>
-  state === 'pass' ? null : observed === null ? 'no samples' : `measured ${formatMeasured(observed, limit, unit)}`;
+const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: ThresholdResult): string | null =>
+  state === 'pass' ? null : observed === null ? why : `measured ${formatMeasured(observed, limit, unit)}`;
 
-export function junitText({ run, verdict, thresholds }: Summary): string {
+export function junitText(summary: Summary): string {
+  const { run, verdict, thresholds, faults } = summary;
   const seconds = run.durationMs / 1000;
   const judged = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
   const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
-  const isExplained = verdict.exit === 'thresholdFailed' && judged.some(({ failure }) => failure !== null);
+  const stuck = stuckOf(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
+  // Faults fail a run in ways that no threshold tells.
+  const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && judged.some(({ failure }) => failure !== null);
   const whole = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
-  return suiteText(run.scenario, [whole, ...judged], seconds);
+  return suiteText(run.scenario, [...stuck, whole, ...judged], seconds);
 }
 
 function budgetCase(result: BudgetResult): Case {

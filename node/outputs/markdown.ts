@@ -5,6 +5,17 @@ import { clean } from '../base/clean-text.ts';
 import { EXIT, ok } from '../base/errors.ts';
 import { type BudgetVerdict, budgetChange, budgetSentence } from '../report/compare-judge.ts';
 import { firstReason } from '../report/first-reason.ts';
+import {
+  HOST_TITLES,
+  hostRows,
+  IMPACT_TITLES,
+  impactCells,
+  playDetails,
+  playName,
+  playText,
+  searchText,
+  stuckOf,
+} from '../report/impact/words.ts';
 import type { RequestSummary, Summary } from '../report/summary-types.ts';
 import { formatCount, formatDuration, formatMeasured, formatMs, formatRate, formatValue } from '../report/units.ts';
 import type { OutputType } from './output.ts';
@@ -19,12 +30,37 @@ const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 const table = (titles: readonly string[], rows: readonly (readonly string[])[]): string[] =>
   rows.length === 0 ? [] : ['', row(titles), row(titles.map((_, at) => (at === 0 ? '---' : '---:'))), ...rows.map(row)];
 
+/** Commands are indented as code: nothing in them can end that. */
+const stuckText = (summary: Summary): string[] =>
+  stuckOf(summary).flatMap(({ text, commands }) => {
+    const lines = commands.flatMap((command) => command.split('\n'));
+    return [`**${escaped(text)}**`, '', ...lines.map((line) => `    ${clean(line)}`), ''];
+  });
+
+function impactText({ faults, hosts = [] }: Summary): string[] {
+  const plays = faults?.plays.slice(0, ROWS_MAX) ?? [];
+  const ofPlays = plays.map((play) => impactCells(play).map(escaped));
+  const ofHosts = hosts.flatMap(hostRows).map((cells) => cells.map(escaped));
+  const sentences = faults === undefined ? [] : [...faults.searches.map(searchText), `Recovery counts from the healing. ${faults.method}`];
+  return [
+    ...table(IMPACT_TITLES, ofPlays),
+    ...plays.flatMap((play) => [
+      '',
+      `**${escaped(playName(play))}**: ${escaped(playText(play))}`,
+      ...playDetails(play).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
+    ]),
+    ...sentences.flatMap((sentence) => ['', escaped(sentence)]),
+    ...table(HOST_TITLES, ofHosts.slice(0, ROWS_MAX)),
+  ];
+}
+
 export function markdownText(summary: Summary): string {
   const { run, verdict, thresholds, requests } = summary;
   const { text, remedy } = firstReason(summary);
   const time = (ms: number | null): string => (ms === null ? '–' : formatMs(ms));
   const whole = (requests?.rows ?? []).filter(({ group }) => group === null).slice(0, ROWS_MAX);
   return [
+    ...stuckText(summary),
     `### ${verdict.verdict.toUpperCase()}: ${escaped(run.scenario)}`,
     '',
     `${escaped(text)}${remedy === null ? '' : ` (${escaped(remedy)})`}`,
@@ -32,12 +68,13 @@ export function markdownText(summary: Summary): string {
     `${formatDuration(run.durationMs)}, exit code ${verdict.exitCode}, run \`${run.runId.replace(/[^\w-]/g, '')}\``,
     ...table(
       ['threshold', 'measured', ''],
-      thresholds.map(({ selector, expression, state, observed, limit, unit }) => [
+      thresholds.map(({ selector, expression, state, observed, limit, unit, why = 'no samples' }) => [
         escaped(`${selector} ${expression}`),
-        observed === null ? 'no samples' : formatMeasured(observed, limit, unit),
+        observed === null ? why : formatMeasured(observed, limit, unit),
         state === 'pass' ? 'met' : '**not met**',
       ]),
     ),
+    ...impactText(summary),
     ...table(
       ['request', 'count', 'per s', 'failed', 'p50', 'p95', 'p99'],
       whole.map(({ name, count, ratePerS, failed, p50, p95, p99 }) => [

@@ -8,12 +8,15 @@ import { addNumber, createNumberSet, hasNumber, highestNumber, type NumberSet } 
 import type { NodeId } from '../core/messages.ts';
 import { isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { createHistogram, type Histogram, mergeEncoded } from './histogram.ts';
+import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
+import { traceRegion, traceSession } from './impact/traces.ts';
 import { type Mishap, noteMishaps, STILL_MS_MIN } from './mishaps.ts';
 import { absorbPair, isPair, type PairSummary } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
 import { addToPlaces, type PlaceRules, type Places } from './places.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
+import { isSessionRow, SESSION_ROW } from './session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from './stats-types.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
 
@@ -36,6 +39,8 @@ export interface AggregateInit {
   readonly isWinner: (claimId: string, node: NodeId) => boolean;
   /** Left out: the run is not broken down by place. */
   readonly places?: PlaceRules;
+  /** A node whose windows have series of hosts is a scout in any case. */
+  readonly isScout?: (node: NodeId) => boolean;
   readonly pointsMax?: number;
   readonly seriesMax?: number;
 }
@@ -68,6 +73,7 @@ export interface LoadReading {
 
 export interface NodeFold {
   readonly numbers: NumberSet;
+  isScout: boolean;
   windows: number;
   /** Endpoint lives it started under winning claims. */
   started: number;
@@ -103,6 +109,8 @@ export interface Aggregate {
   readonly errors: Map<string, ErrorCount>;
   readonly timeline: Timeline;
   readonly places: Places;
+  /** Null until a scout has told something. */
+  hosts: HostTracks | null;
   readonly peaks: Peaks;
   readonly worstPairs: PairSummary[];
   /** Null until a board asks for it. */
@@ -129,6 +137,7 @@ export const createAggregate = (init: AggregateInit): Aggregate => ({
   errors: new Map(),
   timeline: createTimeline({ pointsMax: init.pointsMax ?? TIMELINE_BOUNDS.pointsMax }),
   places: new Map(),
+  hosts: null,
   peaks: createPeaks(),
   worstPairs: [],
   requests: null,
@@ -149,6 +158,7 @@ function nodeOf(aggregate: Aggregate, node: NodeId): NodeFold {
   if (found !== undefined) return found;
   const made: NodeFold = {
     numbers: createNumberSet(),
+    isScout: false,
     windows: 0,
     started: 0,
     failed: 0,
@@ -219,8 +229,15 @@ function createFold(metric: string, tags: Tags, kind: Series['data']['kind']): S
 
 function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
   if (isPair(series)) return absorbPair(aggregate.worstPairs, series);
+  if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))
     return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? ALL_GROUPS, series.data.max);
+  addToTotals(aggregate, node, window, series);
+  addToTimeline(aggregate.timeline, window.startMs, series.metric, series.tags.group ?? '', series.data);
+  if (aggregate.requests !== null) addRecent(aggregate.requests, window.startMs, series);
+}
+
+function addToTotals(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
   const fold = foldOf(aggregate, series);
   const { data } = series;
   if (fold.kind === 'trend' && data.kind === 'trend') mergeEncoded(fold.histogram, data.histogram, data);
@@ -236,8 +253,6 @@ function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series
       fold.byNode.set(node, { windowNumber: window.number, startMs: window.startMs, last: data.last });
     }
   }
-  addToTimeline(aggregate.timeline, window.startMs, series.metric, series.tags.group ?? '', data);
-  if (aggregate.requests !== null) addRecent(aggregate.requests, window.startMs, series);
 }
 
 function absorbError(aggregate: Aggregate, window: Window, error: ErrorCount): void {
@@ -268,16 +283,20 @@ function absorbLoad(aggregate: Aggregate, window: Window, load: GroupLoad): void
   addLoadToTimeline(aggregate.timeline, window.startMs, workedMs(window), load);
 }
 
-function absorbHealth(aggregate: Aggregate, node: NodeId, fold: NodeFold, window: Window): void {
-  const { health } = window;
+function absorbUsage(fold: NodeFold, health: GeneratorHealth): void {
   const { worst } = fold;
-  noteMishaps(aggregate.mishaps, node, window);
   worst.cpuCores = Math.max(worst.cpuCores, health.cpuCores);
   worst.memoryMb = Math.max(worst.memoryMb, health.memoryMb);
   worst.loopDelayMs = Math.max(worst.loopDelayMs, health.loopDelayMsMax);
   worst.latenessMs = Math.max(worst.latenessMs, health.latenessMsP99);
   worst.socketDrops += health.socketDrops;
   fold.cpuMillicoresSum += Math.round(health.cpuCores * 1000);
+}
+
+function absorbHealth(aggregate: Aggregate, node: NodeId, fold: NodeFold, window: Window): void {
+  const { health } = window;
+  noteMishaps(aggregate.mishaps, node, window);
+  absorbUsage(fold, health);
   const hasLoad = window.load.some((load) => load.active > 0 || load.started > 0);
   if (hasLoad) fold.loadWindows += 1;
   if (health.tainted.length === 0) return;
@@ -298,7 +317,30 @@ function noteNewest(aggregate: Aggregate, fold: NodeFold, startMs: number): void
   const wasNewest = fold.newestStartMs === aggregate.newestStartMs;
   fold.newestStartMs = startMs;
   if (startMs >= aggregate.newestStartMs) aggregate.newestStartMs = startMs;
-  else if (wasNewest) aggregate.newestStartMs = Math.max(...[...aggregate.nodes.values()].map((node) => node.newestStartMs));
+  else if (wasNewest)
+    aggregate.newestStartMs = Math.max(
+      ...[...aggregate.nodes.values()].filter(({ isScout }) => !isScout).map((node) => node.newestStartMs),
+    );
+}
+
+/** A scout shares the fate of its host: however it fares, that says nothing of the generator or of how far the load is. */
+function absorbScout(aggregate: Aggregate, node: NodeId, fold: NodeFold, window: Window, isNewest: boolean): void {
+  fold.isScout = true;
+  if (isNewest) {
+    fold.newestStartMs = window.startMs;
+    fold.health = { ...window.health, tainted: [] };
+  }
+  absorbUsage(fold, window.health);
+  for (const series of window.series) if (isHostSeries(series)) addToTotals(aggregate, node, window, series);
+  aggregate.hosts ??= createHostTracks();
+  addToHostTracks(aggregate.hosts, window);
+}
+
+function absorbRegion({ init, timeline }: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
+  const region = init.places?.labelsOf(node).region;
+  if (region === undefined) return;
+  const series = window.series.filter(({ metric }) => metric === SESSION_ROW.dropped || init.places?.isKept(metric));
+  traceRegion(timeline, region, { ...window, series }, counts);
 }
 
 /** Folds one window in. `duplicate` when this (node, number) was there already; then nothing changes but a count. */
@@ -310,6 +352,10 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
     return 'duplicate';
   }
   fold.windows += 1;
+  if (window.load.length === 0 && (aggregate.init.isScout?.(node) === true || window.series.some(isHostSeries))) {
+    absorbScout(aggregate, node, fold, window, isNewest);
+    return 'absorbed';
+  }
   if (isNewest) noteNewest(aggregate, fold, window.startMs);
   aggregate.oldestStartMs = Math.min(aggregate.oldestStartMs, window.startMs);
 
@@ -339,6 +385,7 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
     fold.failed += part.failed;
   }
   if (aggregate.init.places !== undefined) addToPlaces(aggregate.places, aggregate.init.places, node, window, load, counts);
+  absorbRegion(aggregate, node, window, counts);
   if (isNewest) {
     fold.health = window.health;
     fold.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));

@@ -13,8 +13,13 @@ export interface FirstReason {
 /** Reasons behind which there may be a target that is not there. */
 const BY_TARGET: ReadonlySet<string> = new Set(['not-in', 'threshold-failed', 'aborted-by-threshold', 'stopped-answering', 'setup-failed']);
 
+/** Notes of which the first is told again at the end of a run that passed. */
+const WORTH_A_WORD: ReadonlySet<string> = new Set(['fault-unconfirmed', 'fault-search', 'fault-not-recovered', 'remarks']);
+
 const MORE_NODES = 'use more nodes or machines (`quilt-swarm join`, `launch`), or put fewer endpoints on each';
 const REMEDIES: Readonly<Record<string, string>> = {
+  'fault-stuck': 'run the commands at the top of this report on those hosts, or `quilt-swarm heal` there',
+  'fault-not-applied': '`quilt-swarm plan` shows the timetable, and what the hosts allow',
   tainted: MORE_NODES,
   'load-short': MORE_NODES,
   'capacity-never-reached': 'start the missing nodes sooner, or allow them more time (--join-within)',
@@ -98,7 +103,7 @@ export function firstReason(summary: Summary): FirstReason {
   if (decisive === undefined) {
     const met = thresholds.length === 1 ? 'the threshold is met' : 'all thresholds are met';
     const [first] = verdict.reasons;
-    const remarks = verdict.reasons.find(({ code }) => code === 'remarks');
+    const remarks = verdict.reasons.find(({ code }) => WORTH_A_WORD.has(code));
     const text = thresholds.length > 0 ? met : (first?.message ?? 'the plan was carried out');
     return { text: remarks === undefined || text === remarks.message ? text : `${text}; ${remarks.message}`, remedy: null };
   }

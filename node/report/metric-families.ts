@@ -8,6 +8,7 @@ import { addToBuckets, toUnits, UNITS_PER_VALUE } from './histogram.ts';
 import { boundsOf, type Label, labelsOf, outsideName } from './metric-names.ts';
 import { isPair } from './pairs.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
+import { isSessionRow } from './session-rows.ts';
 import type { MetricDeclaration, MetricKind, Series, Tags, Window } from './stats-types.ts';
 
 export const FAMILY_BOUNDS = {
@@ -207,7 +208,7 @@ export function absorbWindow(all: MetricFamilies, window: Window): void {
   addCounter(all, OWN.socketDrops, {}, health.socketDrops);
   absorbLoad(all, window);
   for (const { group, side, cause, count } of window.errors) addCounter(all, METRIC.errors, { group, side, cause }, count);
-  for (const series of window.series) if (!isLoadLevel(series) && !isPair(series)) absorbSeries(all, series);
+  for (const series of window.series) if (!isLoadLevel(series) && !isPair(series) && !isSessionRow(series)) absorbSeries(all, series);
 }
 
 /** Sum of a histogram in the unit outside. */

@@ -5,6 +5,7 @@
 // little, so that there are gaps between them where the load had none.
 
 import type { Aggregate } from './aggregate.ts';
+import type { Span } from './impact/departures.ts';
 import type { SummaryFacts } from './summary-facts.ts';
 
 export interface MissingLoad {
@@ -28,10 +29,11 @@ interface Second {
   readonly missing: number;
 }
 
-/** Groups of which nothing is missing, and runs whose plan is not known by group, are left out. */
+/** Groups of which nothing is missing, and runs whose plan is not known by group, are left out; so are `excused` times. */
 export function missingLoad(
   { timeline }: Pick<Aggregate, 'timeline'>,
   { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,
+  excused: readonly Span[] = [],
 ): ReadonlyMap<string, MissingLoad> {
   const found = new Map<string, MissingLoad>();
   const { stepMs: curveMs, groups = [] } = plannedCurve;
@@ -48,7 +50,9 @@ export function missingLoad(
     for (let key = Math.ceil(t0SwarmMs / pointMs); (key + 1) * pointMs <= endSwarmMs; key++) {
       const fromMs = key * pointMs - t0SwarmMs;
       const least = leastAbout(fromMs, fromMs + pointMs);
-      const missing = least - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
+      // A node's last windows are lost with it.
+      const isExcused = excused.some((span) => (key + 1) * pointMs + BLUR_MS > span.fromMs && key * pointMs < span.toMs);
+      const missing = isExcused ? 0 : least - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
       seconds.push({ planned: active[Math.round((fromMs + pointMs / 2) / curveMs)] ?? 0, least, missing });
     }
     const gone = sumOf(seconds, pointMs);

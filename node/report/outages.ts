@@ -32,7 +32,7 @@ interface Counted {
 }
 
 /** Points in which the generator was overloaded on at least half of the nodes: what fails then may be its own doing. */
-function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
+export function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
   const windows = new Map<number, number>();
   for (const { startMs } of tainted) {
     const key = Math.floor(startMs / (1000 * timeline.stepS));

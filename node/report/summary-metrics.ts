@@ -7,6 +7,7 @@ import { type Selected, select } from './aggregate-read.ts';
 import { BUILTIN_METRICS, METRIC } from './builtin-metrics.ts';
 import { betterOf } from './direction.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import { isHostSeries } from './host-tracks.ts';
 import type { MetricDeclaration, Tags, TypeMetrics } from './stats-types.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from './summary-types.ts';
 
@@ -152,7 +153,7 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   add('checks', builtin([METRIC.checks]), checkSummaries(aggregate, durationMs));
   add('traffic', builtin([METRIC.dataSent, METRIC.dataReceived]));
   const rest = new Map<string, MetricDeclaration>();
-  for (const fold of aggregate.series.values()) if (!shown.has(fold.metric)) rest.set(fold.metric, undeclared(fold));
+  for (const fold of aggregate.series.values()) if (!shown.has(fold.metric) && !isHostSeries(fold)) rest.set(fold.metric, undeclared(fold));
   add(
     'other',
     [...rest.values()].sort((left, right) => (left.name < right.name ? -1 : 1)),

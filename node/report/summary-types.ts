@@ -5,6 +5,7 @@
 
 import type { ExitCode, ExitName } from '../base/errors.ts';
 import type { EndReason } from '../core/messages.ts';
+import type { FaultsSummary, HostColumn, HostSummary } from './impact/types.ts';
 import type { NoteRow } from './notes.ts';
 import type { PairSummary } from './pairs.ts';
 import type { BoardRequest } from './recent-requests.ts';
@@ -33,6 +34,10 @@ export interface Summary {
   readonly requests?: RequestsSummary;
   /** Absent where nobody received media by WebRTC. */
   readonly webrtc?: WebrtcSummary;
+  /** Absent in runs without faults. */
+  readonly faults?: FaultsSummary;
+  /** Absent in runs without scouts. */
+  readonly hosts?: readonly HostSummary[];
   /** Absent when the run had no artifact store. */
   readonly artifacts?: ArtifactsSummary;
 }
@@ -80,6 +85,8 @@ export interface ThresholdResult {
   readonly limit: number;
   readonly state: 'pass' | 'fail' | 'no-samples';
   readonly abortOnFail: boolean;
+  /** Of a threshold on faults, why nothing was observed: `never recovered`. */
+  readonly why?: string;
 }
 
 /** Planned: what the plan says. Owned: what nodes had claimed. Active and started: what really ran (P4). */
@@ -208,6 +215,8 @@ export interface NodeSummary {
   /** Short name for people: a label or the last characters of the id. */
   readonly name: string;
   readonly role: 'load' | 'witness';
+  /** Its role is `witness` then, although it does not vote. */
+  readonly isScout?: true;
   readonly state: 'finished' | 'lost' | 'left';
   readonly isCoordinator: boolean;
   readonly labels: Tags;
@@ -327,6 +336,8 @@ export interface TimelineReport {
     readonly cause: string;
     readonly perS: readonly number[];
   }[];
+  /** Absent in runs without scouts. */
+  readonly hosts?: readonly HostColumn[];
 }
 
 export interface TimelineMetric {

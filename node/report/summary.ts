@@ -8,6 +8,9 @@ import { type Gap, gapsOf, select, taintedShare } from './aggregate-read.ts';
 import { noteEnd } from './breaches.ts';
 import { BUILTIN_METRICS, METRIC, UNANSWERED } from './builtin-metrics.ts';
 import { generatorText, keptOutBy, troubleText } from './cause-words.ts';
+import { measurePlays } from './impact/measure.ts';
+import { faultReasons, lossesOf } from './impact/reasons.ts';
+import { faultsSummary } from './impact/summary-faults.ts';
 import { mishapEvents } from './mishaps.ts';
 import { missingLoad } from './missing-load.ts';
 import { ordersText } from './order-words.ts';
@@ -16,6 +19,7 @@ import { remarksOf } from './remarks.ts';
 import { requestsOf } from './request-rows.ts';
 import { spendingOf } from './spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from './summary-facts.ts';
+import { hostsSummary } from './summary-hosts.ts';
 import { categoriesOf } from './summary-metrics.ts';
 import { placesSummary } from './summary-places.ts';
 import {
@@ -128,7 +132,7 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
     return selected?.kind === 'counter' ? selected.sum : 0;
   };
   let windows = 0;
-  for (const fold of aggregate.nodes.values()) windows += fold.windows;
+  for (const fold of aggregate.nodes.values()) if (!fold.isScout) windows += fold.windows;
   return {
     windows,
     duplicates: aggregate.duplicates,
@@ -142,7 +146,7 @@ function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: reado
       series: counter(METRIC.seriesOverflow) + aggregate.seriesOverflowed,
       errors: counter(METRIC.errorOverflow),
       outOfRange: counter(METRIC.outOfRange),
-      timeline: aggregate.timeline.rollupsRefused,
+      timeline: aggregate.timeline.rollupsRefused + (aggregate.hosts?.refused ?? 0),
     },
     startSkewMsP99: facts.startSkewMsP99,
   };
@@ -174,10 +178,16 @@ function eventsOf({ mishaps }: Aggregate, facts: SummaryFacts, thresholds: reado
     }));
 }
 
+interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
+  readonly livesUnseen: number;
+  /** With what faults took on purpose. */
+  readonly missingShare: number;
+}
+
 function groupVerdictFacts(
   aggregate: Aggregate,
   group: GroupSummary,
-  { livesUnseen, missing, outages }: Pick<GroupVerdictFacts, 'missing' | 'outages'> & { readonly livesUnseen: number },
+  { livesUnseen, missing, outages, missingShare }: GroupGaps,
 ): GroupVerdictFacts {
   const errors = [...aggregate.errors.values()].filter((error) => error.group === group.group);
   const worst = keptOutBy(errors);
@@ -190,6 +200,7 @@ function groupVerdictFacts(
     livesFailed: group.failed,
     activePeakPlanned: group.activePeakPlanned,
     missing,
+    lostOnPurposeShare: missingShare - (missing?.share ?? 0),
     outages,
     unanswered: errors.find(({ cause }) => cause === UNANSWERED)?.count ?? 0,
     trouble: worst === null ? '' : troubleText(worst, total),
@@ -207,11 +218,7 @@ function missingOf(gaps: readonly Gap[], lost: ReadonlySet<NodeId>): { windowsMi
   return { windowsMissing, lostSeconds };
 }
 
-export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
-  const durationMs = durationOf(facts);
-  const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
-  const thresholds = evaluateThresholds(aggregate, facts.thresholds, { elapsedMs: durationMs, metrics });
-  const load = loadSummary(aggregate, facts);
+function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
   const windowLast = Object.fromEntries(facts.nodes.map(({ node, windowLast }) => [node, windowLast]));
   // Nobody heard a lost node after its `down`, or at the latest after the end.
   const lostAtSwarmMs = new Map<NodeId, number>();
@@ -221,15 +228,29 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
   }
   // Who carries no load measures nothing that could be missed.
   const witnesses = new Set(facts.nodes.filter(({ role }) => role === 'witness').map(({ node }) => node));
-  const gaps = gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(
-    ({ node }) => !witnesses.has(node),
+  return gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(
+    ({ node }) => !witnesses.has(node) && aggregate.nodes.get(node)?.isScout !== true,
   );
+}
+
+export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
+  const durationMs = durationOf(facts);
+  const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
+  const measured = measurePlays(aggregate, facts);
+  const faults = faultsSummary(facts, measured, aggregate.timeline.stepS * 1000);
+  const thresholds = evaluateThresholds(aggregate, facts.thresholds, { elapsedMs: durationMs, metrics, measured });
+  const load = loadSummary(aggregate, facts);
+  const gaps = loadGaps(aggregate, facts);
   const integrity = integritySummary(aggregate, facts, gaps);
   const errors = errorsSummary(aggregate);
-  const missing = missingLoad(aggregate, facts);
+  const losses = lossesOf(facts);
+  const missing = missingLoad(aggregate, facts, losses);
+  const allMissing = losses.length === 0 ? missing : missingLoad(aggregate, facts);
   const outages = outagesOf(aggregate, facts);
   const lost = new Set(facts.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
-  const lostLoad = facts.nodes.filter(({ role, state }) => role === 'load' && state === 'lost');
+  const lostLoad = facts.nodes.filter(
+    ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
+  );
   const webrtc = webrtcSummary(aggregate, facts.groups);
   const verdict = judge({
     end: facts.end,
@@ -240,6 +261,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
       groupVerdictFacts(aggregate, group, {
         livesUnseen: facts.groups[index]?.livesUnseen ?? 0,
         missing: missing.get(group.group) ?? null,
+        missingShare: allMissing.get(group.group)?.share ?? 0,
         outages: outages.get(group.group) ?? [],
       }),
     ),
@@ -259,6 +281,8 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
       .join('; '),
     teardownFailures: facts.teardownFailures,
     faultsNotReverted: facts.faultsNotReverted,
+    faults: faultReasons(facts, faults),
+    hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
     orders: ordersText(facts.orders ?? [], durationMs),
     remarks: [...browserRemarks(webrtc), ...remarksOf(aggregate, facts.groups, facts.types, facts.thresholds)],
   });
@@ -291,5 +315,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
     files: facts.files,
     ...(requests === null ? {} : { requests }),
     ...(webrtc === null ? {} : { webrtc }),
+    ...(faults === null ? {} : { faults }),
+    ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),
   };
 }

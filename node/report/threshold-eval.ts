@@ -7,7 +7,11 @@
 import { unreachable } from '../base/assert.ts';
 import type { Aggregate } from './aggregate.ts';
 import { type Selected, select } from './aggregate-read.ts';
+import { FAULT_METRICS } from './fault-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import { HOST_METRICS } from './host-metrics.ts';
+import type { Measured } from './impact/measure.ts';
+import { faultSamples } from './impact/samples.ts';
 import type { MetricDeclaration, MetricUnit } from './stats-types.ts';
 import type { ThresholdResult } from './summary-types.ts';
 import { type Aggregation, holds, type Threshold } from './threshold-syntax.ts';
@@ -16,7 +20,12 @@ export interface EvaluationFacts {
   /** Time since T0 that the load has run. */
   readonly elapsedMs: number;
   readonly metrics: readonly MetricDeclaration[];
+  /** What faults did; left out while the run lasts. */
+  readonly measured?: readonly Measured[];
 }
+
+/** A scenario's own metric of such a name comes first. */
+const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((each) => [each.name, each]));
 
 function trendValue(selected: Extract<Selected, { kind: 'trend' }>, aggregation: Aggregation): number | null {
   const { histogram } = selected;
@@ -58,10 +67,21 @@ export function observe(selected: Selected | null, aggregation: Aggregation, ela
 }
 
 function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: EvaluationFacts): ThresholdResult {
-  const declared = facts.metrics.find(({ name }) => name === threshold.metric);
+  const declared = facts.metrics.find(({ name }) => name === threshold.metric) ?? OTHER_METRICS.get(threshold.metric);
+  const { aggregation, operator } = threshold;
+  if (declared !== undefined && FAULT_METRICS.includes(declared)) {
+    const samples = faultSamples(facts.measured, threshold);
+    if (!('why' in samples)) return resultOf(threshold, declared, observe(samples, aggregation, facts.elapsedMs));
+    const ofEndless = holds(operator, Number.POSITIVE_INFINITY, threshold.limit) ? 'pass' : 'fail';
+    return { ...resultOf(threshold, declared, null), state: samples.kind === 'endless' ? ofEndless : 'no-samples', why: samples.why };
+  }
   const found = select(aggregate, threshold.metric, threshold.tags);
-  const isCounter = found?.kind === 'counter' || (found === null && declared?.kind === 'counter');
-  const observed = observe(found ?? (isCounter ? { kind: 'counter', sum: 0 } : null), threshold.aggregation, facts.elapsedMs);
+  // Where no scout counted, nobody knows that it was nothing.
+  const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
+  return resultOf(threshold, declared, observe(found ?? (isZero ? { kind: 'counter', sum: 0 } : null), aggregation, facts.elapsedMs));
+}
+
+function resultOf(threshold: Threshold, declared: MetricDeclaration | undefined, observed: number | null): ThresholdResult {
   const unit = unitOf(declared, threshold.aggregation);
   const limit = limitOf(threshold.limit, unit);
   const state = observed === null ? 'no-samples' : holds(threshold.operator, observed, limit) ? 'pass' : 'fail';

@@ -3,6 +3,7 @@
 
 import type { Aggregate } from './aggregate.ts';
 import { forEachCount, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import { hostColumns } from './summary-hosts.ts';
 import type { TimelineReport } from './summary-types.ts';
 import type { Point, PointCell } from './timeline.ts';
 import { ALL_GROUPS, causeColumns, mergedRate, mergedTrend, sharedMetrics } from './timeline-merged.ts';
@@ -160,5 +161,6 @@ export function timelineReport(
     }),
     overall: overallColumns(points, rollups, stepS),
     causes: causeColumns(aggregate.timeline, points),
+    ...(aggregate.hosts === null ? {} : { hosts: hostColumns(aggregate.hosts, keys, stepMs) }),
   };
 }

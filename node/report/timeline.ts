@@ -5,6 +5,7 @@
 // its point again.
 
 import { createHistogram, type Extremes, encode, extremesOf, type Histogram, merge, mergeEncoded } from './histogram.ts';
+import { joinMeetings, type MeetingBits } from './session-rows.ts';
 import type { ErrorCount, GroupLoad, SeriesData } from './stats-types.ts';
 
 export const TIMELINE_BOUNDS = {
@@ -40,6 +41,7 @@ export interface PointLoad {
 export interface Point {
   readonly cells: Map<string, PointCell>;
   readonly load: Map<string, PointLoad>;
+  meetings?: MeetingBits;
   isPacked: boolean;
 }
 
@@ -55,6 +57,8 @@ export interface Timeline {
   rollupsRefused: number;
   /** Keys of the cells that count errors by cause. */
   readonly causes: Set<string>;
+  /** Keys of the cells that only the impact of faults reads (impact/traces.ts). */
+  readonly traces: Set<string>;
 }
 
 export const createTimeline = (bounds: Partial<{ pointsMax: number; rollupsMax: number }> = {}): Timeline => ({
@@ -66,6 +70,7 @@ export const createTimeline = (bounds: Partial<{ pointsMax: number; rollupsMax: 
   rollups: new Set(),
   rollupsRefused: 0,
   causes: new Set(),
+  traces: new Set(),
 });
 
 export const rollupKey = (metric: string, group: string): string => `${metric}\u001f${group}`;
@@ -96,7 +101,7 @@ export function addTrendCell(into: Histogram, cell: PointCell): void {
   else if (cell.packed !== null) mergeEncoded(into, cell.packed.bytes, cell.packed.extremes);
 }
 
-function addCell(point: Point, key: string, data: SeriesData): void {
+export function addCell(point: Point, key: string, data: SeriesData): void {
   const found = point.cells.get(key);
   switch (data.kind) {
     case 'trend': {
@@ -136,6 +141,7 @@ function loadCell(point: Point, group: string): PointLoad {
 }
 
 function mergePoints(into: Point, from: Point): void {
+  if (from.meetings !== undefined) into.meetings = joinMeetings(into.meetings, from.meetings);
   for (const [key, cell] of from.cells) {
     const target = into.cells.get(key);
     if (target === undefined) into.cells.set(key, cell);
@@ -170,7 +176,7 @@ function doubleStep(timeline: Timeline): void {
   timeline.newest = Math.floor(timeline.newest / 2);
 }
 
-function pointAt(timeline: Timeline, atMs: number): Point {
+export function pointAt(timeline: Timeline, atMs: number): Point {
   const key = Math.floor(atMs / (1000 * timeline.stepS));
   const found = timeline.points.get(key);
   if (found !== undefined) return found;

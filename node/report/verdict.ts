@@ -6,6 +6,7 @@
 
 import { EXIT, type ExitName } from '../base/errors.ts';
 import type { EndReason, NodeLossPolicy } from '../core/messages.ts';
+import type { FaultCode, FaultReasons } from './impact/reasons.ts';
 import type { MissingLoad } from './missing-load.ts';
 import type { Outage } from './outages.ts';
 import type { Reason, ThresholdResult, Verdict } from './summary-types.ts';
@@ -37,6 +38,8 @@ export interface GroupVerdictFacts {
   readonly activePeakPlanned: number;
   /** Null: nothing was missing. */
   readonly missing: MissingLoad | null;
+  /** Share of its planned load that was missing beside that, because faults ended nodes. */
+  readonly lostOnPurposeShare?: number;
   /** Endpoints that left while the target still owed them an answer. */
   readonly unanswered: number;
   readonly outages: readonly Outage[];
@@ -68,6 +71,10 @@ export interface VerdictFacts {
   readonly generatorTrouble: string;
   readonly teardownFailures: number;
   readonly faultsNotReverted: number;
+  /** Undefined in runs without faults and scouts. */
+  readonly faults?: FaultReasons | undefined;
+  /** A steady state was judged. */
+  readonly hasSteady?: boolean;
   /** Of operators, that changed the load; empty = there was none. */
   readonly orders: string;
   /** Of endpoint types, about what did not fail. */
@@ -94,21 +101,19 @@ const plural = (count: number, noun: string): string => `${formatCount(count)} $
 
 const toleratedShare = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kind === 'tolerate' ? onNodeLoss.percent / 100 : 0);
 
+const isShortBy = ({ livesDue, livesStarted, lostOnPurposeShare = 0 }: GroupVerdictFacts, share: number): boolean =>
+  livesDue - livesStarted > livesDue * (share + lostOnPurposeShare);
+
 /** Groups of which more lives were never started than the loss policy gives away and chance explains; in counts. */
 function shortGroups(facts: VerdictFacts): readonly GroupVerdictFacts[] {
   const share = toleratedShare(facts) + VERDICT_LIMITS.shortfallShareMax;
-  return facts.groups.filter(({ livesDue, livesStarted }) => livesDue - livesStarted > livesDue * share);
+  return facts.groups.filter((group) => isShortBy(group, share));
 }
 
 /** Groups of which the loss policy gave some away that were never started, and whose time without load tells nothing. */
 function givenAway(facts: VerdictFacts): readonly GroupVerdictFacts[] {
   const short = new Set(shortGroups(facts));
-  return facts.groups.filter(
-    (group) =>
-      !short.has(group) &&
-      group.missing === null &&
-      group.livesDue - group.livesStarted > group.livesDue * VERDICT_LIMITS.shortfallShareMax,
-  );
+  return facts.groups.filter((group) => !short.has(group) && group.missing === null && isShortBy(group, VERDICT_LIMITS.shortfallShareMax));
 }
 
 const startedText = (groups: readonly GroupVerdictFacts[]): string =>
@@ -179,14 +184,24 @@ function notMet({ thresholds, end }: VerdictFacts): ThresholdResult[] {
 function crossed(facts: VerdictFacts): string {
   const failed = notMet(facts);
   const names = failed.map(
-    ({ selector, expression, state }) => `${selector} ${expression}${state === 'no-samples' ? ' (no samples)' : ''}`,
+    ({ selector, expression, state, why = state === 'no-samples' ? 'no samples' : '' }) =>
+      `${selector} ${expression}${why === '' ? '' : ` (${why})`}`,
   );
   const more = names.length > 3 ? ', ...' : '';
   return `${failed.length} of ${plural(facts.thresholds.length, 'threshold')} not met: ${names.slice(0, 3).join(', ')}${more}`;
 }
 
+const faultRow = (code: FaultCode, exit: ExitName = 'pass'): Row => ({
+  code,
+  when: ({ faults }) => faults !== undefined && faults[code] !== '',
+  level: exit === 'pass' ? 'note' : 'fail',
+  exit,
+  message: ({ faults }) => faults?.[code] ?? '',
+});
+
 /** Ordered by precedence: the first row that holds gives verdict and exit. */
 export const VERDICT_TABLE: readonly Row[] = [
+  faultRow('fault-stuck', 'faultNotReverted'),
   {
     code: 'internal-fault',
     when: endedBy('internal-fault'),
@@ -196,7 +211,7 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'fault-not-reverted',
-    when: (facts) => facts.faultsNotReverted > 0,
+    when: (facts) => facts.faultsNotReverted > 0 && !facts.faults?.['fault-stuck'],
     level: 'fail',
     exit: 'faultNotReverted',
     message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted: the target is still broken`,
@@ -330,6 +345,9 @@ export const VERDICT_TABLE: readonly Row[] = [
     exit: 'generatorOverloaded',
     message: (facts) => `${plural(facts.generatorErrors, 'error')} of the generator, not of the target: ${facts.generatorTrouble}`,
   },
+  faultRow('steady-not-back', 'thresholdFailed'),
+  faultRow('not-steady', 'thresholdFailed'),
+  faultRow('fault-not-applied', 'thresholdFailed'),
   {
     code: 'threshold-failed',
     when: (facts) => notMet(facts).length > 0,
@@ -351,6 +369,12 @@ export const VERDICT_TABLE: readonly Row[] = [
     exit: 'pass',
     message: ({ madeAloneBy }) => `no report of the whole run was written; this one is of what ${madeAloneBy} knew alone`,
   },
+  faultRow('fault-unconfirmed'),
+  faultRow('scouts-lost'),
+  faultRow('fault-search'),
+  faultRow('fault-not-recovered'),
+  faultRow('fault-refused'),
+  faultRow('lost-on-purpose'),
   {
     code: 'interrupted',
     when: (facts) => interruptedGroups(facts).length > 0,
@@ -360,7 +384,7 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'no-thresholds',
-    when: (facts) => facts.thresholds.length === 0 && facts.end === 'completed',
+    when: (facts) => facts.thresholds.length === 0 && facts.hasSteady !== true && facts.end === 'completed',
     level: 'note',
     exit: 'pass',
     message: () => 'no thresholds: the load was run, and nobody said what the target must do under it',

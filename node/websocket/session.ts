@@ -32,7 +32,7 @@ export interface SessionGroup {
 /** What a participant's endpoint is to its connection. */
 export type SessionContext = Pick<
   EndpointContext,
-  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'broken' | 'joined'
+  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'broken' | 'joined' | 'session'
 >;
 
 export interface SessionInit {
@@ -185,6 +185,7 @@ export class Session {
     if (audience !== null && listener.seat === NO_SEAT) listener.seat = audience.enter(clock.nowMs());
     if (idPrefix !== null) audience?.speakAs(listener.seat, idPrefix.slice(0, -1));
     this.#init.context.joined();
+    this.#init.context.session?.('up');
     for (const message of compiled.helloInside) this.say(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
   }

@@ -12,7 +12,7 @@ const CAUSES_SHOWN = 12;
 const NODES_SHOWN = 12;
 const EVENTS_SHOWN = 16;
 
-const more = (count: number, what: string, { style }: Page): string[] =>
+export const more = (count: number, what: string, { style }: Page): string[] =>
   count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${what}`)} in summary.json`)];
 
 export function errorLines({ errors }: Summary, page: Page): string[] {
@@ -52,10 +52,10 @@ export function errorLines({ errors }: Summary, page: Page): string[] {
   ];
 }
 
-function stateText({ state, role, isCoordinator }: NodeSummary): string {
+function stateText({ state, role, isCoordinator, isScout }: NodeSummary): string {
   const words = [
     isCoordinator ? 'coordinator' : '',
-    role === 'witness' && !isCoordinator ? 'witness' : '',
+    isScout ? 'scout' : role === 'witness' && !isCoordinator ? 'witness' : '',
     state === 'finished' ? '' : state,
   ];
   return words.filter((word) => word !== '').join(', ');

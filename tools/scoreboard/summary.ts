@@ -9,6 +9,7 @@ import { outcomeOf, ranText } from './outcome.ts';
 import { createPage, heading, type Page, type PageFormat } from './page.ts';
 import { artifactLines } from './summary-artifacts.ts';
 import { closingLines } from './summary-closing.ts';
+import { hostLines, impactLines, stuckLines } from './summary-faults.ts';
 import { errorLines, eventLines, nodeLines } from './summary-health.ts';
 import { loadLines } from './summary-load.ts';
 import { placeLines } from './summary-places.ts';
@@ -75,8 +76,8 @@ function thresholdLines({ thresholds }: Summary, page: Page): string[] {
   ];
 }
 
-const observedText = ({ observed, limit, unit }: ThresholdResult): string =>
-  observed === null ? 'no samples' : formatMeasured(observed, limit, unit);
+const observedText = ({ observed, limit, unit, why = 'no samples' }: ThresholdResult): string =>
+  observed === null ? why : formatMeasured(observed, limit, unit);
 
 function spendingLines({ spending }: Summary, page: Page): string[] {
   // Runs of earlier versions have no such field.
@@ -105,14 +106,17 @@ export function renderSummary(summary: Summary, format: PageFormat): string[] {
   const page = createPage(format, COLUMNS_MAX);
   const verdict = verdictLines(summary, page);
   const sections = [
+    stuckLines(summary, page),
     verdict,
     thresholdLines(summary, page),
+    impactLines(summary, page),
     requestLines(summary, page),
     loadLines(summary, page),
     ...categoryLines(summary, page),
     browserLines(summary, page),
     pairLines(summary, page),
     placeLines(summary, page),
+    hostLines(summary, page),
     errorLines(summary, page),
     nodeLines(summary, page),
     spendingLines(summary, page),

@@ -6,12 +6,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Manifest } from '../../core/messages.ts';
+import type { Play } from '../../goblin/types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
 import { type Aggregate, absorb, claimKey, createAggregate } from '../../report/aggregate.ts';
 import { type PlaceRules, placeMetrics } from '../../report/places.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
-import type { SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
+import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
 import type { Summary } from '../../report/summary-types.ts';
 import type { PlannedAt } from '../../report/timeline-report.ts';
 import { decodeWindow } from '../../report/window-codec.ts';
@@ -60,7 +61,9 @@ interface Folded {
 function foldWindows(folder: string, known: SavedFacts | null): Folded {
   const lost = new Set(known?.claimsLost ?? []);
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
-  const aggregate = createAggregate({ isWinner, ...(known === null ? {} : { places: placesOf(known.facts) }) });
+  const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
+  const isScout = (node: string): boolean => scouts.has(node);
+  const aggregate = createAggregate({ isWinner, isScout, ...(known === null ? {} : { places: placesOf(known.facts) }) });
   let unreadable = 0;
   let loaded: LoadSpan | null = null;
   for (const { node, frame } of readWindows(folder)) {
@@ -95,9 +98,25 @@ function decidedStart(folder: string): number | null {
 /** Why little can be said of a run whose coordinator was lost before it could judge. */
 export const UNJUDGED = 'nobody judged this run: thresholds and planned load are unknown here';
 
+/** Only who had a part in a fault is known by name. */
+function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[] {
+  const hosts = new Map(plays.flatMap((play) => play.hosts.map((host) => [host.node, host])));
+  return [...nodes.keys()].sort().map((node) => ({
+    node,
+    name: hosts.get(node)?.name ?? node.slice(-8),
+    ...(nodes.get(node)?.isScout ? { role: 'witness', isScout: true } : { role: 'load' }),
+    state: 'finished',
+    isCoordinator: false,
+    labels: hosts.get(node)?.labels ?? {},
+    cores: 0,
+    windowLast: 0,
+  }));
+}
+
 /** What can be said of a run that nobody judged. */
 async function partialFacts(folder: string, { aggregate, loaded }: Folded): Promise<SummaryFacts> {
   const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
+  const plays = readJson<Play[]>(join(folder, RUN_FILES.plays)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
   const all = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
@@ -122,21 +141,13 @@ async function partialFacts(folder: string, { aggregate, loaded }: Folded): Prom
     plannedCurve: { stepMs: 0, total: [] },
     types,
     thresholds: [],
-    nodes: [...aggregate.nodes.keys()].sort().map((node) => ({
-      node,
-      name: node.slice(-8),
-      role: 'load',
-      state: 'finished',
-      isCoordinator: false,
-      labels: {},
-      cores: 0,
-      windowLast: 0,
-    })),
+    nodes: partialNodes(aggregate, plays),
     missing: [],
     events: [],
     contractBreaks: 0,
     teardownFailures: 0,
     faultsNotReverted: 0,
+    ...(plays.length === 0 ? {} : { plays }),
     startSkewMsP99: null,
     files: [{ what: 'run folder', path: folder }],
   };

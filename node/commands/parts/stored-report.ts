@@ -3,7 +3,7 @@
 // counts once. What is in the store, and what is missing of the run's nodes, is asked anew. The summary itself is made
 // as from a run folder (rebuild-report.ts).
 
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FetchedFile, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
@@ -28,6 +28,7 @@ const isSource =
 const isWindows = isSource(RUN_FILES.windows, OWN_WINDOWS);
 const isFacts = isSource(RUN_FILES.facts);
 const isManifest = isSource(RUN_FILES.manifest);
+const isPlays = isSource(RUN_FILES.plays);
 
 /** `runId` undefined = the only one there. */
 export async function reportFromStore(flags: ArtifactFlags, runId: string | undefined): Promise<Result<RebuiltReport>> {
@@ -53,7 +54,7 @@ async function rebuild(store: ArtifactStore, wanted: string | undefined, scratch
   const chosen = chooseRun(store.address, runs.value, wanted);
   if (!chosen.ok) return chosen;
   const runId = chosen.value;
-  const isWanted = (source: string): boolean => isWindows(source) || isFacts(source) || isManifest(source);
+  const isWanted = (source: string): boolean => isWindows(source) || isFacts(source) || isManifest(source) || isPlays(source);
   const parts = join(scratch, 'parts');
   mkdirSync(parts);
   const fetched = await fetchRun({ store, runId, isWanted, folder: parts, signal });
@@ -104,6 +105,10 @@ function assemble(folder: string, files: readonly FetchedFile[]): void {
   const manifest = files.findLast(({ source, isWhole }) => isManifest(source) && isWhole);
   if (judged !== undefined) copyFileSync(judged.path, join(folder, RUN_FILES.facts));
   if (manifest !== undefined) copyFileSync(manifest.path, join(folder, RUN_FILES.manifest));
+  // Every node keeps the plays, and they grow with what it hears.
+  const plays = files.filter(({ source, isWhole }) => isPlays(source) && isWhole).map(({ path }) => path);
+  const [fullest] = plays.sort((left, right) => statSync(right).size - statSync(left).size);
+  if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
 }
 
 function coordinatorIn(path: string): string | null {

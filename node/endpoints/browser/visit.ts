@@ -79,15 +79,20 @@ export class Visit implements Endpoint {
     this.#page = page;
     recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
     for (const step of this.#components.steps) if (!this.#isOver) await this.#perform(step, page);
-    if (!this.#isOver) this.#context.joined();
+    if (!this.#isOver) this.#joined();
   }
+
+  readonly #joined = (): void => {
+    this.#context.joined();
+    this.#context.session?.('up');
+  };
 
   async #perform({ name, perform }: Step, page: Page): Promise<void> {
     const { recorder, clock } = this.#components.group;
-    const { values, signal, joined } = this.#context;
+    const { values, signal } = this.#context;
     const startMs = clock.nowMs();
     try {
-      await perform({ page, values, signal, joined });
+      await perform({ page, values, signal, joined: this.#joined });
       if (name === null || this.#isOver) return;
       recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
       recorder.rate('browser_step_failed', { name }).add(false);
@@ -95,6 +100,7 @@ export class Visit implements Endpoint {
       if (name === null || this.#isOver) return;
       recorder.rate('browser_step_failed', { name }).add(true);
       this.#witness.stepFailed(name, error);
+      this.#context.session?.('lost');
       this.#context.thrownOut();
       this.leave();
     }

@@ -86,7 +86,9 @@ export class Witness implements GateInit {
           message.cause,
           `a peer connection failed${this.#refusals()}`,
         );
-        if (this.#context.leaving === null) this.#context.thrownOut();
+        if (this.#context.leaving !== null) break;
+        this.#context.session?.('lost');
+        this.#context.thrownOut();
         break;
       case 'stats':
         this.#meter.take(message);

@@ -56,6 +56,7 @@ export class Participant implements Endpoint {
     while ((await clock.until(dueMs, context.signal)) === 'due' && context.leaving === null) {
       this.#visit = new Visit(this.#group, { context, captured: this.#caller.captured, cookies: this.#cookies, dueMs });
       const { wasIn, failure } = await this.#visit.run();
+      context.session?.(failure === null ? 'over' : 'lost');
       isOut = failure !== null || (isOut && !wasIn);
       if (wasIn && reconnect?.resets === true) lost = 0;
       if (failure === null || reconnect === undefined || lost >= reconnect.attempts) break;

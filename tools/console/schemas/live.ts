@@ -7,6 +7,7 @@ import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import type { LogTail } from '../../../node/runtime/node-status.ts';
 import { faultRow } from './faults.ts';
 import { spending, thresholdResult } from './figures.ts';
+import { hostColumn } from './impact.ts';
 import { noteFields } from './notes.ts';
 import { count, figure, figures, flag, labels, maybe, ms, named, schemaOf, text, texts, wallMs } from './parts.ts';
 import { summary } from './summary.ts';
@@ -19,6 +20,7 @@ export const nodeRow = named(
     name: text('short, for people'),
     role: z.enum(['load', 'witness']).describe('witness: carries no load'),
     state: z.enum(['candidate', 'live', 'lost', 'left']).describe('candidate: not in the run yet'),
+    isScout: flag('it watches a host under test, and may break things there; left out of others').optional(),
     isCoordinator: flag('it coordinates now'),
     labels: labels('--label of the node'),
     cores: figure('processor cores it may use'),
@@ -221,6 +223,7 @@ export const timelineReport = schemaOf<TimelineReport>()(
       )
       .optional()
       .describe('errors by cause; what is not here had none'),
+    hosts: z.array(hostColumn).optional().describe('absent in runs without scouts'),
   }),
 );
 

@@ -39,6 +39,7 @@ const nodeSummary = schemaOf<NodeSummary>()(
     node: text('id (libp2p peer id)'),
     name: text('short, for people: a label or the last characters of the id'),
     role: z.enum(['load', 'witness']).describe('witness: carries no load'),
+    isScout: z.literal(true).optional().describe('it watched a host; its role is witness then'),
     state: z.enum(['finished', 'lost', 'left']).describe('how it ended'),
     isCoordinator: flag('it coordinated at the end'),
     labels: labels('--label of the node'),

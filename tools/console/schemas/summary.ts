@@ -6,6 +6,7 @@ import type { EndReason } from '../../../node/core/messages.ts';
 import type { LoadSummary, RunSummary, Summary, Verdict } from '../../../node/report/summary-types.ts';
 import type { RunReport } from '../../../node/runtime/collector.ts';
 import { metricSummary, spending, thresholdResult } from './figures.ts';
+import { faultsSummary, hostSummary } from './impact.ts';
 import { count, figures, labels, maybe, ms, named, schemaOf, text, wallMs } from './parts.ts';
 import { artifacts, errors, events, files, integrity, nodes, places, requests, webrtc } from './summary-parts.ts';
 
@@ -130,6 +131,8 @@ export const summary = schemaOf<Summary>()(
     artifacts: artifacts.optional(),
     requests: requests.optional(),
     webrtc: webrtc.optional(),
+    faults: faultsSummary.optional(),
+    hosts: z.array(hostSummary).optional(),
   }),
 );
 

@@ -61,6 +61,9 @@ export function mergeTimeline(whole: LiveTimeline, part: LiveTimeline): void {
   mergeRows(metrics, news.metrics, { keep, count, empty: null, nameOf: seriesOf });
   mergeRows(overall, news.overall ?? [], { keep, count, empty: null, nameOf: seriesOf });
   mergeRows(causes, news.causes ?? [], { keep, count, empty: 0, nameOf: causeOf });
+  const hosts = [...(whole.timeline.hosts ?? [])];
+  mergeRows(hosts, news.hosts ?? [], { keep, count, empty: null, nameOf: (row) => `${row.host}\u001f${row.service}\u001f${row.metric}` });
+  if (hosts.length > 0) Object.assign(whole.timeline, { hosts });
   const heats = whole.heat as { metric: string; group: string; boundsMs: readonly number[]; rows: (readonly number[])[] }[];
   for (const { rows } of heats) rows.length = Math.min(rows.length, keep);
   for (const { metric, group, boundsMs, rows } of part.heat) {

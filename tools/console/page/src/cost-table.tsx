@@ -2,8 +2,8 @@
 // price and comes on top.
 
 import type { CostView, ProblemView } from '../../protocol.ts';
+import { Grid } from './grid.tsx';
 import { Text } from './parts.tsx';
-import { Grid } from './report.tsx';
 import { formatClock, formatCount, formatUsd } from './text.ts';
 
 export function CostTable({ cost }: { cost: CostView }) {

@@ -4,8 +4,8 @@
 import { useState } from 'preact/hooks';
 import type { MachinesPlan, PlanView, ProblemView } from '../../protocol.ts';
 import { CostTable } from './cost-table.tsx';
+import { Grid } from './grid.tsx';
 import { Bar, Card, Command, Text } from './parts.tsx';
-import { Grid } from './report.tsx';
 import { SmallCurve } from './small-curve.tsx';
 import { formatClock, formatCount, formatShare, shown } from './text.ts';
 

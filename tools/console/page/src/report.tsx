@@ -2,13 +2,14 @@
 // what happened. Everything is from summary.json.
 
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
 import { exitWords } from '../../../../node/base/errors.ts';
 import { firstReason } from '../../../../node/report/first-reason.ts';
 import type { MetricSummary, NodeSummary, Summary, WebrtcSummary } from '../../../../node/report/summary-types.ts';
 import { formatDuration } from '../../../../node/report/units.ts';
 import { isCutShort, outcomeOf } from '../../../scoreboard/outcome.ts';
 import type { RunRow } from '../../protocol.ts';
+import { Grid } from './grid.tsx';
+import { ImpactOfRun, StillBroken } from './impact.tsx';
 import { Card, Chip, Text, type Tone } from './parts.tsx';
 import { RequestsOfRun } from './requests.tsx';
 import { SmallCurve } from './small-curve.tsx';
@@ -24,50 +25,6 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
   unknown: 'calm',
 };
 
-const ROWS_FIRST = 24;
-
-export function Grid(props: { caption: string; head: readonly string[]; rows: readonly (readonly string[])[]; texts?: number }) {
-  const { caption, head, rows, texts = 1 } = props;
-  const [isAll, setAll] = useState(false);
-  const shownRows = isAll ? rows : rows.slice(0, ROWS_FIRST);
-  return (
-    <div class="scroll">
-      <table>
-        <caption class="hidden">{caption}</caption>
-        <thead>
-          <tr>
-            {head.map((name, column) => (
-              <th scope="col" key={name} class={column < texts ? '' : 'number'}>
-                {name}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {shownRows.map((cells, row) => (
-            // Rows of a report stay where they are
-            <tr key={row}>
-              {cells.map((cell, column) => {
-                const Cell = column === 0 ? 'th' : 'td';
-                return (
-                  <Cell key={head[column]} class={column < texts ? '' : 'number'} {...(column === 0 ? { scope: 'row' } : {})}>
-                    <Text text={cell} max={column < texts ? 80 : 40} />
-                  </Cell>
-                );
-              })}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-      {rows.length > shownRows.length && (
-        <button type="button" class="link" onClick={() => setAll(true)}>
-          Show all {rows.length}
-        </button>
-      )}
-    </div>
-  );
-}
-
 /** `children` stand between what decided the verdict and all that was measured. */
 export function ReportView({ summary, children }: { summary: Summary; children?: ComponentChildren }) {
   const { run, verdict, load, errors, integrity, spending } = summary;
@@ -75,6 +32,7 @@ export function ReportView({ summary, children }: { summary: Summary; children?:
   const first = firstReason(summary);
   return (
     <article class="report" aria-label={`Report of run ${shown(run.runId)}`}>
+      <StillBroken summary={summary} />
       <section class="card overview">
         <div class="clock">
           <div class="clock-head">
@@ -129,6 +87,7 @@ export function ReportView({ summary, children }: { summary: Summary; children?:
           <Text text={`${first.text}. What to do: ${first.remedy}`} max={600} />
         </p>
       )}
+      <ImpactOfRun summary={summary} />
       <RequestsOfRun requests={summary.requests} />
       <div class="columns">
         <Card title="Load delivered">

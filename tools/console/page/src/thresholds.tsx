@@ -62,7 +62,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
               />
               <div class="threshold-foot dim">
                 <span>
-                  {when} {formatUnit(observed, unit)} · limit {formatUnit(limit, unit)}
+                  {threshold.why ?? `${when} ${formatUnit(observed, unit)}`} · limit {formatUnit(limit, unit)}
                   {abortOnFail ? ' · ends the run' : ''}
                 </span>
                 <span>{room === null ? '' : `${formatShare(Math.abs(room))} ${room >= 0 ? 'left' : 'over'}`}</span>

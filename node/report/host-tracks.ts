@@ -1,0 +1,113 @@
+// What scouts measured, by host and second: for charts, the table of hosts and the cascade of a fault. It stands beside
+// the timeline of the load, because a scout may watch for long before there is any, and is bounded in the same way: the
+// step doubles. Sums are of whole thousandths, so the order of windows does not show.
+
+import { HOST_METRICS, isHostMetric } from './host-metrics.ts';
+import type { HostFigure } from './impact/types.ts';
+import type { Series, Tags, Window } from './stats-types.ts';
+import { TIMELINE_BOUNDS } from './timeline.ts';
+
+/** Some 25 a host; one takes 60 kB in a run of an hour or more. */
+const TRACKS_MAX = 2000;
+const PARTS = 1000;
+
+/** The track that counts a host's windows. */
+export const HEARD = 'scout_heard';
+
+/** They repeat what others say, or move by themselves. Thresholds and outputs have them all the same. */
+const LEFT_OUT = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;
+const KEPT = new Map(HOST_METRICS.filter(({ name }) => !LEFT_OUT.test(name)).map((each) => [each.name, each]));
+const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric'];
+
+export interface HostTrack extends HostFigure {
+  /** Of its sum in a point; the number of its samples follows. */
+  readonly slot: number;
+}
+
+export interface HostTracks {
+  stepMs: number;
+  points: Map<number, number[]>;
+  readonly tracks: Map<string, HostTrack>;
+  refused: number;
+}
+
+export const createHostTracks = (): HostTracks => ({ stepMs: 1000, points: new Map(), tracks: new Map(), refused: 0 });
+
+/** A program of the user may have a metric of the same name: that has a group. */
+export const isHostSeries = ({ metric, tags }: { readonly metric: string; readonly tags: Tags }): boolean =>
+  tags.group === undefined && tags.host !== undefined && isHostMetric(metric);
+
+const keyOf = (host: string, service: string, metric: string): string => `${host}\u001f${service}\u001f${metric}`;
+
+function trackOf(all: HostTracks, figure: HostFigure): HostTrack | undefined {
+  const key = keyOf(figure.host, figure.service, figure.metric);
+  if (!all.tracks.has(key)) {
+    if (all.tracks.size < TRACKS_MAX) all.tracks.set(key, { ...figure, slot: all.tracks.size * 2 });
+    else all.refused += 1;
+  }
+  return all.tracks.get(key);
+}
+
+function figureOf({ metric, tags }: Series): HostFigure | null {
+  const declared = KEPT.get(metric);
+  if (declared === undefined) return null;
+  const service = (declared.tags ?? []).flatMap((tag) => (SERVICE_TAGS.includes(tag) ? (tags[tag] ?? []) : [])).join(' ');
+  return { host: tags.host ?? '', service, metric, unit: declared.unit, kind: declared.kind === 'counter' ? 'counter' : 'level' };
+}
+
+function addTo(points: HostTracks['points'], key: number, slot: number, value: number): void {
+  const point = points.get(key) ?? [];
+  while (point.length <= slot) point.push(0);
+  point[slot]! += value;
+  points.set(key, point);
+}
+
+function doubleStep(all: HostTracks): void {
+  const wider: HostTracks['points'] = new Map();
+  for (const [key, point] of all.points) for (const [slot, value] of point.entries()) addTo(wider, Math.floor(key / 2), slot, value);
+  all.points = wider;
+  all.stepMs *= 2;
+}
+
+export function addToHostTracks(all: HostTracks, { startMs, series }: Window): void {
+  const values = new Map<HostTrack, number>();
+  for (const one of series.filter(isHostSeries)) {
+    const figure = figureOf(one);
+    if (figure === null) continue;
+    const heard = trackOf(all, { host: figure.host, service: '', metric: HEARD, unit: 'count', kind: 'level' });
+    if (heard !== undefined) values.set(heard, 1);
+    const track = trackOf(all, figure);
+    const { data } = one;
+    if (track === undefined || !('sum' in data)) continue;
+    const value = data.kind === 'trend' ? data.sum / Math.max(1, data.count) : data.sum;
+    const others = values.get(track) ?? 0;
+    values.set(track, track.unit === 'percent' || track.unit === 'ms' ? Math.max(others, value) : others + value);
+  }
+  const key = Math.floor(startMs / all.stepMs);
+  for (const [{ slot }, value] of values) {
+    addTo(all.points, key, slot, Math.round(value * PARTS));
+    addTo(all.points, key, slot + 1, 1);
+  }
+  while (all.points.size > TIMELINE_BOUNDS.pointsMax) doubleStep(all);
+}
+
+/** By host, service and metric. */
+export const sortedTracks = ({ tracks }: HostTracks): HostTrack[] => [...tracks.keys()].sort().map((key) => tracks.get(key)!);
+
+function sumAt({ points, stepMs }: HostTracks, slot: number, fromMs: number, toMs: number): number {
+  let sum = 0;
+  for (let key = Math.floor(fromMs / stepMs); key * stepMs < toMs; key++) sum += points.get(key)?.[slot] ?? 0;
+  return sum;
+}
+
+/** Windows of a host in a span of swarm time. */
+export function secondsHeard(all: HostTracks, host: string, fromMs: number, toMs: number): number {
+  const heard = all.tracks.get(keyOf(host, '', HEARD));
+  return heard === undefined ? 0 : sumAt(all, heard.slot + 1, fromMs, toMs);
+}
+
+/** Over a span of swarm time; null = not measured. A counter that a window leaves out did not count. */
+export function meanOfTrack(all: HostTracks, { host, kind, slot }: HostTrack, fromMs: number, toMs: number): number | null {
+  const samples = kind === 'counter' ? secondsHeard(all, host, fromMs, toMs) : sumAt(all, slot + 1, fromMs, toMs);
+  return samples === 0 ? null : sumAt(all, slot, fromMs, toMs) / samples / PARTS;
+}

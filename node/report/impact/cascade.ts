@@ -1,0 +1,65 @@
+// The order in which hosts and their services followed a fault: each with the first of its figures that left its band.
+// A service that falls idle has followed as much as one that runs hot, and so has a host whose scout falls silent.
+
+import { HEARD, type HostTrack, type HostTracks, meanOfTrack, sortedTracks } from '../host-tracks.ts';
+import type { BandRule } from './band.ts';
+import { departureOf, findingsOf, type Watch } from './departures.ts';
+import { type Moment, RULES, type Signal } from './signals.ts';
+import type { CascadeStep } from './types.ts';
+
+const STEPS_MAX = 30;
+
+export type HostSignal = Signal & Pick<CascadeStep, 'host' | 'service'>;
+
+/** Figures that do not scatter, and say most: of those that begin together they are told. */
+const TELLING: Readonly<Record<string, BandRule>> = {
+  [HEARD]: { worse: 'less', least: 0.5, leastShare: 0, far: Number.POSITIVE_INFINITY },
+  process_count: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
+  host_exporter_up: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
+  process_restarts: RULES.drops,
+  host_oom_kills: RULES.drops,
+};
+
+/** Smaller moves are a host's daily life. */
+const LEAST: Readonly<Record<string, number>> = { percent: 0.15, bytes: 32e6, bps: 100_000, ms: 20, process_cpu: 0.1 };
+const FALLS = /^(host_(cpu|net_in|net_out|exporter_value)|process_(cpu|descriptors))$/;
+
+function rulesOf({ metric, kind, unit }: HostTrack): BandRule[] {
+  const telling = TELLING[metric];
+  if (telling !== undefined) return [telling];
+  if (kind === 'counter') return metric === 'host_exporter_count' ? [RULES.errors, RULES.throughput] : [RULES.errors];
+  const rule = { least: LEAST[metric] ?? LEAST[unit] ?? 5, leastShare: unit === 'percent' ? 0 : 0.4, far: 10 };
+  return (FALLS.test(metric) ? (['more', 'less'] as const) : (['more'] as const)).map((worse) => ({ ...rule, worse }));
+}
+
+export function hostSignals(all: HostTracks, moments: readonly Moment[], stepMs: number): HostSignal[] {
+  const tracks = sortedTracks(all).sort((left, right) => Number(right.metric in TELLING) - Number(left.metric in TELLING));
+  const loads = moments.map(({ load }) => [load]);
+  return tracks.flatMap((track) => {
+    const { host, service, metric, unit, kind } = track;
+    const [figure, per] = kind === 'counter' ? [`${metric}/s`, stepMs / 1000] : [metric, 1];
+    return rulesOf(track).map((rule) => ({
+      host,
+      service,
+      figure,
+      unit,
+      rule,
+      stepMs,
+      // Made when asked for: those of all tracks at once would be millions.
+      get readings() {
+        return moments.flatMap(({ atMs, load }, at) => {
+          const mean = meanOfTrack(all, track, atMs, atMs + stepMs) ?? (metric === HEARD ? 0 : null);
+          return mean === null ? [] : [{ atMs, value: mean * per, load, sources: metric in TELLING ? [] : loads[at]! }];
+        });
+      },
+    }));
+  });
+}
+
+export function cascadeOf(signals: readonly HostSignal[], watch: Watch): CascadeStep[] {
+  const byService = Map.groupBy(findingsOf(signals, watch), ({ signal }) => `${signal.host}\u001f${signal.service}`);
+  return [...byService.values()].slice(0, STEPS_MAX).map((findings) => {
+    const first = findings[0]!;
+    return { host: first.signal.host, service: first.signal.service, ...departureOf(first, watch) };
+  });
+}

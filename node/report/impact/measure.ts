@@ -1,0 +1,169 @@
+// What each fault of a run did, from the plays and the aggregate alone. A fault is watched until the next one begins; if
+// it is not got over by then, the watch goes on, and both are said to overlap.
+
+import type { Play } from '../../goblin/types.ts';
+import type { Aggregate } from '../aggregate.ts';
+import { METRIC } from '../builtin-metrics.ts';
+import type { Histogram } from '../histogram.ts';
+import type { SummaryFacts } from '../summary-facts.ts';
+import { rollupKey } from '../timeline.ts';
+import { BEFORE_MIN } from './band.ts';
+import { cascadeOf, hostSignals } from './cascade.ts';
+import { departureOf, endOfFinding, type Finding, findingsOf, isCalm, isWatched, type Span, type Watch, WINDOW_MS } from './departures.ts';
+import { errorsOf, meetingsOf, sessionsOf } from './people.ts';
+import { type CallerSignal, countAt, countOfAll, groupSignals, type Moment, momentsOf, regionSignals, signsOfLife } from './signals.ts';
+import { regionScope } from './traces.ts';
+import type { Felt, Impact } from './types.ts';
+
+const CALM_MS_MIN = 3000;
+/** Later faults at whose beginnings a recovery is looked for, before the end of the load. */
+const LOOKS_MAX = 3;
+const DAMAGES_MAX = 40;
+const OVERLAPS_MAX = 10;
+/** Calm points before a fault, and time after its damage, in which hosts are looked at. */
+const HOSTS_BEFORE = 60;
+const HOSTS_AFTER_MS = 30_000;
+
+export interface Measured {
+  readonly play: Play;
+  /** From applied to healed. */
+  readonly span: Span;
+  readonly impact: Impact;
+  readonly reconnects: Histogram;
+}
+
+interface Run {
+  readonly aggregate: Aggregate;
+  readonly facts: SummaryFacts;
+  readonly stepMs: number;
+  readonly moments: readonly Moment[];
+  readonly groups: readonly string[];
+  readonly regions: readonly string[];
+  readonly ofGroups: readonly CallerSignal[];
+  readonly ofRegions: readonly CallerSignal[];
+}
+
+type Findings = readonly Finding<CallerSignal>[];
+
+/** Null = nobody applied it. A host that fell silent is healed by its watchdog in time; one that is stuck never is. */
+function spanOf({ hosts, forMs }: Play, endMs: number): Span | null {
+  const spans = hosts.flatMap(({ state, appliedSwarmMs: fromMs, healedSwarmMs }) =>
+    fromMs === null ? [] : [{ fromMs, toMs: Math.max(fromMs, healedSwarmMs ?? (state === 'stuck' ? endMs : fromMs + forMs)) }],
+  );
+  if (spans.length === 0) return null;
+  return { fromMs: Math.min(...spans.map(({ fromMs }) => fromMs)), toMs: Math.max(...spans.map(({ toMs }) => toMs)) };
+}
+
+/** Errors also end when nobody is left to have any: a group that is still planned must have been answered again. */
+function isOver({ aggregate, facts, stepMs }: Run, finding: Findings[number], watched: readonly Moment[]): boolean {
+  const group = finding.signal.of;
+  const after = watched.filter(({ atMs }) => atMs >= endOfFinding(finding));
+  if (after.length * stepMs < Math.max(CALM_MS_MIN, finding.episodes.at(-1)!.gapMs)) return false;
+  const signs = signsOfLife(aggregate.timeline, facts, group);
+  // The first point may still have the level of before the last drop.
+  const later = after.length > 1 ? after.slice(1) : after;
+  const isPlanned = later.every(({ point }) => (point.load.get(group)?.ownedMs ?? 0) > 0);
+  const hasOthers = later.some(({ point }) => [...point.load].some(([name, { activeMs }]) => name !== group && activeMs > 0));
+  return later.some(({ point }) => countOfAll(point, signs) > 0) || (!isPlanned && hasOthers);
+}
+
+interface Look {
+  readonly watch: Watch;
+  readonly watched: readonly Moment[];
+  readonly findings: Findings;
+  readonly outcome: Impact['outcome'];
+}
+
+function look(run: Run, watch: Watch): Look {
+  const { moments, stepMs } = run;
+  const watched = moments.filter(({ atMs }) => isWatched(atMs, stepMs, watch));
+  const findings = findingsOf(run.ofGroups, watch);
+  if (findings.length > 0) {
+    const isBack = findings.every((finding) => isOver(run, finding, watched));
+    return { watch, watched, findings, outcome: isBack ? 'recovered' : 'not-recovered' };
+  }
+  const signs = run.groups.flatMap((group) => signsOfLife(run.aggregate.timeline, run.facts, group));
+  const hasLife = ({ point }: Moment): boolean => countOfAll(point, signs) > 0;
+  const before = moments.filter((moment) => isCalm(moment.atMs, stepMs, watch) && hasLife(moment));
+  const isKnown = before.length >= BEFORE_MIN && watched.some((moment) => moment.atMs >= watch.fromMs && hasLife(moment));
+  return { watch, watched, findings, outcome: isKnown ? 'unfelt' : 'unknown' };
+}
+
+function feltOf(all: readonly string[], findings: Findings, hadLoad: (name: string) => boolean): Felt {
+  const felt = new Set(findings.map(({ signal }) => signal.of));
+  return { felt: all.filter((name) => felt.has(name)), spared: all.filter((name) => !felt.has(name) && hadLoad(name)) };
+}
+
+function cascadeIn({ aggregate, moments, stepMs }: Run, { watch, watched }: Look, overMs: number): Impact['cascade'] {
+  if (aggregate.hosts === null) return [];
+  const calm = moments.filter(({ atMs }) => isCalm(atMs, stepMs, watch)).slice(-HOSTS_BEFORE);
+  const near = watched.filter(({ atMs }) => atMs < overMs + HOSTS_AFTER_MS);
+  return cascadeOf(hostSignals(aggregate.hosts, [...calm, ...near], stepMs), watch);
+}
+
+/** `overMs`: when it was healed and got over. */
+function impactOf(run: Run, seen: Look, overMs: number): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
+  const { watch, watched, findings, outcome } = seen;
+  const { groups, regions, moments } = run;
+  const during = watched.filter(({ atMs }) => atMs < overMs + WINDOW_MS);
+  const before = moments.findLast(({ atMs }) => atMs < (during[0]?.atMs ?? watch.fromMs));
+  const counted = { timeline: run.aggregate.timeline, groups, before, during, watched, healedMs: watch.toMs };
+  const { sessions, reconnects } = sessionsOf(counted);
+  const damages = findings.map((finding) => ({ group: finding.signal.of, kind: finding.signal.kind, ...departureOf(finding, watch) }));
+  const firstEffectMs = damages[0]?.afterMs ?? null;
+  const judged = outcome === 'unknown' ? [] : during;
+  const hasFailures = damages.some(({ kind }) => kind === 'errors' || kind === 'sessions');
+  const impact = {
+    outcome,
+    firstEffectMs,
+    damageMs: Math.max(0, ...damages.map(({ afterMs, forMs }) => afterMs + forMs)) - (firstEffectMs ?? 0),
+    recoveryMs: outcome === 'recovered' || outcome === 'unfelt' ? Math.round(overMs - watch.toMs) : null,
+    sessions,
+    errors: errorsOf(counted),
+    damages: damages.slice(0, DAMAGES_MAX),
+    groups: feltOf(groups, findings, (group) => judged.some(({ point }) => (point.load.get(group)?.activeMs ?? 0) > 0)),
+    regions: feltOf(regions, findingsOf(run.ofRegions, watch), (region) =>
+      judged.some(({ point }) => countAt(point, rollupKey(METRIC.active, regionScope(region))) > 0),
+    ),
+    meetings: meetingsOf(counted, hasFailures),
+    cascade: cascadeIn(run, seen, overMs),
+  };
+  return { impact, reconnects };
+}
+
+function runOf(aggregate: Aggregate, facts: SummaryFacts, t0Ms: number, endMs: number): Run {
+  const moments = momentsOf(aggregate, t0Ms, endMs);
+  const groups = [...aggregate.groups.keys()].sort();
+  const regions = [...new Set(facts.nodes.flatMap(({ role, labels }) => (role === 'load' ? (labels.region ?? []) : [])))].sort();
+  const ofGroups = groups.flatMap((group) => groupSignals(aggregate, facts, moments, group));
+  const ofRegions = regions.flatMap((region) => regionSignals(aggregate, facts, moments, region));
+  return { aggregate, facts, stepMs: aggregate.timeline.stepS * 1000, moments, groups, regions, ofGroups, ofRegions };
+}
+
+/** Those that were applied, in the order of that. */
+export function measurePlays(aggregate: Aggregate, facts: SummaryFacts): Measured[] {
+  const { t0SwarmMs, endSwarmMs, plays = [] } = facts;
+  if (t0SwarmMs === null || endSwarmMs === null) return [];
+  const applied = plays.flatMap((play) => {
+    const span = spanOf(play, endSwarmMs);
+    return span === null ? [] : [{ play, span }];
+  });
+  if (applied.length === 0) return [];
+  applied.sort((left, right) => left.span.fromMs - right.span.fromMs);
+  const run = runOf(aggregate, facts, t0SwarmMs, endSwarmMs);
+  const troubled: Span[] = [];
+  const measured = applied.map(({ play, span }) => {
+    const starts = applied.map((other) => other.span.fromMs).filter((atMs) => atMs > span.toMs && atMs < endSwarmMs);
+    const lookUntil = (untilMs: number): Look => look(run, { ...span, untilMs, troubled });
+    const looks = starts.values().take(LOOKS_MAX).map(lookUntil);
+    const seen = looks.find(({ outcome }) => outcome !== 'not-recovered') ?? lookUntil(endSwarmMs);
+    const overMs = Math.max(span.toMs, ...seen.findings.map(endOfFinding));
+    const found = { play, span, overMs, ...impactOf(run, seen, overMs) };
+    troubled.push({ fromMs: span.fromMs, toMs: overMs });
+    return found;
+  });
+  return measured.map(({ overMs, impact, ...own }) => {
+    const others = measured.filter((other) => other.play !== own.play && other.span.fromMs <= overMs && own.span.fromMs <= other.overMs);
+    return { ...own, impact: { ...impact, overlaps: [...new Set(others.map(({ play }) => play.name))].slice(0, OVERLAPS_MAX) } };
+  });
+}

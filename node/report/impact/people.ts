@@ -1,0 +1,68 @@
+// Counts over the time of a fault and its damage: sessions, errors, meetings. They are all that happened then; what would
+// have happened anyway is not taken off.
+
+import { createHistogram, type Histogram, valueAtPercentile } from '../histogram.ts';
+import { joinMeetings, SESSION_ROW } from '../session-rows.ts';
+import { addTrendCell, rollupKey, type Timeline } from '../timeline.ts';
+import { countOfAll, errorKeys, type Moment } from './signals.ts';
+import type { Impact, SessionImpact } from './types.ts';
+
+const MEETINGS_NAMED_MAX = 50;
+
+export interface Counted {
+  readonly timeline: Timeline;
+  readonly groups: readonly string[];
+  /** The last moment before the fault. */
+  readonly before: Moment | undefined;
+  readonly during: readonly Moment[];
+  /** To the end of the watch: who is back a second after the last drop has come back. */
+  readonly watched: readonly Moment[];
+  readonly healedMs: number;
+}
+
+const sumOf = (moments: readonly Moment[], keys: readonly string[]): number =>
+  moments.reduce((sum, { point }) => sum + countOfAll(point, keys), 0);
+
+export const errorsOf = ({ timeline, groups, during }: Counted): number =>
+  groups.reduce((sum, group) => sum + sumOf(during, errorKeys(timeline, group)), 0);
+
+export function sessionsOf(counted: Counted): { sessions: SessionImpact; reconnects: Histogram } {
+  const { timeline, groups, before, during, watched, healedMs } = counted;
+  const keysOf = (row: string): string[] => groups.map((group) => rollupKey(row, group));
+  const dropped = sumOf(during, keysOf(SESSION_ROW.dropped));
+  const reconnects = createHistogram();
+  for (const { point } of watched) {
+    if (reconnects.count >= dropped) break;
+    for (const cell of keysOf(SESSION_ROW.reconnect).flatMap((key) => point.cells.get(key) ?? [])) addTrendCell(reconnects, cell);
+  }
+  const reconnected = Math.min(dropped, reconnects.count);
+  const wereUp = before === undefined ? 0 : Math.round(countOfAll(before.point, keysOf(SESSION_ROW.up)) / (timeline.stepS * 1000));
+  const whileOn = during.filter(({ atMs }) => atMs < healedMs);
+  const failedStarts = sumOf(during, keysOf(SESSION_ROW.refused));
+  const at = (percentile: number): number => valueAtPercentile(reconnects, percentile);
+  const sessions = {
+    // Who comes back may drop again.
+    up: Math.max(dropped, wereUp + sumOf(whileOn, keysOf(SESSION_ROW.begun))),
+    dropped,
+    attempts: failedStarts + reconnected + sumOf(during, keysOf(SESSION_ROW.begun)),
+    failedStarts,
+    reconnected,
+    reconnectMs: reconnected === 0 ? null : { p50: at(50), p95: at(95), max: at(100) },
+  };
+  return { sessions, reconnects };
+}
+
+const numbersOf = (bits: bigint): string[] => [...bits.toString(2)].reverse().flatMap((bit, at) => (bit === '1' ? String(at) : []));
+
+/** `hasFailures`: errors or drops left their bands. Else those that meetings had are their usual ones. */
+export function meetingsOf({ during }: Counted, hasFailures: boolean): Impact['meetings'] {
+  const { held, hit } = during.reduce((all, { point }) => joinMeetings(point.meetings, all), { held: 0n, hit: 0n });
+  const felt = numbersOf(hasFailures ? hit : 0n);
+  const spared = numbersOf(hasFailures ? held & ~hit : held);
+  return {
+    felt: felt.slice(0, MEETINGS_NAMED_MAX),
+    spared: spared.slice(0, MEETINGS_NAMED_MAX),
+    feltCount: felt.length,
+    sparedCount: spared.length,
+  };
+}

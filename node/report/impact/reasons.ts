@@ -1,0 +1,97 @@
+// What faults and scouts give the verdict to weigh, as sentences by the code of their row in verdict.ts. A run promises
+// the faults of its scenario: one that did not happen proved nothing. Faults by hand promise nothing, and neither do the
+// later rounds of a search, which is there to find where the service gives way.
+
+import type { NodeId } from '../../core/messages.ts';
+import type { SummaryFacts } from '../summary-facts.ts';
+import type { Span } from './departures.ts';
+import type { FaultsSummary, PlaySummary } from './types.ts';
+import { listOf, playName, searchText } from './words.ts';
+
+export type FaultCode =
+  | 'fault-stuck'
+  | 'steady-not-back'
+  | 'not-steady'
+  | 'fault-not-applied'
+  | 'fault-unconfirmed'
+  | 'fault-refused'
+  | 'fault-not-recovered'
+  | 'fault-search'
+  | 'lost-on-purpose'
+  | 'scouts-lost';
+
+/** Empty = it does not hold. */
+export type FaultReasons = Readonly<Record<FaultCode, string>>;
+
+/** From the loss of a node until others run its load: an election, a lease and the ramp of restarts, with room. */
+const HANDED_ON_MS = 30_000;
+
+export interface Loss extends Span {
+  readonly node: NodeId;
+  readonly text: string;
+}
+
+/** Nodes that faults ended, each with the time in which load may be missing for it. */
+export const lossesOf = ({ plays = [] }: SummaryFacts): Loss[] =>
+  plays
+    .filter(({ type }) => type === 'lose-node' || type === 'lose-coordinator')
+    .flatMap((play) =>
+      play.hosts.flatMap(({ node, name, appliedSwarmMs: fromMs }) =>
+        fromMs === null ? [] : [{ node, text: `${name} by ${playName(play)}`, fromMs, toMs: fromMs + HANDED_ON_MS }],
+      ),
+    );
+
+const isPromised = ({ isByHand, round }: PlaySummary): boolean => !isByHand && (round ?? 1) === 1;
+const told = (parts: readonly string[], sentence: (list: string) => string): string => (parts.length === 0 ? '' : sentence(listOf(parts)));
+
+function whyNotApplied({ atMs, skipped, hosts }: PlaySummary): string {
+  if (atMs === null) return 'its time never came';
+  const refusing = hosts.find(({ why }) => why !== '');
+  return skipped?.why ?? (refusing === undefined ? 'no host said that it had' : `${refusing.name}: ${refusing.why}`);
+}
+
+/** Undefined for a run without faults and scouts. */
+export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
+  if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
+  const { plays = [], searches = [] } = faults ?? {};
+  const scouts = facts.nodes.filter(({ isScout }) => isScout);
+  const hostsIn = (among: readonly PlaySummary[], is: (host: PlaySummary['hosts'][number]) => boolean): string[] =>
+    among.flatMap((play) => play.hosts.filter(is).map(({ name }) => `${playName(play)} on ${name}`));
+  const withWhy = (play: PlaySummary): string => `${playName(play)} (${play.impact === null ? whyNotApplied(play) : play.settled?.why})`;
+
+  const promised = plays.filter(isPromised);
+  const notBack = promised.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
+  const unsteady = promised.filter(({ skipped }) => skipped?.cause === 'unsteady');
+  // A run that was cut short has failed already, and may not have come to its faults.
+  const missed = promised.filter((play) => play.impact === null && !unsteady.includes(play) && facts.end === 'completed');
+  const others = plays.filter((play) => !missed.includes(play));
+  const lasting = plays.filter((play) => play.impact?.outcome === 'not-recovered' && !notBack.includes(play));
+  const stuck = hostsIn(plays, ({ state }) => state === 'stuck');
+  const refused = hostsIn(others, ({ state }) => state === 'refused');
+  // What a load node does ends with it.
+  const isSilent = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
+  const unconfirmed = hostsIn(plays, ({ name, state }) => isSilent(state) && scouts.some((scout) => scout.name === name));
+  const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
+  const losses = lossesOf(facts).map(({ text }) => text);
+  return {
+    'fault-stuck': told(stuck, (list) => `${list} could not be healed: the target is still broken`),
+    'steady-not-back': told(notBack.map(withWhy), (list) => `the steady state did not come back after ${list}`),
+    'not-steady': told(unsteady.map(withWhy), (list) => `not applied, because the steady state did not hold before: ${list}`),
+    'fault-not-applied': told(missed.map(withWhy), (list) => `planned and not applied: ${list}`),
+    'fault-unconfirmed': told(
+      unconfirmed,
+      (list) => `no word of the healing of ${list}: the host's watchdog does it alone, and \`quilt-swarm heal\` there makes sure`,
+    ),
+    'fault-refused': told(refused, (list) => `refused: ${list}`),
+    'fault-not-recovered': told(lasting.map(playName), (list) => `until the load ended, not all was as it had been before ${list}`),
+    'fault-search': searches.map(searchText).join('; '),
+    'lost-on-purpose': told(
+      losses,
+      (list) => `lost on purpose: ${list}; load that was missing until others had it is not held against the run`,
+    ),
+    'scouts-lost': told(
+      lost,
+      (list) => `scouts were lost, perhaps with their hosts: ${list}; \`quilt-swarm heal\` there clears what is left`,
+    ),
+  };
+}

@@ -1,0 +1,46 @@
+// What a threshold on a fault's metric is judged by. A time that never ended is no number: it is longer than any.
+
+import type { Selected } from '../aggregate-read.ts';
+import { FAULT_METRIC } from '../fault-metrics.ts';
+import { createHistogram, merge, record } from '../histogram.ts';
+import { matchesTags } from '../series.ts';
+import type { MetricSelector } from '../threshold-syntax.ts';
+import type { Measured } from './measure.ts';
+import type { Impact } from './types.ts';
+
+export type FaultSamples = Selected | { readonly kind: 'unknown' | 'endless'; readonly why: string };
+
+function timesOf(impacts: readonly Impact[], field: 'recoveryMs' | 'damageMs'): FaultSamples {
+  if (impacts.some(({ outcome }) => outcome === 'not-recovered')) return { kind: 'endless', why: 'never recovered' };
+  if (impacts.some(({ outcome }) => outcome === 'unknown')) return { kind: 'unknown', why: 'too little load to say' };
+  const histogram = createHistogram();
+  for (const impact of impacts) record(histogram, impact[field] ?? 0);
+  return { kind: 'trend', histogram };
+}
+
+/** Where nobody dropped, nobody waited. */
+function reconnectsOf(chosen: readonly Measured[]): FaultSamples {
+  if (chosen.some(({ impact: { sessions } }) => sessions.dropped > 0 && sessions.reconnected === 0))
+    return { kind: 'endless', why: 'nobody came back' };
+  const histogram = createHistogram();
+  for (const { reconnects } of chosen) merge(histogram, reconnects);
+  if (histogram.count === 0) record(histogram, 0);
+  return { kind: 'trend', histogram };
+}
+
+/** `measured` is undefined while the run lasts. */
+export function faultSamples(measured: readonly Measured[] | undefined, { metric, tags }: MetricSelector): FaultSamples {
+  if (measured === undefined) return { kind: 'unknown', why: 'known at the end' };
+  const chosen = measured.filter(({ play }) => matchesTags({ fault: play.name }, tags));
+  if (chosen.length === 0) return { kind: 'unknown', why: 'never applied' };
+  const impacts = chosen.map(({ impact }) => impact);
+  if (metric === FAULT_METRIC.recovery) return timesOf(impacts, 'recoveryMs');
+  if (metric === FAULT_METRIC.damage) return timesOf(impacts, 'damageMs');
+  if (metric === FAULT_METRIC.errors) return { kind: 'counter', sum: impacts.reduce((sum, { errors }) => sum + errors, 0) };
+  const sum = (field: 'up' | 'dropped' | 'attempts' | 'failedStarts'): number =>
+    impacts.reduce((total, { sessions }) => total + sessions[field], 0);
+  if (sum('up') + sum('attempts') === 0) return { kind: 'unknown', why: 'no calls or sessions' };
+  if (metric === FAULT_METRIC.reconnect) return reconnectsOf(chosen);
+  if (metric === FAULT_METRIC.droppedCalls) return { kind: 'rate', pass: sum('dropped'), total: sum('up') };
+  return { kind: 'rate', pass: sum('failedStarts'), total: Math.max(1, sum('attempts')) };
+}

@@ -1,0 +1,198 @@
+// The figures by which callers feel a fault, read from the timeline once for all faults of a run: by group its drops,
+// errors, latencies, throughput and media quality; by region what traces.ts keeps. Which metric is what follows from its
+// declaration and name, so a new endpoint type needs nothing here.
+
+import type { Aggregate } from '../aggregate.ts';
+import { METRIC } from '../builtin-metrics.ts';
+import { UNITS_PER_VALUE, valueAtPercentile } from '../histogram.ts';
+import { doubtfulPoints } from '../outages.ts';
+import { latencyMetrics } from '../places.ts';
+import { SESSION_ROW } from '../session-rows.ts';
+import type { MetricDeclaration, MetricUnit } from '../stats-types.ts';
+import type { SummaryFacts } from '../summary-facts.ts';
+import { type Point, rollupKey, type Timeline } from '../timeline.ts';
+import { mergedRate, mergedTrend } from '../timeline-merged.ts';
+import type { BandRule, Reading } from './band.ts';
+import { regionScope } from './traces.ts';
+import type { Damage } from './types.ts';
+
+export interface Signal {
+  readonly figure: string;
+  readonly unit: MetricUnit;
+  readonly rule: BandRule;
+  readonly stepMs: number;
+  readonly readings: readonly Reading[];
+}
+
+export interface CallerSignal extends Signal {
+  /** A group or a region. */
+  readonly of: string;
+  readonly kind: Damage['kind'];
+}
+
+/** A point of the timeline under load. */
+export interface Moment {
+  readonly atMs: number;
+  readonly point: Point;
+  readonly load: number;
+  /** The generator was overloaded: what was slow then may be its own doing. */
+  readonly isDoubtful: boolean;
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+export const RULES = {
+  /** Where there were none, one is damage. */
+  drops: { worse: 'more', least: 0.3, leastShare: 0.5, far: 3, isCount: true },
+  waiting: { worse: 'more', least: 0.1, leastShare: 1, far: NEVER },
+  /** Where there were none, three at once are. */
+  errors: { worse: 'more', least: 0.9, leastShare: 0.5, far: 3, isCount: true },
+  latency: { worse: 'more', least: 20, leastShare: 0.5, far: 10 },
+  /** A worker's second may fall into the next window: one empty point is nothing. */
+  throughput: { worse: 'less', least: 0, leastShare: 0.3, far: NEVER, isCount: true },
+  score: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
+  loss: { worse: 'more', least: 0.01, leastShare: 0.5, far: 4 },
+} as const satisfies Record<string, BandRule>;
+
+const SAMPLES_ENOUGH = 5;
+const LOSS = /_(lost|frozen|stalled)$/;
+/** What goes on while endpoints stay. Connections and calls stop being made when a ramp is over. */
+const ANSWERS = /^(http|hls)_req_duration$/;
+const RECEIVED = /_(packets|msgs)_received$/;
+
+/** The sum of a counter, the samples of anything else. */
+export function countAt({ cells }: Point, key: string): number {
+  const cell = cells.get(key);
+  if (cell === undefined) return 0;
+  if (cell.kind === 'trend') return cell.open?.count ?? cell.packed?.extremes.count ?? 0;
+  return cell.kind === 'counter' ? cell.sum : cell.total;
+}
+
+export const countOfAll = (point: Point, keys: readonly string[]): number => keys.reduce((sum, key) => sum + countAt(point, key), 0);
+
+export const errorKeys = ({ causes }: Timeline, group: string): string[] =>
+  [...causes].filter((key) => key.startsWith(`\u001ftarget\u001f${group}\u001f`));
+
+/** In order. */
+export function momentsOf(aggregate: Aggregate, fromMs: number, toMs: number): Moment[] {
+  const stepMs = aggregate.timeline.stepS * 1000;
+  const doubtful = doubtfulPoints(aggregate);
+  return [...aggregate.timeline.points]
+    .filter(([key]) => key * stepMs >= fromMs && (key + 1) * stepMs <= toMs)
+    .sort(([left], [right]) => left - right)
+    .map(([key, point]) => {
+      const ownedMs = [...point.load.values()].reduce((sum, load) => sum + load.ownedMs, 0);
+      return { atMs: key * stepMs, point, load: ownedMs / stepMs, isDoubtful: doubtful.has(key) };
+    });
+}
+
+type Read = (point: Point) => Omit<Reading, 'atMs' | 'load'> | null;
+type Source = Omit<CallerSignal, 'of' | 'stepMs' | 'readings'> & { readonly read: Read };
+
+function signalsOf(of: string, sources: readonly Source[], moments: readonly Moment[], { stepS }: Timeline): CallerSignal[] {
+  return sources.map(({ read, ...source }) => {
+    const isOfTiming = source.kind === 'latency' || source.kind === 'media';
+    const readings = moments.flatMap(({ atMs, point, load, isDoubtful }) => {
+      const found = read(point);
+      return found === null ? [] : [{ ...found, atMs, load, isThin: found.isThin === true || (isDoubtful && isOfTiming) }];
+    });
+    return { ...source, of, stepMs: stepS * 1000, readings };
+  });
+}
+
+const percentile =
+  (key: string, wanted: number, samplesMin: number): Read =>
+  (point) => {
+    const found = mergedTrend(point, [key]);
+    return found === null || found.count === 0 ? null : { value: valueAtPercentile(found, wanted), isThin: found.count < samplesMin };
+  };
+
+const quotient =
+  (key: string, per = 1): Read =>
+  (point) => {
+    const found = mergedRate(point, [key]);
+    return found === null || found.total === 0 ? null : { value: found.pass / found.total / per, isThin: found.total < SAMPLES_ENOUGH };
+  };
+
+/** Drops and errors. That there were no errors says something only where there are `signs` of life. */
+function failureSources(scope: string, errors: readonly string[], signs: readonly string[]): Source[] {
+  const dropped = rollupKey(SESSION_ROW.dropped, scope);
+  const readErrors: Read = (point) => {
+    const value = countOfAll(point, errors);
+    return value + countOfAll(point, signs) === 0 ? null : { value };
+  };
+  return [
+    { kind: 'sessions', figure: 'drops/s', unit: 'count', rule: RULES.drops, read: (point) => ({ value: countAt(point, dropped) }) },
+    { kind: 'errors', figure: 'errors/s', unit: 'count', rule: RULES.errors, read: readErrors },
+  ];
+}
+
+/** Latencies, scores and losses, each once and by name. */
+function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly is: Pick<Source, 'kind' | 'rule'> })[] {
+  const main = new Set(latencyMetrics(types));
+  const declared = new Map(types.flatMap(({ metrics }) => metrics.map((each) => [each.name, each] as const)));
+  return [...declared.keys()].sort().flatMap((name): ReturnType<typeof qualitiesOf> => {
+    const metric = declared.get(name)!;
+    if (metric.kind === 'rate') return LOSS.test(name) ? [{ ...metric, is: { kind: 'media', rule: RULES.loss } }] : [];
+    if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: RULES.score } }];
+    const isLatency = metric.kind === 'trend' && (metric.requests !== undefined || main.has(name) || name.endsWith('_rtt'));
+    return isLatency ? [{ ...metric, is: { kind: 'latency', rule: RULES.latency } }] : [];
+  });
+}
+
+const metricsOf = ({ rollups }: Timeline, group: string): string[] =>
+  [...rollups].flatMap((key) => (key.endsWith(`\u001f${group}`) ? key.slice(0, -group.length - 1) : [])).sort();
+
+/** Cells that have something when the target has answered a group. */
+export function signsOfLife(timeline: Timeline, facts: SummaryFacts, group: string): string[] {
+  const latencies = qualitiesOf(facts).flatMap(({ name, is }) => (is.kind === 'latency' ? name : []));
+  const own = metricsOf(timeline, group).filter((name) => latencies.includes(name) || RECEIVED.test(name));
+  return [...own, METRIC.joinDuration, SESSION_ROW.up].map((name) => rollupKey(name, group));
+}
+
+function throughputSources({ timeline, groups }: Aggregate, group: string): Source[] {
+  const counted = metricsOf(timeline, group).filter((name) => ANSWERS.test(name) || RECEIVED.test(name));
+  return counted.map((name) => {
+    // What is received may have been sent by any group.
+    const senders = ANSWERS.test(name) ? [group] : [group, ...[...groups.keys()].sort()];
+    const read: Read = (point) => {
+      const sources = senders.map((sender) => point.load.get(sender)?.activeMs ?? 0);
+      return sources[0] === 0 ? null : { value: countAt(point, rollupKey(name, group)), sources };
+    };
+    return { kind: 'throughput', figure: `${name.replace('_req_duration', ' answers')}/s`, unit: 'count', rule: RULES.throughput, read };
+  });
+}
+
+export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments: readonly Moment[], group: string): CallerSignal[] {
+  const { timeline } = aggregate;
+  const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
+    const key = rollupKey(name, group);
+    if (!timeline.rollups.has(key)) return [];
+    if (kind === 'rate') return [{ ...is, unit, figure: name, read: quotient(key) }];
+    // A score is of hundreds of packets already.
+    const [wanted, samplesMin] = unit === 'mos' ? [5, 1] : [95, SAMPLES_ENOUGH];
+    return [{ ...is, unit, figure: `${name} p${wanted}`, read: percentile(key, wanted, samplesMin) }];
+  });
+  const waiting: Read = (point) => ({ value: countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000) });
+  const sources: Source[] = [
+    ...failureSources(group, errorKeys(timeline, group), signsOfLife(timeline, facts, group)),
+    { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: RULES.waiting, read: waiting },
+    ...qualities,
+    ...throughputSources(aggregate, group),
+  ];
+  return signalsOf(group, sources, moments, timeline);
+}
+
+export function regionSignals({ timeline }: Aggregate, facts: SummaryFacts, moments: readonly Moment[], region: string): CallerSignal[] {
+  const scope = regionScope(region);
+  const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
+    const key = rollupKey(name, scope);
+    return timeline.traces.has(key) ? [{ ...is, unit, figure: name, read: quotient(key, kind === 'rate' ? 1 : UNITS_PER_VALUE) }] : [];
+  });
+  const active = rollupKey(METRIC.active, scope);
+  // A region that is answered no more has no latency to show it.
+  const answered = qualitiesOf(facts).flatMap(({ name }) => (ANSWERS.test(name) ? rollupKey(name, scope) : []));
+  const read: Read = (point) => ({ value: countOfAll(point, answered), sources: [countAt(point, active)] });
+  const answers: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: RULES.throughput, read };
+  const failures = failureSources(scope, [rollupKey(METRIC.errors, scope)], [active]);
+  return signalsOf(region, [...failures, ...qualities, answers], moments, timeline);
+}

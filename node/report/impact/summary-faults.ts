@@ -1,0 +1,53 @@
+// The faults of a run as its summary has them: every play with what was measured of it, and what each search found.
+
+import type { Play } from '../../goblin/types.ts';
+import type { SummaryFacts } from '../summary-facts.ts';
+import { METHOD } from './band.ts';
+import type { Measured } from './measure.ts';
+import type { FaultsSummary, PlaySummary, SearchFinding, SearchRound } from './types.ts';
+
+function playSummary(play: Play, measured: Measured | undefined, t0Ms: number): PlaySummary {
+  const { name, type, text, isByHand, round, skipped, settled } = play;
+  const atSwarmMs = measured?.span.fromMs ?? play.dueSwarmMs;
+  return {
+    name,
+    type,
+    text,
+    isByHand,
+    round,
+    atMs: atSwarmMs === null ? null : Math.round(atSwarmMs - t0Ms),
+    forMs: measured === undefined ? play.forMs : Math.round(measured.span.toMs - measured.span.fromMs),
+    skipped,
+    hosts: play.hosts.map(({ name, state, touched, why, commands }) => ({ name, state, touched, why, commands })),
+    settled: settled === null ? null : { isSteady: settled.isSteady, atMs: Math.round(settled.atSwarmMs - t0Ms), why: settled.why },
+    impact: measured?.impact ?? null,
+  };
+}
+
+function roundOf(measured: Measured | undefined): SearchRound | null {
+  if (measured === undefined) return null;
+  const { round, forMs, hosts } = measured.play;
+  return { round: round ?? 1, forMs, hosts: hosts.filter(({ appliedSwarmMs }) => appliedSwarmMs !== null).length };
+}
+
+/** By the steady state, as the search itself went. A round that the end of the run cut short is neither. */
+function searchesOf(measured: readonly Measured[]): SearchFinding[] {
+  const searched = measured.filter(({ play }) => play.round !== null);
+  return [...Map.groupBy(searched, ({ play }) => play.name)].map(([name, rounds]) => ({
+    name,
+    survived: roundOf(rounds.findLast(({ play, impact }) => play.settled?.isSteady ?? impact.recoveryMs !== null)),
+    broke: roundOf(rounds.find(({ play }) => play.settled?.isSteady === false)),
+  }));
+}
+
+/** Null for a run without faults. */
+export function faultsSummary(
+  { plays = [], t0SwarmMs }: SummaryFacts,
+  measured: readonly Measured[],
+  stepMs: number,
+): FaultsSummary | null {
+  if (plays.length === 0) return null;
+  const byPlay = new Map(measured.map((each) => [each.play, each]));
+  const summaries = plays.map((play) => playSummary(play, byPlay.get(play), t0SwarmMs ?? 0));
+  return { method: METHOD, stepMs, plays: summaries, searches: searchesOf(measured) };
+}

@@ -1,0 +1,52 @@
+// What the timeline keeps for the impact of faults alone: sessions by group, meetings, and a few sums by region. They are
+// cells of its points that no rollup names, so charts and summaries do not see them. All sums are whole numbers, so the
+// order of windows does not show.
+
+import { METRIC } from '../builtin-metrics.ts';
+import { UNITS_PER_VALUE } from '../histogram.ts';
+import { joinMeetings, meetingsOfRow, SESSION_ROW } from '../session-rows.ts';
+import type { Series, SeriesData, Window } from '../stats-types.ts';
+import { addCell, pointAt, rollupKey, type Timeline } from '../timeline.ts';
+
+/** Six for a group with sessions, about as many for a region. */
+const TRACES_MAX = 1000;
+
+/** In the place of a group's name. */
+export const regionScope = (region: string): string => `\u001e${region}`;
+
+function addTrace(timeline: Timeline, startMs: number, key: string, data: SeriesData): void {
+  if (timeline.traces.size < TRACES_MAX) timeline.traces.add(key);
+  if (timeline.traces.has(key)) addCell(pointAt(timeline, startMs), key, data);
+  else timeline.rollupsRefused += 1;
+}
+
+/** A level is kept as level x ms. */
+export function traceSession(timeline: Timeline, { startMs, durationMs }: Window, series: Series): void {
+  const { metric, tags, data } = series;
+  const key = rollupKey(metric, tags.group ?? '');
+  if (metric === SESSION_ROW.meetings) {
+    const point = pointAt(timeline, startMs);
+    point.meetings = joinMeetings(point.meetings, meetingsOfRow(series));
+  } else if (data.kind !== 'gauge') addTrace(timeline, startMs, key, data);
+  else if (data.last > 0) traceLevel(timeline, key, data.last, Math.round(startMs), Math.round(startMs + Math.min(durationMs, 60_000)));
+}
+
+function traceLevel(timeline: Timeline, key: string, level: number, fromMs: number, toMs: number): void {
+  for (let atMs = fromMs; atMs < toMs; ) {
+    const nextMs = Math.min(toMs, (Math.floor(atMs / 1000) + 1) * 1000);
+    addTrace(timeline, atMs, key, { kind: 'counter', sum: level * (nextMs - atMs) });
+    atMs = nextMs;
+  }
+}
+
+/** Of a trend only its mean, as a rate of thousandths: histograms by region and second would outweigh all the rest. */
+export function traceRegion(timeline: Timeline, region: string, window: Window, counts: (group: string | undefined) => boolean): void {
+  const add = (metric: string, data: SeriesData): void => addTrace(timeline, window.startMs, rollupKey(metric, regionScope(region)), data);
+  for (const { group, active } of window.load) if (counts(group)) add(METRIC.active, { kind: 'counter', sum: active });
+  for (const { group, side, count } of window.errors)
+    if (side === 'target' && counts(group)) add(METRIC.errors, { kind: 'counter', sum: count });
+  for (const { metric, tags, data } of window.series) {
+    if (!counts(tags.group)) continue;
+    add(metric, data.kind === 'trend' ? { kind: 'rate', pass: Math.round(data.sum * UNITS_PER_VALUE), total: data.count } : data);
+  }
+}

@@ -1,0 +1,154 @@
+// Faults and hosts in words, once for the terminal, Markdown and the console's page: the cells of the tables, and what is
+// told below them of each fault. Names come from users and hosts: whoever draws them cleans or escapes them.
+
+import type { Summary } from '../summary-types.ts';
+import { formatClock, formatCount, formatDuration, formatMs, formatValue, plural } from '../units.ts';
+import type { Departure, Felt, HostSummary, Impact, PlaySummary, SearchFinding, SearchRound } from './types.ts';
+
+const NAMES_SHOWN = 6;
+const DAMAGES_SHOWN = 3;
+const STEPS_SHOWN = 8;
+const KINDS = ['sessions', 'errors', 'latency', 'throughput', 'media'] as const;
+
+export function listOf(names: readonly string[], count = names.length): string {
+  return `${names.slice(0, NAMES_SHOWN).join(', ')}${count > NAMES_SHOWN ? ` and ${formatCount(count - NAMES_SHOWN)} more` : ''}`;
+}
+
+export const playName = ({ name, round }: Pick<PlaySummary, 'name' | 'round'>): string => (round === null ? name : `${name} #${round}`);
+
+/** Windows know no finer. */
+const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms));
+const share = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
+
+function recoveryText({ impact, atMs }: PlaySummary): string {
+  if (impact === null) return atMs === null ? 'never came' : 'not applied';
+  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'at once' : seconds(impact.recoveryMs ?? 0);
+  return { unfelt: 'not felt', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
+}
+
+export const IMPACT_TITLES = ['fault', 'at', 'for', 'felt after', 'dropped', 'came back', 'failed starts', 'errors', 'recovery'] as const;
+
+export function impactCells(play: PlaySummary): string[] {
+  const { atMs, forMs, impact } = play;
+  const head = [playName(play), atMs === null ? '' : formatClock(atMs + 500), forMs < 100 ? '' : seconds(Math.round(forMs / 200) * 200)];
+  if (impact === null) return [...head, '', '', '', '', '', recoveryText(play)];
+  const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
+  return [
+    ...head,
+    impact.firstEffectMs === null ? '' : seconds(impact.firstEffectMs),
+    share(dropped, up),
+    dropped === 0 ? '' : formatCount(reconnected),
+    share(failedStarts, attempts),
+    formatCount(impact.errors),
+    recoveryText(play),
+  ];
+}
+
+type Detail = readonly [label: string, texts: readonly string[]];
+
+const labelled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
+const firstOf = (texts: readonly string[], count: number): readonly string[] =>
+  texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
+
+const moveText = ({ figure, unit, before, worst, forMs }: Departure): string =>
+  `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${seconds(forMs)}`;
+
+function whoText({ groups, regions, meetings }: Impact, side: keyof Felt): string[] {
+  const parts = [
+    ...(groups[side].length === 0 ? [] : [listOf(groups[side])]),
+    ...(regions[side].length === 0 || regions.felt.length + regions.spared.length < 2 ? [] : [`region ${listOf(regions[side])}`]),
+  ];
+  const count = side === 'felt' ? meetings.feltCount : meetings.sparedCount;
+  const all = meetings.feltCount + meetings.sparedCount;
+  // Of meetings only failures are known: without any, none can be said to be better off than another.
+  if (meetings.feltCount > 0 && count > 0)
+    parts.push(`${formatCount(count)} of ${plural(all, 'meeting')}${count < all ? ` (${listOf(meetings[side], count)})` : ''}`);
+  return parts.length === 0 ? [] : [parts.join(' · ')];
+}
+
+function backText({ sessions: { dropped, reconnected, reconnectMs } }: Impact): string[] {
+  if (reconnectMs === null) return dropped === 0 ? [] : [`none of ${formatCount(dropped)}`];
+  const { p50, p95, max } = reconnectMs;
+  return [`${share(reconnected, dropped)}, after p50 ${formatMs(p50)}, p95 ${formatMs(p95)}, max ${formatMs(max)}`];
+}
+
+function impactDetails(impact: Impact): Detail[] {
+  const { damages, cascade, overlaps, outcome } = impact;
+  const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${moveText(step)}`);
+  return [
+    ...labelled('unknown', outcome === 'unknown' ? ['too little load before it or under it to say what it did'] : []),
+    ...labelled('felt by', whoText(impact, 'felt')),
+    ...labelled('not by', whoText(impact, 'spared')),
+    ...KINDS.flatMap((kind) => {
+      const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${moveText(damage)}`);
+      return labelled(kind, firstOf(texts, DAMAGES_SHOWN));
+    }),
+    ...labelled('came back', backText(impact)),
+    ...labelled('cascade', firstOf(steps, STEPS_SHOWN)),
+    ...labelled('overlaps', overlaps.length === 0 ? [] : [`${listOf(overlaps)}: what happened meanwhile counts for each`]),
+  ];
+}
+
+/** What was broken, and where. */
+export function playText({ text, hosts, isByHand }: PlaySummary): string {
+  const names = hosts.filter(({ state }) => state !== 'refused').map(({ name }) => name);
+  return `${text}${names.length === 0 ? '' : `, on ${listOf(names)}`}${isByHand ? ', by hand' : ''}`;
+}
+
+export function playDetails({ skipped, hosts, impact, settled }: PlaySummary): Detail[] {
+  const remarks = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
+  const steady = settled === null ? [] : [settled.isSteady ? `held again at ${formatClock(settled.atMs)}` : `not back: ${settled.why}`];
+  return [
+    ...labelled('skipped', skipped === null ? [] : [skipped.why]),
+    ...labelled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
+    ...(impact === null ? [] : impactDetails(impact)),
+    ...labelled('steady', steady),
+  ];
+}
+
+export function searchText({ name, survived, broke }: SearchFinding): string {
+  const told = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : seconds(forMs)} on ${plural(hosts, 'host')}`;
+  if (survived === null)
+    return `${name}: ${broke === null ? 'no round was seen to its end' : `the service did not recover from ${told(broke)}`}`;
+  return `${name}: the service recovered from ${told(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${told(broke)}`}`;
+}
+
+/** All that is still broken, with the commands that heal it. */
+export const stuckOf = ({ faults }: Pick<Summary, 'faults'>): { readonly text: string; readonly commands: readonly string[] }[] =>
+  (faults?.plays ?? []).flatMap((play) =>
+    play.hosts
+      .filter(({ state }) => state === 'stuck')
+      .map(({ name, why, commands }) => ({
+        text: `STILL BROKEN: ${playName(play)} on ${name}: ${why}. On that host, as root:`,
+        commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
+      })),
+  );
+
+export const HOST_TITLES = ['host', 'cpu avg', 'cpu max', 'memory max', 'in max', 'out max', 'counted'] as const;
+
+const COUNTED: Readonly<Record<string, string>> = {
+  host_oom_kills: 'OOM kill',
+  host_tcp_retransmits: 'retransmit',
+  host_tcp_listen_drops: 'listen drop',
+  host_udp_drops: 'UDP drop',
+  host_log_lines: 'log line',
+  process_restarts: 'restart',
+};
+
+/** The host, and then each of its processes and logs. */
+export function hostRows({ host, isLost, seconds: heard, figures }: HostSummary): string[][] {
+  return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
+    const own = figures.filter((figure) => figure.service === service);
+    const cell = (what: string, field: 'mean' | 'max'): string => {
+      const found = own.find(({ metric }) => metric === `host_${what}` || metric === `process_${what}`);
+      if (found === undefined) return '';
+      return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
+    };
+    const counted = own.flatMap(({ metric, mean }) =>
+      metric in COUNTED && mean > 0 ? plural(Math.round(mean * heard), COUNTED[metric]!) : [],
+    );
+    const cells = [cell('cpu', 'mean'), ...['cpu', 'memory', 'net_in', 'net_out'].map((what) => cell(what, 'max')), counted.join(', ')];
+    if (service === '') return [[isLost ? `${host} (lost)` : host, ...cells]];
+    return cells.every((text) => text === '') ? [] : [[`${host} ${service}`, ...cells]];
+  });
+}

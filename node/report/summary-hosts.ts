@@ -1,0 +1,39 @@
+// The hosts that scouts watched, as the summary and the timeline tell them.
+
+import { HEARD, type HostTracks, meanOfTrack, secondsHeard, sortedTracks } from './host-tracks.ts';
+import type { HostColumn, HostSummary } from './impact/types.ts';
+import type { SummaryFacts } from './summary-facts.ts';
+
+const CHARTED = /^(host_(cpu|memory|net_in|net_out|disk_busy|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;
+/** More lines than these cannot be told apart, and a console is sent all of them. */
+const HOSTS_CHARTED_MAX = 24;
+
+export function hostsSummary(all: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: SummaryFacts): HostSummary[] {
+  if (t0SwarmMs === null || endSwarmMs === null) return [];
+  const starts = [...all.points.keys()].map((key) => key * all.stepMs).filter((atMs) => atMs + all.stepMs > t0SwarmMs && atMs < endSwarmMs);
+  return [...Map.groupBy(sortedTracks(all), ({ host }) => host)].map(([host, tracks]) => {
+    const scouts = nodes.filter(({ isScout, labels }) => isScout === true && labels.host === host);
+    const figures = tracks.flatMap((track) => {
+      const { service, metric, unit, kind } = track;
+      const mean = meanOfTrack(all, track, t0SwarmMs, endSwarmMs);
+      if (mean === null || metric === HEARD) return [];
+      const max = Math.max(...starts.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs) ?? 0));
+      return [{ service, metric, unit, kind, mean, max }];
+    });
+    const isLost = scouts.length > 0 && scouts.every(({ state }) => state === 'lost');
+    return { host, labels: scouts[0]?.labels ?? { host }, isLost, seconds: secondsHeard(all, host, t0SwarmMs, endSwarmMs), figures };
+  });
+}
+
+/** At these points of the load's timeline. */
+export function hostColumns(all: HostTracks, keys: readonly number[], stepMs: number): HostColumn[] {
+  const charted = sortedTracks(all).filter(({ metric }) => CHARTED.test(metric));
+  const byHost = [...Map.groupBy(charted, ({ host }) => host).values()];
+  return byHost
+    .slice(0, HOSTS_CHARTED_MAX)
+    .flat()
+    .map((track) => {
+      const { slot: _, ...figure } = track;
+      return { ...figure, values: keys.map((key) => meanOfTrack(all, track, key * stepMs, (key + 1) * stepMs)) };
+    });
+}

@@ -1,0 +1,135 @@
+// Seeded runs with planted effects, for tests of the impact of faults: two nodes in two regions, each with a group of its
+// own, and a scout. Arrivals are Poisson's, latencies log-normal with outliers.
+
+import { createRng, type Rng } from '../../node/base/rng.ts';
+import type { Play, PlayHost } from '../../node/goblin/types.ts';
+import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { createStatistics, type Statistics } from '../../node/report/stats.ts';
+import type { Series, TypeMetrics, Window } from '../../node/report/stats-types.ts';
+import { summarize } from '../../node/report/summary.ts';
+import type { NodeFacts, SummaryFacts } from '../../node/report/summary-facts.ts';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { parseExpression, parseSelector, type Threshold } from '../../node/report/threshold-syntax.ts';
+import { sampleFacts } from './sample-run.ts';
+import { CLEAN_HEALTH } from './windows.ts';
+
+export const T0_MS = 1_000_000;
+export const SECONDS = 70;
+
+export interface Second {
+  readonly endpoints?: number;
+  readonly active?: number;
+  readonly perS?: number;
+  readonly latencyMs?: number;
+  readonly errorShare?: number;
+  readonly mos?: number;
+}
+
+export interface Told {
+  readonly node: string;
+  readonly window: Window;
+}
+
+/** The windows of a node; `fill` records a second, and gives what else is to be in it. */
+export function windowsOf(node: string, fill: (second: number, statistics: Statistics) => Partial<Window> & { rows?: Series[] }): Told[] {
+  const statistics = createStatistics();
+  return Array.from({ length: SECONDS }, (_, second) => {
+    const { rows = [], ...rest } = fill(second, statistics);
+    const { series, errors } = statistics.snapshot();
+    const frame = { number: second + 1, startMs: T0_MS + second * 1000, durationMs: 1000, health: CLEAN_HEALTH, load: [] };
+    return { node, window: { ...frame, series: [...series, ...rows], errors, ...rest } };
+  });
+}
+
+export const loadOf = (group: string, owned: number, active = owned): Window['load'] => [
+  { group, owned, active, started: 0, finished: 0, failed: 0, claims: [] },
+];
+
+const exponential = ({ float }: Rng): number => -Math.log(1 - float());
+const normal = (rng: Rng): number => Math.sqrt(2 * exponential(rng)) * Math.cos(2 * Math.PI * rng.float());
+
+/** Node, region and group have one name. */
+export function traffic(group: 'east' | 'west', seed: number, at: (second: number) => Second = () => ({})): Told[] {
+  const rng = createRng(seed);
+  return windowsOf(group, (second, statistics) => {
+    const { endpoints = 40, active = endpoints, perS = active, latencyMs = 50, errorShare = 0, mos } = at(second);
+    const latency = statistics.trend('http_req_duration', { group });
+    for (let time = exponential(rng); time < perS; time += exponential(rng)) {
+      if (rng.float() < errorShare) statistics.error('target', group, 'reset', 'reset');
+      else latency.record(latencyMs * Math.exp(0.4 * normal(rng)) * (rng.float() < 0.002 ? 5 : 1));
+    }
+    if (mos !== undefined) statistics.trend('sip_mos', { group }).record(mos + 0.03 * normal(rng));
+    return { load: loadOf(group, endpoints, active) };
+  });
+}
+
+export function playOf(name: string, fromS: number, toS: number, changes: Partial<Play> = {}, host: Partial<PlayHost> = {}): Play {
+  const times = { appliedSwarmMs: T0_MS + fromS * 1000, healedSwarmMs: T0_MS + toS * 1000 };
+  return {
+    id: `${name}-${fromS}`,
+    name,
+    type: 'dependency',
+    text: 'redis does not answer',
+    isByHand: false,
+    round: null,
+    dueSwarmMs: times.appliedSwarmMs,
+    forMs: (toS - fromS) * 1000,
+    skipped: null,
+    hosts: [{ node: 'db', name: 'db', labels: { host: 'db' }, state: 'healed', ...times, touched: [], why: '', commands: [], ...host }],
+    settled: null,
+    ...changes,
+  };
+}
+
+export function thresholdOf(selectorText: string, expressionText: string): Threshold {
+  const [selector, expression] = [parseSelector(selectorText), parseExpression(expressionText)];
+  if (!selector.ok || !expression.ok) throw new Error(`${selectorText} ${expressionText} is no threshold`);
+  return { ...selector.value, ...expression.value, selectorText, expressionText, abortOnFail: false, delayAbortEvalMs: 0 };
+}
+
+const TYPES: TypeMetrics[] = [
+  {
+    type: 'http',
+    metrics: [
+      { name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '' },
+      { name: 'sip_mos', kind: 'trend', unit: 'mos', help: '' },
+    ],
+  },
+];
+
+export function nodeOf(node: string, state: NodeFacts['state'] = 'finished'): NodeFacts {
+  const all = { node, name: node, state, isCoordinator: false, cores: 1, windowLast: 0 };
+  return node === 'db'
+    ? { ...all, role: 'witness', isScout: true, labels: { host: node } }
+    : { ...all, role: 'load', labels: { region: node } };
+}
+
+export const factsOf = (changes: Partial<SummaryFacts>): SummaryFacts =>
+  sampleFacts({
+    t0SwarmMs: T0_MS,
+    endSwarmMs: T0_MS + SECONDS * 1000,
+    groups: [],
+    types: TYPES,
+    thresholds: [],
+    nodes: ['east', 'west', 'db'].map((node) => nodeOf(node)),
+    missing: [],
+    events: [],
+    ...changes,
+  });
+
+export function summaryOf(told: readonly Told[], changes: Partial<SummaryFacts>, pointsMax = 3600): Summary {
+  const places = { labelsOf: (node: string) => nodeOf(node).labels, isKept: (metric: string) => /^(http|sip)_/.test(metric) };
+  const aggregate = createAggregate({ isWinner: () => true, places, pointsMax });
+  for (const { node, window } of told) absorb(aggregate, node, window);
+  return summarize(aggregate, factsOf(changes));
+}
+
+/** Runs in which nothing happens to the target. */
+export const QUIET: Readonly<Record<string, (second: number) => Second>> = {
+  steady: () => ({ mos: 4.3 }),
+  'usual errors': () => ({ errorShare: 0.02 }),
+  'rare errors': () => ({ errorShare: 0.001 }),
+  sparse: () => ({ perS: 0.5 }),
+  'ramp up': (second) => ({ endpoints: 1 + second, latencyMs: 30 + second, errorShare: 0.02 }),
+  'ramp down': (second) => ({ endpoints: Math.min(80, 2 * (SECONDS - second)) }),
+};

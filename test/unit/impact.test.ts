@@ -1,0 +1,220 @@
+// The impact of faults on seeded runs with and without a planted effect, and what verdict and reports make of it.
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
+import type { Play } from '../../node/goblin/types.ts';
+import { junitText } from '../../node/outputs/junit.ts';
+import { markdownText } from '../../node/outputs/markdown.ts';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { encodeWindow } from '../../node/report/window-codec.ts';
+import { openRunFolder } from '../../node/runtime/run-folder.ts';
+import { createSessions, type SessionState, type Sessions } from '../../node/worker/sessions.ts';
+import { summary as summarySchema } from '../../tools/console/schemas/summary.ts';
+import { renderSummary } from '../../tools/scoreboard/summary.ts';
+import {
+  factsOf,
+  loadOf,
+  nodeOf,
+  playOf,
+  QUIET,
+  SECONDS,
+  type Second,
+  summaryOf,
+  type Told,
+  thresholdOf,
+  traffic,
+  windowsOf,
+} from '../support/fault-run.ts';
+import { CLEAN_HEALTH } from '../support/windows.ts';
+
+const plays = [playOf('store', 30, 40)];
+const thresholds = [thresholdOf('fault_recovery{fault:store}', 'max<30s')];
+const calm = traffic('west', 2);
+const planted = (effect: Second, fromS = 32, toS = 46, usual: Second = { mos: 4.3 }): Told[] =>
+  traffic('east', 1, (second) => ({ ...usual, ...(second >= fromS && second < toS ? effect : {}) }));
+const impactOf = ({ faults }: Summary, at = 0) => faults!.plays[at]!.impact!;
+const codesOf = ({ verdict }: Summary): string[] => verdict.reasons.map(({ code }) => code);
+
+/** Ten callers in five meetings. Four drop, are refused once, and three of them come back. */
+function callers(): Told[] {
+  const states = new Array<SessionState>(10).fill('none');
+  let sessions: Sessions | undefined;
+  return windowsOf('east', (second, statistics) => {
+    sessions ??= createSessions('east', statistics.tagged({ group: 'east' }));
+    for (const [at, state] of states.entries()) {
+      const meeting = 1023 + Math.floor(at / 2);
+      const story = { 0: 'up', ...(at < 4 ? { 31: 'lost', 36: 'lost', 43: at < 3 ? 'up' : 'over' } : {}) } as const;
+      const event = story[second as keyof typeof story] as Parameters<Sessions['step']>[1] | undefined;
+      if (second === 0) sessions.attend(meeting, 1);
+      if (event === 'lost') sessions.hit(meeting);
+      if (event !== undefined) states[at] = sessions.step(state, event, second * 1000);
+    }
+    return { load: loadOf('east', 10), rows: sessions.takeMeetings() };
+  });
+}
+
+const scout = windowsOf('db', (second, statistics) => {
+  const host = statistics.tagged({ host: 'db' });
+  host.trend('process_count', { process: 'redis' }).record(second >= 30 && second < 40 ? 0 : 1);
+  host.trend('process_count', { process: 'cron' }).record(1);
+  if (second >= 32 && second < 40) host.counter('host_log_lines', { log: 'api' }).add(20);
+  host.trend('host_cpu').record(second >= 35 && second < 45 ? 0.9 : 0.2 + (second % 3) / 50);
+  return { health: { ...CLEAN_HEALTH, loopDelayMsMax: 5000, tainted: ['event loop'] } };
+});
+
+describe('damage', () => {
+  it.each(Object.entries(QUIET))('is not made of noise: %s', (_name, at) => {
+    expect(impactOf(summaryOf(traffic('east', 1, at), { plays }))).toMatchObject({ outcome: 'unfelt', recoveryMs: 0, damages: [] });
+  });
+
+  it.each([
+    ['latency', { latencyMs: 400 }],
+    ['errors', { errorShare: 0.2 }],
+    ['throughput', { perS: 0 }],
+    ['media', { mos: 3 }],
+  ])('in %s is found with its times, and with who felt it', (kind, effect) => {
+    const who = { felt: ['east'], spared: ['west'] };
+    const times = { firstEffectMs: 2000, damageMs: 14_000, recoveryMs: 6000 };
+    const impact = impactOf(summaryOf([...planted(effect), ...calm], { plays }));
+    expect(impact).toMatchObject({ outcome: 'recovered', ...times, damages: [{ kind }], groups: who, regions: who });
+  });
+
+  it.each([{ errorShare: 1 }, { perS: 0 }])('is found in sparse traffic: %o', (effect) => {
+    const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays }));
+    expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
+  });
+
+  it('is found in a timeline whose step has doubled', () => {
+    expect(impactOf(summaryOf(planted({ errorShare: 0.5 }), { plays }, 40)).recoveryMs).toBe(6000);
+  });
+
+  it('long after a fault is not its own', () => {
+    expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { plays })).outcome).toBe('unfelt');
+  });
+
+  it('counts for both of two faults that overlap, for none before or after, and is in no later band', () => {
+    const east = traffic('east', 1, (second) => ((second >= 20 && second < 46) || (second >= 56 && second < 60) ? { latencyMs: 400 } : {}));
+    const { faults } = summaryOf(east, { plays: [playOf('a', 10, 14), playOf('b', 20, 30), playOf('c', 35, 40), playOf('d', 56, 59)] });
+    expect(faults!.plays.map(({ impact }) => [impact!.recoveryMs, ...impact!.overlaps])).toEqual([[0], [16_000, 'c'], [6000, 'b'], [1000]]);
+  });
+
+  it.each([
+    ['it lasts', planted({ errorShare: 0.5 }, 32, SECONDS)],
+    ['all is silent', planted({ perS: 0 }, 32, SECONDS)],
+    ['nobody is left', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorShare: 1 } : { active: 0 }))],
+  ])('fails every limit of the recovery when %s', (_name, told) => {
+    const summary = summaryOf(told, { plays, thresholds });
+    expect(summary.thresholds).toMatchObject([{ state: 'fail', observed: null, why: 'never recovered' }]);
+    expect(summary.verdict.exitCode).toBe(99);
+  });
+
+  it('is unknown without load before, and then meets no threshold', () => {
+    const summary = summaryOf(calm, { plays: [playOf('store', 1, 9)], thresholds });
+    expect([impactOf(summary).outcome, summary.thresholds[0]!.state]).toEqual(['unknown', 'no-samples']);
+  });
+});
+
+describe('a run with callers and a scout', () => {
+  const told = [...callers(), ...calm, ...scout];
+  const limits = { fault_dropped_calls: 'rate<0.5', fault_reconnect: 'max<20s', 'host_cpu{host:db}': 'max<95%' };
+  const facts = { plays, thresholds: [...thresholds, ...Object.entries(limits).map((each) => thresholdOf(...each))] };
+  const summary = summaryOf(told, facts);
+
+  it('counts who dropped, was refused and came back, and in which meetings', () => {
+    expect(impactOf(summary)).toMatchObject({
+      sessions: { up: 10, dropped: 4, attempts: 7, failedStarts: 4, reconnected: 3 },
+      meetings: { felt: ['1023', '1024'], spared: ['1025', '1026', '1027'] },
+    });
+    expect(summary.thresholds.map(({ observed }) => observed)).toEqual([3000, 0.4, 12_000, 0.9]);
+  });
+
+  it('tells the order in which services followed', () => {
+    const steps = impactOf(summary).cascade.map(({ afterMs, service, figure }) => `${afterMs} ${figure} ${service}`.trim());
+    expect(steps).toEqual(['0 process_count redis', '2000 host_log_lines/s api', '5000 host_cpu']);
+  });
+
+  it('is the same in any order of windows, and as the API describes it', () => {
+    expect(summaryOf(told.toReversed(), facts)).toEqual(summary);
+    expect(summarySchema.parse(summary)).toEqual(summary);
+  });
+
+  it('holds nothing of the scout against the generator', () => {
+    const { hosts, nodes: _, ...rest } = summaryOf([...calm, ...scout.filter((_, at) => at % 7 !== 0)], {});
+    expect(summaryOf(calm, {})).toMatchObject(rest);
+    expect(hosts).toMatchObject([{ host: 'db', seconds: 60 }]);
+  });
+
+  it('shows nothing of sessions without a fault', () => {
+    expect(JSON.stringify(summaryOf(callers(), {}))).not.toMatch(/session|"faults"|"hosts"/);
+  });
+
+  it('is drawn', async () => {
+    const text = renderSummary(summary, { color: false, columns: 100 }).join('\n');
+    await expect(`${text}\n\n${markdownText(summary)}`).toMatchFileSnapshot('../golden/summary-impact.txt');
+  });
+
+  it('is made again from its folder, also when nobody judged it', async () => {
+    const path = mkdtempSync(join(tmpdir(), 'quilt-impact-'));
+    onTestFinished(() => rmSync(path, { recursive: true }));
+    const folder = openRunFolder(path);
+    for (const { node, window } of told) folder.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
+    folder.writePlays(plays);
+    folder.close();
+    const { regions: _, ...impact } = impactOf(summary);
+    expect(await rebuildReport(path)).toMatchObject({ value: { summary: { faults: { plays: [{ impact }] }, hosts: summary.hosts } } });
+    folder.writeFacts({ factsVersion: 1, facts: factsOf(facts), claimsLost: [] });
+    expect(await rebuildReport(path)).toMatchObject({ value: { summary: { faults: summary.faults } } });
+  });
+});
+
+describe('the verdict', () => {
+  const store = (changes: Partial<Play>, host = {}): Play => playOf('store', 30, 40, changes, host);
+  const settled = (isSteady: boolean) => ({ settled: { isSteady, atSwarmMs: 0, why: 'errors' } });
+  const refused = { state: 'refused', appliedSwarmMs: null, why: 'not allowed' };
+
+  it.each([
+    ['not-steady', 99, store({ hosts: [], skipped: { cause: 'unsteady', why: 'errors' } })],
+    ['steady-not-back', 99, store(settled(false))],
+    ['steady-not-back', 99, store({ round: 1, ...settled(false) })],
+    ['fault-not-applied', 99, store({ hosts: [], skipped: { cause: 'nobody', why: 'no scout' } })],
+    ['fault-not-applied', 99, store({ hosts: [], dueSwarmMs: null })],
+    ['fault-not-applied', 99, store({}, refused)],
+    ['fault-refused', 0, store({ isByHand: true }, refused)],
+    ['fault-unconfirmed', 0, store({}, { state: 'unconfirmed', healedSwarmMs: null })],
+  ])('%s is exit %i', (code, exitCode, play) => {
+    const summary = summaryOf([], { plays: [play] });
+    expect([codesOf(summary)[0], summary.verdict.exitCode]).toEqual([code, exitCode]);
+  });
+
+  it('passes a search that finds a limit', () => {
+    const rounds = [playOf('s', 10, 15, { round: 1, ...settled(true) }), playOf('s', 30, 40, { round: 2, ...settled(false) })];
+    const message = 's: the service recovered from 5 s on 1 host, but not from 10 s on 1 host';
+    expect(summaryOf(calm, { plays: rounds }).verdict).toMatchObject({ exitCode: 0, reasons: [{ message }] });
+  });
+
+  it('puts what is stuck above everything, with its commands whole', () => {
+    const command = `nft delete table inet quilt_${'3f'.repeat(40)}`;
+    const stuck = store({}, { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: [command] });
+    const summary = summaryOf(calm, { plays: [stuck], faultsNotReverted: 1, end: 'internal-fault' });
+    expect([summary.verdict.exitCode, ...codesOf(summary)]).toEqual([114, 'fault-stuck', 'internal-fault']);
+    const [, first, second] = renderSummary(summary, { color: true, columns: 64 });
+    expect(first).toContain('\u001b[31mSTILL BROKEN: store on db');
+    for (const text of [second, markdownText(summary), junitText(summary)]) expect(text).toContain(command);
+  });
+
+  it('does not hold a node that a fault ended against the generator, unless its load stays away', () => {
+    const facts = {
+      nodes: [nodeOf('east', 'lost')],
+      groups: [{ group: 'east', type: 'http', livesDue: 0, activePeakPlanned: 40 }],
+      plannedCurve: { stepMs: 1000, total: [], groups: [{ name: 'east', active: new Array(SECONDS).fill(40) }] },
+    };
+    const lose = [playOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
+    const holed = planted({ endpoints: 0 }, 10, 22);
+    expect(summaryOf(holed, facts).verdict.verdict).toBe('tainted');
+    expect(codesOf(summaryOf(holed, { ...facts, plays: lose }))).toEqual(['lost-on-purpose', 'no-thresholds']);
+    expect(summaryOf(planted({ endpoints: 0 }, 10, SECONDS), { ...facts, plays: lose }).verdict.verdict).toBe('tainted');
+  });
+});
