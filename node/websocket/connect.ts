@@ -1,5 +1,5 @@
 // Which connection a group gets: a thin one for who listens and at most answers, the one on `ws` for who sends at a rate,
-// compresses or goes through a proxy. All thin ones of a worker share one loop and one buffer.
+// compresses or goes through a proxy. The thin ones of a worker share a loop and a buffer, and so do the prompt ones.
 
 import type { Clock } from '../base/clock.ts';
 import { linuxCalls } from '../media/udp-linux-calls.ts';
@@ -16,7 +16,8 @@ import { WsConnection } from './ws-connection.ts';
 /** What unfinished messages of a whole worker may take: four of the largest that a scenario can allow. */
 const ROOM_BYTES = 256 * 1024 * 1024;
 
-export type Carrier = 'thin' | 'ws';
+/** `prompt`: a thin one that reads at once and not in batches, at the price of a waking up for each message. */
+export type Carrier = 'thin' | 'prompt' | 'ws';
 
 export const carrierFor = ({
   send,
@@ -26,7 +27,7 @@ export const carrierFor = ({
   send === undefined && compression !== true && proxy === undefined ? 'thin' : 'ws';
 
 interface Shared {
-  readonly plain: Streams;
+  readonly plain: Readonly<Record<'thin' | 'prompt', Streams>>;
   readonly secure: Streams;
   readonly room: Room;
 }
@@ -39,7 +40,8 @@ function sharedBy(clock: Clock): Shared {
   if (found === undefined) {
     const calls = linuxCalls();
     const secure = new NodeStreams(clock.nowMs, calls === null ? null : new Dialler(calls));
-    found = { plain: calls === null ? secure : new LinuxStreams(calls, clock), secure, room: { bytes: 0, bytesMax: ROOM_BYTES } };
+    const plainly = (pace: 'resting' | 'prompt'): Streams => (calls === null ? secure : new LinuxStreams(calls, clock, pace));
+    found = { plain: { thin: plainly('resting'), prompt: plainly('prompt') }, secure, room: { bytes: 0, bytesMax: ROOM_BYTES } };
     shared.set(clock, found);
   }
   return found;
@@ -48,6 +50,6 @@ function sharedBy(clock: Clock): Shared {
 export function connectBy(carrier: Carrier, group: ConnectionGroup): Connect {
   if (carrier === 'ws') return (init, listener) => new WsConnection(group, init, listener);
   const { plain, secure, room } = sharedBy(group.clock);
-  const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain) };
+  const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[carrier]) };
   return (init, listener) => new ThinConnection(thin, init, listener);
 }

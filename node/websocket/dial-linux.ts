@@ -118,14 +118,8 @@ export class Dialler {
       this.#setOption(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT);
       if (calls.bind(fd, this.#arena.addressOf(0), this.#write(from, 0)) < 0) return failed('bind');
     }
-    if (calls.connect(fd, this.#arena.addressOf(0), this.#write(address, port)) < 0) {
-      const error = socketError(calls, 'connect', address, port) as Error & { code?: string };
-      if (error.code !== 'EINPROGRESS') {
-        calls.close(fd);
-        return error;
-      }
-    }
-    return fd;
+    const result = calls.connect(fd, this.#arena.addressOf(0), this.#write(address, port));
+    return result < 0 && calls.errnoName() !== 'EINPROGRESS' ? failed('connect') : fd;
   }
 
   #write(address: string, port: number): number {

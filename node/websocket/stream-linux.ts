@@ -1,6 +1,7 @@
 // Streams by system calls: one epoll instance, one buffer and one loop for all connections of a worker. A silent
 // connection is a small object here and nothing else outside the kernel. While data comes, the loop rests between two
-// looks, so that one waking up serves many; times are the kernel's own, and do not suffer from that.
+// looks, so that one waking up serves many; times are the kernel's own, and do not suffer from that. A prompt loop
+// never rests: it is for those whose next request waits for an answer.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type Arena, createArena, writePointer } from '../media/arena.ts';
@@ -85,6 +86,7 @@ class LinuxStream implements Stream {
 export class LinuxStreams implements Streams {
   readonly #calls: LinuxCalls;
   readonly #clock: Clock;
+  readonly #isPrompt: boolean;
   readonly #arena: Arena;
   readonly #buffer: Buffer;
   readonly #stamps: Stamps;
@@ -101,9 +103,10 @@ export class LinuxStreams implements Streams {
   #hasMore = false;
   #next: TimerEntry | null = null;
 
-  constructor(calls: LinuxCalls, clock: Clock) {
+  constructor(calls: LinuxCalls, clock: Clock, pace: 'resting' | 'prompt') {
     this.#calls = calls;
     this.#clock = clock;
+    this.#isPrompt = pace === 'prompt';
     this.#arena = createArena(calls, OUT_AT + BUFFER_BYTES);
     this.#buffer = Buffer.from(this.#arena.bytes.buffer);
     this.#stamps = createStamps(calls, clock.nowMs);
@@ -145,7 +148,8 @@ export class LinuxStreams implements Streams {
     // On the same machine it is there already.
     if (this.#dialler.isConnected(way.fd)) this.#connected(stream);
     this.#listen(stream, EPOLL_CTL_ADD);
-    this.#wakeIn(REST_MS_OPENING);
+    if (this.#isPrompt) this.#watch(true);
+    else this.#wakeIn(REST_MS_OPENING);
   }
 
   #failLater(stream: LinuxStream, error: Error): void {
@@ -224,6 +228,8 @@ export class LinuxStreams implements Streams {
   }
 
   readonly #turn = (): void => {
+    // The watch stays on, and tells again of what is left.
+    if (this.#isPrompt) return void this.#serve();
     this.#next = null;
     this.#hasMore = false;
     let events = 0;

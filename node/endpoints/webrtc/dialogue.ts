@@ -218,8 +218,7 @@ export class Dialogue {
       onClosed: ({ code, example }) => onError(targetFault(`closed-${code}`, `the signalling ${example}`)),
     };
     const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
-    // The thin one reads in batches, which would lengthen every step of a join.
-    const connect = connectBy('ws', { options, link, subprotocols, clock });
+    const connect = connectBy(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock });
     try {
       admitTarget(url);
       const place = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
