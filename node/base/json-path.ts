@@ -36,8 +36,8 @@ export function lookUp(value: unknown, path: JsonPath): unknown {
   return at;
 }
 
-/** What a number of JavaScript may not hold to the last digit. */
-const LONG_NUMBER = /\d{16}/;
+/** What a number of JavaScript may not hold to the last digit: from 2^53 on, which has 16 digits and begins with 9. */
+const LONG_NUMBER = /9\d{15}|\d{17}/;
 
 /**
  * Parses text as JSON; undefined for what is not JSON (JSON has no undefined of its own). Whole numbers that a number
