@@ -1,7 +1,7 @@
 // What strangers send to a link: STUN, candidates, mDNS, DTLS and SRTP, well-formed and gone wrong. Nothing throws, nothing
 // is written beside a packet, and nothing forged is believed. `npm run fuzz` has many more turns, and others each time.
 
-import { createPublicKey, generateKeyPairSync, randomInt } from 'node:crypto';
+import { createHmac, createPublicKey, generateKeyPairSync, randomInt } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
@@ -9,6 +9,7 @@ import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
 import { formatCandidate, parseCandidate, parseServerUrl, usableHost } from '../../node/webrtc/link/candidate.ts';
 import { Dtls, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
 import { addressIn } from '../../node/webrtc/link/mdns.ts';
+import { hmac, randomBytes } from '../../node/webrtc/link/small-crypto.ts';
 import { ATTRIBUTE, decodeStun, encodeStun, errorOf, isAuthentic, numberOf, placeOf, usernameOf } from '../../node/webrtc/link/stun.ts';
 import { type MasterKey, SrtpReceiver } from '../../node/wire/srtp.ts';
 import { openSslNeed, rtpOf } from '../support/link-lab.ts';
@@ -173,4 +174,22 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       }
     },
   );
+});
+
+describe('signatures and random bytes', () => {
+  it('signs as node:crypto does, with keys on both sides of a block', () => {
+    const bytes = fc.uint8Array({ maxLength: 130, size: 'max' });
+    const agrees = fc.property(
+      fc.constantFrom('sha1', 'sha256'),
+      fc.oneof(bytes, fc.string({ unit: 'grapheme' })),
+      bytes,
+      (algorithm, key, message) => hmac(algorithm, key, message).equals(createHmac(algorithm, key).update(message).digest()),
+    );
+    fc.assert(agrees, runs);
+  });
+
+  it('hands out nothing twice, and leaves alone what it has handed out', () => {
+    const ids = Array.from({ length: 1_000 }, () => randomBytes(12));
+    expect(new Set(ids.map((id) => id.toString('hex'))).size).toBe(ids.length);
+  });
 });

@@ -1,9 +1,9 @@
 // One transaction with a STUN or TURN server (RFC 8489, 6.2): the request is repeated over UDP until there is a response,
 // the time is up, or the link closes. A success is believed only if it is signed as the request was.
 
-import { randomBytes } from 'node:crypto';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { Ports } from './ports.ts';
+import { randomBytes } from './small-crypto.ts';
 import { type Attribute, CLASS, encodeStun, isAuthentic, STUN_ID_BYTES, type StunKey, type StunMessage } from './stun.ts';
 
 export interface Asking {

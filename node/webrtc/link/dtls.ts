@@ -2,13 +2,14 @@
 // the keys. OpenSSL's state is larger than all else of a participant, so it goes when the handshake ends. The three
 // things that are left to do need none of it: to repeat our last flight, to read an alert, and to send our own.
 
-import { createDecipheriv, createHmac, hash } from 'node:crypto';
+import { createDecipheriv, hash } from 'node:crypto';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
 import { read16 } from '../../wire/big-endian.ts';
 import type { MasterKey } from '../../wire/srtp.ts';
 import { MASTER_KEY_BYTES, SUITES, type Suite } from '../../wire/srtp-cipher.ts';
 import { type Carrier, timeIsUp, wrongCertificate } from './security.ts';
+import { hmac } from './small-crypto.ts';
 import type { LinkParameters } from './types.ts';
 
 type Fingerprints = LinkParameters['fingerprints'];
@@ -73,7 +74,7 @@ function lastFlightOf(records: Uint8Array): Uint8Array {
 
 /** Level and description; null where it is not authentic. Keys by RFC 5246 (5 and 6.3), the record by RFC 5288. */
 function openAlert(record: Uint8Array, secrets: Uint8Array, isFromClient: boolean): Buffer | null {
-  const sign = (...parts: Uint8Array[]): Buffer => createHmac('sha256', secrets.subarray(0, 48)).update(Buffer.concat(parts)).digest();
+  const sign = (...parts: Uint8Array[]): Buffer => hmac('sha256', secrets.subarray(0, 48), Buffer.concat(parts));
   const seed = Buffer.concat([Buffer.from('key expansion'), secrets.subarray(48)]);
   const first = sign(seed);
   const keys = sign(first, seed);

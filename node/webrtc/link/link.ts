@@ -2,7 +2,6 @@
 // sent on the selected one. During a restart there are two agents: the old one keeps its path alive until the new one
 // has found another.
 
-import { randomBytes } from 'node:crypto';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { formatCandidate, type Place, placeText, priorityOf } from './candidate.ts';
 import { targetFailure } from './gate.ts';
@@ -12,6 +11,7 @@ import { areSame, flawOf, setupAgainst } from './parameters.ts';
 import { type Path, type PathOwner, Paths, type PathsInit } from './paths.ts';
 import { type CheckTaker, randomText } from './ports.ts';
 import { type Carrier, isDtls, isMedia, type Security } from './security.ts';
+import { randomBytes } from './small-crypto.ts';
 import { ATTRIBUTE, decodeStun, isResponse, numberOf } from './stun.ts';
 import type { Link, LinkFailure, LinkInit, LinkListener, LinkParameters } from './types.ts';
 

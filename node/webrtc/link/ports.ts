@@ -2,10 +2,10 @@
 // else to whoever has claimed the sender's address at that socket. So links can share a socket, and its batches, as long
 // as their peers' addresses differ. Whether they do is learnt from the first ones (`Sharing`).
 
-import { randomBytes } from 'node:crypto';
 import type { PacketNetwork, PacketSink, PacketSocket } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
 import type { Place } from './candidate.ts';
+import { randomBytes } from './small-crypto.ts';
 import { decodeStun, METHOD, type StunMessage, usernameOf } from './stun.ts';
 
 export interface Receiver {

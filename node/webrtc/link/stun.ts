@@ -1,10 +1,11 @@
 // STUN messages (RFC 8489) with the attributes of ICE (RFC 8445) and TURN (RFC 8656). Reading takes any bytes and never
 // throws; what stands behind MESSAGE-INTEGRITY is not believed. When to send what is ice.ts and turn.ts.
 
-import { createHmac, timingSafeEqual } from 'node:crypto';
+import { timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from '../../media/ip-text.ts';
 import type { Place } from './candidate.ts';
+import { hmac } from './small-crypto.ts';
 
 export const METHOD = { binding: 1, allocate: 3, refresh: 4, data: 7, channelBind: 9 } as const;
 export const CLASS = { request: 0, indication: 0x10, success: 0x100, error: 0x110 } as const;
@@ -57,7 +58,7 @@ export const padded = (length: number): number => (length + 3) & ~3;
 
 /** With MESSAGE-INTEGRITY where there is a key, and always with FINGERPRINT. `type`: a method and a class. */
 export function encodeStun(type: number, id: string, attributes: readonly Attribute[], key: StunKey | null): Buffer {
-  const header = Buffer.alloc(STUN_HEADER_BYTES);
+  const header = Buffer.allocUnsafe(STUN_HEADER_BYTES).fill(0);
   header.writeUInt16BE(type, 0);
   header.writeUInt32BE(COOKIE, 4);
   header.write(id, 8, 'hex');
@@ -100,7 +101,7 @@ const fingerprintOf = (bytes: Buffer, end: number): number => crc32(bytes.subarr
 function digestOf(bytes: Buffer, end: number, key: StunKey): Buffer {
   const signed = Buffer.from(bytes.subarray(0, end));
   signed.writeUInt16BE(end + INTEGRITY_BYTES - STUN_HEADER_BYTES, 2);
-  return createHmac('sha1', key).update(signed).digest();
+  return hmac('sha1', key, signed);
 }
 
 /** Null: no STUN message, or its fingerprint is wrong. */
