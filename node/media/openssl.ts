@@ -6,7 +6,16 @@
 import { generateKeyPairSync, randomInt } from 'node:crypto';
 import type Koffi from 'koffi';
 import { assert } from '../base/assert.ts';
-import { type CipherMaker, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from '../wire/srtp-cipher.ts';
+import { keyedStates } from '../wire/srtp-auth.ts';
+import {
+  type CipherMaker,
+  deriveKeys,
+  type PacketCipher,
+  portableCipher,
+  type SessionKeys,
+  SUITES,
+  type Suite,
+} from '../wire/srtp-cipher.ts';
 import { loadKoffi } from './udp-linux-calls.ts';
 
 /** What is left of a handshake. */
@@ -69,14 +78,10 @@ const SIGNATURES = {
   EVP_CipherFinal_ex: 'i ppp',
   EVP_CipherInit_ex: 'i pppppi',
   EVP_CipherUpdate: 'i ppppi',
-  EVP_sha1: 'p',
   EVP_sha256: 'p',
-  HMAC_CTX_free: 'v p',
-  HMAC_CTX_new: 'p',
-  HMAC_Final: 'i ppp',
-  HMAC_Init_ex: 'i ppipp',
-  HMAC_Update: 'i ppp',
   i2d_X509: 'i pp',
+  SHA1_Final: 'i pp',
+  SHA1_Update: 'i ppp',
   SSL_ctrl: 'p pipp',
   SSL_CTX_ctrl: 'p pipp',
   SSL_CTX_new: 'p p',
@@ -163,7 +168,11 @@ const WRITTEN = 20;
 const CURSOR = 24;
 const DIGEST = 32;
 const KEY = 64;
-const scratch = new Uint8Array(new ArrayBuffer(96));
+/** A SHA_CTX, which sha.h lays open: five words of state, two that count bits, a block, and how full that is. */
+const SHA = 96;
+const SHA_WORDS = 24;
+const scratch = new Uint8Array(new ArrayBuffer(SHA + 4 * SHA_WORDS));
+const shaWords = new Int32Array(scratch.buffer, SHA, SHA_WORDS);
 const scratchView = new DataView(scratch.buffer);
 
 // Set by `load`, before anything below can be reached.
@@ -196,7 +205,8 @@ function load(): OpenSsl | string {
     });
     c = Object.fromEntries(calls) as Calls;
     scratchAt = addressOf(scratch);
-    proveCipher();
+    proveGalois();
+    proveCounter();
   } catch (error) {
     return `the OpenSSL of this Node cannot be used (${(error as Error).message})`;
   }
@@ -210,7 +220,7 @@ function load(): OpenSsl | string {
 }
 
 /** RFC 7714, 16.1.1. */
-function proveCipher(): void {
+function proveGalois(): void {
   const keys = { cipher: Uint8Array.from({ length: 16 }, (_, at) => at), salt: Buffer.from('Quid pro quo'), auth: new Uint8Array() };
   const packet = Buffer.alloc(66);
   packet.write('8040f17b8041f8d35501a0b2', 'hex');
@@ -218,6 +228,17 @@ function proveCipher(): void {
   new GaloisCipher(keys, false).seal(packet, 0, 12, 50, 0x5501a0b2, 0xf17b, 0, 50);
   const sealed = 'f24de3a3fb34de6cacba861c9d7e4bcabe633bd50d294e6f42a5f47a51c7d19b36de3adf8833899d7f27beb16a9152cf765ee4390cce';
   assert(packet.toString('hex', 12) === sealed, 'it fails the test vector of RFC 7714');
+}
+
+/** It relies on the layout of a structure, so it is held against the one that needs no library. */
+function proveCounter(): void {
+  const { rtp } = deriveKeys(new Uint8Array(30));
+  const sealedBy = (cipher: PacketCipher): Buffer => {
+    const packet = Buffer.alloc(110);
+    cipher.seal(packet, 0, 12, 100, 1, 2, 3, 100);
+    return packet;
+  };
+  assert(sealedBy(new CounterCipher(rtp)).equals(sealedBy(portableCipher('AES_CM_128_HMAC_SHA1_80', rtp, false))), 'its SHA-1 differs');
 }
 
 /** Good while `bytes` is held: the memory of an ArrayBuffer does not move. */
@@ -250,7 +271,6 @@ function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: 
 
 // Contexts go with the object that holds them, so that none can be used after it was freed. Each has about 1 kB.
 const cipherContexts = new FinalizationRegistry<number>((context) => c.EVP_CIPHER_CTX_free(context));
-const hmacContexts = new FinalizationRegistry<number>((context) => c.HMAC_CTX_free(context));
 
 function cipherContext(holder: object, algorithm: number, key: Uint8Array): number {
   const context = must(c.EVP_CIPHER_CTX_new());
@@ -318,16 +338,13 @@ class GaloisCipher implements PacketCipher {
 
 class CounterCipher implements PacketCipher {
   readonly #context: number;
-  readonly #hmac: number;
+  readonly #keyed: Int32Array;
   readonly #salt: Uint8Array;
 
   constructor(keys: SessionKeys) {
     this.#context = cipherContext(this, c.EVP_aes_128_ctr(), keys.cipher);
     this.#salt = keys.salt;
-    this.#hmac = must(c.HMAC_CTX_new());
-    hmacContexts.register(this, this.#hmac);
-    scratch.set(keys.auth, KEY);
-    must(c.HMAC_Init_ex(this.#hmac, scratchAt + KEY, keys.auth.length, c.EVP_sha1(), 0));
+    this.#keyed = keyedStates(keys.auth);
   }
 
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
@@ -352,12 +369,23 @@ class CounterCipher implements PacketCipher {
     c.EVP_CipherUpdate(this.#context, at, scratchAt + WRITTEN, at, length);
   }
 
+  /** OpenSSL's own HMAC has a key's states in several pieces of memory, and fetching them takes longer than hashing. */
   #digest(at: number, length: number, suffix: number): void {
     scratchView.setInt32(SUFFIX, suffix);
-    c.HMAC_Init_ex(this.#hmac, 0, 0, 0, 0);
-    c.HMAC_Update(this.#hmac, at, length);
-    c.HMAC_Update(this.#hmac, scratchAt + SUFFIX, 4);
-    c.HMAC_Final(this.#hmac, scratchAt + DIGEST, 0);
+    const sha = scratchAt + SHA;
+    this.#resume(0);
+    c.SHA1_Update(sha, at, length);
+    c.SHA1_Update(sha, scratchAt + SUFFIX, 4);
+    c.SHA1_Final(scratchAt + DIGEST, sha);
+    this.#resume(5);
+    c.SHA1_Update(sha, scratchAt + DIGEST, 20);
+    c.SHA1_Final(scratchAt + DIGEST, sha);
+  }
+
+  /** As after the 512 bits of a key's block. SHA1_Final has left the block empty. */
+  #resume(from: number): void {
+    for (let word = 0; word < 5; word++) shaWords[word] = this.#keyed[from + word] as number;
+    shaWords[5] = 512;
   }
 }
 

@@ -98,6 +98,9 @@ function keyed(key: Uint8Array, pad: number): Int32Array {
   return Int32Array.from(state);
 }
 
+/** Five words of the inner hash, then five of the outer. */
+export const keyedStates = (key: Uint8Array): Int32Array => Int32Array.of(...keyed(key, 0x36), ...keyed(key, 0x5c));
+
 /** `key`: at most 64 bytes (SRTP's has 20). */
 export function createAuthenticator(key: Uint8Array): Authenticator {
   const inner = keyed(key, 0x36);

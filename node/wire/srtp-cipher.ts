@@ -62,7 +62,7 @@ export function deriveKeys(keyAndSalt: Uint8Array): { readonly rtp: SessionKeys;
     blocks[at + 15] = index & 1;
   }
   const stream = ecb(keyAndSalt.subarray(0, MASTER_KEY_BYTES)).update(blocks);
-  const take = (label: number, bytes: number): Uint8Array => Uint8Array.from(stream.subarray(label * 32, label * 32 + bytes));
+  const take = (label: number, bytes: number): Uint8Array => new Uint8Array(stream.subarray(label * 32, label * 32 + bytes));
   const keys = (label: number): SessionKeys => ({ cipher: take(label, 16), auth: take(label + 1, 20), salt: take(label + 2, SALT_BYTES) });
   return { rtp: keys(0), rtcp: keys(3) };
 }

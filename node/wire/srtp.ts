@@ -47,6 +47,7 @@ function indexOf(highest: number, sequence: number): number {
 }
 
 interface Source {
+  readonly ssrc: number;
   highest: number;
   /** By the count of all packets. */
   lastUse: number;
@@ -80,12 +81,14 @@ function noteSeen(source: Source, index: number): void {
 
 /** One kind of packet in one direction. */
 class Flow {
-  readonly sources = new Map<number, Source>();
+  readonly #sources = new Map<number, Source>();
   /** Highest indexes, the oldest first. */
   forgotten: Map<number, number> | null = null;
   readonly #make: () => PacketCipher;
   #cipher: PacketCipher | null = null;
   #uses = 0;
+  /** Most flows have one source, and with thousands of flows a look into the map waits for memory. */
+  #newest: Source | undefined;
 
   constructor(maker: CipherMaker, suite: Suite, keys: SessionKeys, isRtcp: boolean) {
     this.#make = () => maker(suite, keys, isRtcp);
@@ -97,6 +100,10 @@ class Flow {
     return this.#cipher;
   }
 
+  sourceOf(ssrc: number): Source | undefined {
+    return this.#newest?.ssrc === ssrc ? this.#newest : this.#sources.get(ssrc);
+  }
+
   advance(ssrc: number, source: Source | undefined, index: number): void {
     if (source === undefined) return this.#add(ssrc, index);
     source.lastUse = this.#uses++;
@@ -104,7 +111,7 @@ class Flow {
   }
 
   #add(ssrc: number, index: number): void {
-    const { sources } = this;
+    const sources = this.#sources;
     this.forgotten?.delete(ssrc);
     if (sources.size === SSRC_COUNT_MAX) {
       const [stalest, { highest }] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
@@ -113,7 +120,8 @@ class Flow {
       if (highest >= 0x8000) this.forgotten.set(stalest, highest);
       if (this.forgotten.size > FORGOTTEN_MAX) this.forgotten.delete(this.forgotten.keys().next().value as number);
     }
-    sources.set(ssrc, { highest: index, lastUse: this.#uses++, seen: null, first: index });
+    this.#newest = { ssrc, highest: index, lastUse: this.#uses++, seen: null, first: index };
+    sources.set(ssrc, this.#newest);
   }
 }
 
@@ -143,7 +151,7 @@ export class SrtpSender {
     assert(payload >= 0 && end + tagBytes <= bytes.length, 'an RTP packet with room for its tag');
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
-    const source = this.#rtp.sources.get(ssrc);
+    const source = this.#rtp.sourceOf(ssrc);
     const index = indexOf(source?.highest ?? this.#rtp.forgotten?.get(ssrc) ?? sequence, sequence);
     this.#rtp.advance(ssrc, source, index);
     this.#rtp.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
@@ -182,7 +190,7 @@ export class SrtpReceiver {
     if (payload < 0) return SRTP_MALFORMED;
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
-    const source = this.#rtp.sources.get(ssrc);
+    const source = this.#rtp.sourceOf(ssrc);
     const index = indexOf(source?.highest ?? this.#rtp.forgotten?.get(ssrc) ?? sequence, sequence);
     if (isReplay(source, index)) return SRTP_REPLAYED;
     if (!this.#rtp.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
@@ -198,7 +206,7 @@ export class SrtpReceiver {
     const ssrc = read32(bytes, start + 4);
     const word = read32(bytes, end + rtcpIndexAt);
     const index = word & ~ENCRYPTED;
-    const source = this.#rtcp.sources.get(ssrc);
+    const source = this.#rtcp.sourceOf(ssrc);
     if (isReplay(source, index)) return SRTP_REPLAYED;
     const payload = (word & ENCRYPTED) === 0 ? end : start + RTCP_CLEAR_BYTES;
     if (!this.#rtcp.cipher.open(bytes, start, payload, end, ssrc, index, word, end + rtcpTagAt)) return SRTP_NOT_AUTHENTIC;
