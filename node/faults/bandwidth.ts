@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { bitrateShape, durationShape } from '../plan/option-shapes.ts';
-import { narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { amountShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
 import { bytesIn, FRAME_BYTES, holdBack, lacksForQueues, type Queue } from '../scout/network/queues.ts';
 import type { HostFault } from './fault.ts';
 
@@ -14,7 +14,7 @@ const QUEUE_BYTES_MAX = 128 * 2 ** 20;
 
 const options = withShortForm(
   'rate',
-  z.string(),
+  amountShape,
   z.strictObject({
     rate: bitrateShape.refine((bps) => bps <= 100e9, 'at most 100Gbit'),
     queue: durationShape.prefault('100ms').meta({ description: 'Packets that would wait longer are lost.' }),

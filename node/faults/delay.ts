@@ -4,7 +4,7 @@
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
 import { durationShape } from '../plan/option-shapes.ts';
-import { narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { amountShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
 import { holdBack, lacksForQueues, type Queue } from '../scout/network/queues.ts';
 import type { HostFault } from './fault.ts';
 
@@ -18,7 +18,7 @@ const RATE_BPS = 100e9;
 
 const options = withShortForm(
   'by',
-  z.string(),
+  amountShape,
   z
     .strictObject({
       by: durationShape.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `more than 0, and at most ${formatDuration(DELAY_MS_MAX)}`),

@@ -4,12 +4,12 @@
 import { z } from 'zod';
 import { shareShape } from '../plan/option-shapes.ts';
 import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
-import { directionShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { amountShape, directionShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
 import type { HostFault } from './fault.ts';
 
 const options = withShortForm(
   'share',
-  z.string(),
+  amountShape,
   z.strictObject({
     share: shareShape.refine((share) => share >= 1e-5, 'at least 0.001%'),
     peers: peersShape.optional(),

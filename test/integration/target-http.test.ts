@@ -1,12 +1,14 @@
 // The target's HTTP side over loopback, as a client sees it: the whole API, its limits, injected faults that can be
 // counted exactly, capacity, and what stopping does to requests in flight.
 
+import type { AddressInfo, Socket } from 'node:net';
 import { Client, Pool } from 'undici';
 import { afterEach, describe, expect, test } from 'vitest';
 import { systemClock } from '../../tools/target/clock.ts';
 import { faultAt } from '../../tools/target/gate.ts';
 import { checkOptions, type TargetOptions } from '../../tools/target/options.ts';
 import { createService } from '../../tools/target/service.ts';
+import { serveStore } from '../../tools/target/store.ts';
 import { buildHttp, startTarget, type Target } from '../../tools/target/target.ts';
 import { GARBAGE } from '../../tools/target/traffic.ts';
 
@@ -263,4 +265,21 @@ describe('stopping', () => {
     await expect(startTarget({ port: Number(new URL(target.url).port) })).rejects.toMatchObject({ code: 'EADDRINUSE' });
     await expect(startTarget({ errorRate: 7, seed: -1 })).rejects.toThrow(/errorRate.*seed|seed.*errorRate/);
   });
+});
+
+test('a target with a store serves only while that answers', async () => {
+  const store = await serveStore('127.0.0.1', 0);
+  const sessions: Socket[] = [];
+  store.on('connection', (socket) => sessions.push(socket));
+  cleanups.push(async () => store.close());
+  const { call } = await start({ storePort: (store.address() as AddressInfo).port });
+  const answer = () => eventually(async () => (await call('GET', '/api/meetings')).text);
+  await answer().toContain('meetings');
+
+  const turnAway = (socket: Socket) => socket.destroy();
+  store.on('connection', turnAway);
+  sessions.forEach(turnAway);
+  await answer().toContain('store_gone');
+  store.off('connection', turnAway);
+  await answer().toContain('meetings');
 });

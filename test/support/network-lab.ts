@@ -55,7 +55,7 @@ export async function openNetworkLab() {
   const here = await withAgent(await network.addHost(), children);
   const there = await withAgent(await network.addHost(), children);
   const container = await withAgent(await network.addContainer(here), children);
-  here.run(['nft', '-f', '-'], firewall(container));
+  here.run(['nft', firewall(container)]);
   here.run('tc qdisc add dev docker0 root handle 1: pfifo limit 777'.split(' '));
 
   const host = {
@@ -80,7 +80,8 @@ export async function openNetworkLab() {
     const before = state();
     const changes = await type.changes(type.options.parse(written), { ...context, ...other });
     if (!changes.ok) throw new Error(changes.problems.map(({ message }) => message).join('; '));
-    const gone = () => changes.value.map(({ isGone }) => 'lacks' in isGone && !perform(isGone).includes(isGone.lacks));
+    const gone = () =>
+      changes.value.map(({ isGone }) => isGone !== null && 'lacks' in isGone && !perform(isGone).includes(isGone.lacks ?? ''));
     try {
       changes.value.flatMap(({ make }) => make).forEach(perform);
       expect(gone()).not.toContain(true);

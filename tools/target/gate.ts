@@ -9,7 +9,7 @@ import type { Settings } from './options.ts';
 export type Fault = 'error' | 'hang' | 'reset' | 'garbage';
 
 export interface Decision {
-  fate: 'serve' | 'over_capacity' | Fault;
+  fate: 'serve' | 'over_capacity' | 'store_gone' | Fault;
   /** From arrival to the answer: queueing plus service time. */
   delayMs: number;
   retryAfterSeconds: number;

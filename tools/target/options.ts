@@ -53,6 +53,8 @@ export const FIELDS = [
   { key: 'presenceMembersMax', flag: 'max-presence-members', initial: 500, min: 0, max: 1e6, integer: true, about: 'rooms with more sockets broadcast no presence: joins would cost their square' },
   { key: 'heartbeatMs', flag: 'heartbeat-ms', initial: 30_000, min: 10, max: 3_600_000, about: 'room sockets silent this long are dropped' },
   { key: 'drainMsMax', flag: 'max-drain-ms', initial: 500, min: 0, max: 60_000, about: 'on stop, requests in flight may take this long' },
+  { key: 'storePort', flag: 'store-port', initial: null, min: 1, max: 65535, integer: true, about: 'port of a Redis without which requests and new calls get 503; absent: it needs none' },
+  { key: 'storeHost', flag: 'store-host', initial: '127.0.0.1', charactersMax: 255, about: 'where that store is' },
   { key: 'sip', flag: 'sip', initial: 'on', choices: ['on', 'off'], about: 'the SIP meeting server' },
   { key: 'sipPort', flag: 'sip-port', initial: 0, min: 0, max: 65535, integer: true, about: 'SIP port, UDP and TCP, 0 picks a free one' },
   { key: 'sipPassword', flag: 'sip-password', initial: 'secret', charactersMax: 200, about: 'digest password of every SIP user' },

@@ -27,6 +27,8 @@ export interface Service {
   readonly rooms: Rooms;
   readonly startedAtMs: number;
   settings: Settings;
+  /** It depends on a store, and has no session there. */
+  isStoreGone: boolean;
   /** Null while there is no SIP server. */
   calls: Calls | null;
   /** Null while nobody listens. */
@@ -48,6 +50,7 @@ export function createService(options: TargetOptions, clock: Clock): Service {
     rooms: createRooms(),
     startedAtMs: clock.nowMs(),
     settings: settingsOf(options),
+    isStoreGone: false,
     calls: null,
     webcasts: null,
     webrtc: null,

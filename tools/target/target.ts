@@ -15,6 +15,7 @@ import { CLOSE_CODES } from './room-protocol.ts';
 import { sweepRooms } from './rooms.ts';
 import { createService, type Service } from './service.ts';
 import { type SipServer, startSip } from './sip/server.ts';
+import { holdStoreSession } from './store.ts';
 import { type Door, openDoor } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
 import { stopWebrtc } from './webrtc/routes.ts';
@@ -97,7 +98,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: C
   });
   const door = openDoor(service, server);
   const streams = openStreams(service, server);
-  const { host, port } = service.options;
+  const { host, port, storeHost, storePort } = service.options;
   const sip = service.options.sip === 'on' ? await startSip(service) : null;
   service.calls = sip;
   const url = await http.listen({ host, port, backlog: BACKLOG }).catch(async (error: unknown) => {
@@ -106,6 +107,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: C
   });
   service.webcasts = new Webcasts(service);
   const stopHeartbeat = clock.every(service.options.heartbeatMs, () => sweepRooms(service));
+  const leaveStore = storePort === null ? null : holdStoreSession(service, storeHost, storePort);
   let stopping: Promise<StopReport> | undefined;
   return {
     url,
@@ -114,6 +116,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: C
     stats: () => targetStats(service),
     stop() {
       stopHeartbeat();
+      leaveStore?.();
       stopping ??= stopAll({ service, http, server, door, streams, sip });
       return stopping;
     },

@@ -17,14 +17,16 @@ export function decide(service: Service): Decision {
     service.counters.refused.requests += 1;
     return { fate: 'over_capacity', delayMs: 0, retryAfterSeconds: 1 };
   }
+  if (service.isStoreGone) return { fate: 'store_gone', delayMs: 0, retryAfterSeconds: 1 };
   const decision = admit(service.gate, service.settings, service.options.seed, nowMs);
   if (decision.fate === 'over_capacity') service.counters.injected.overCapacity += 1;
-  else if (decision.fate !== 'serve') service.counters.injected[decision.fate] += 1;
+  else if (decision.fate !== 'serve' && decision.fate !== 'store_gone') service.counters.injected[decision.fate] += 1;
   return decision;
 }
 
 /** The JSON that goes with a refusal of the gate. */
-export function refusalOf(fate: 'error' | 'over_capacity'): { status: number; body: { error: string; message: string } } {
+export function refusalOf(fate: 'error' | 'over_capacity' | 'store_gone'): { status: number; body: { error: string; message: string } } {
+  if (fate === 'store_gone') return { status: 503, body: { error: fate, message: 'the store does not answer' } };
   return fate === 'error'
     ? { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } }
     : { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } };
@@ -53,6 +55,7 @@ function carryOut(decision: Decision, request: FastifyRequest, reply: FastifyRep
       proceed();
       break;
     case 'error':
+    case 'store_gone':
     case 'over_capacity': {
       const refusal = refusalOf(decision.fate);
       reply.code(refusal.status).header('retry-after', decision.retryAfterSeconds).send(refusal.body);

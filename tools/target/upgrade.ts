@@ -141,6 +141,7 @@ function carryOut(sockets: WebSocketServer, attempt: Attempt, retryAfterSeconds:
       enter(sockets, attempt);
       break;
     case 'error':
+    case 'store_gone':
     case 'over_capacity': {
       const refusal = refusalOf(fate);
       answer(attempt, refusal.status, JSON.stringify(refusal.body), retryAfterSeconds);

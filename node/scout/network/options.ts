@@ -26,6 +26,9 @@ const listOf = <Item>(item: z.ZodType<Item>) => z.union([item.transform((one) =>
 export const withShortForm = <Options>(key: string, short: z.ZodType, whole: z.ZodType<Options>): z.ZodType<Options> =>
   z.union([short.transform((value): unknown => ({ [key]: value })).pipe(whole), whole]);
 
+/** A short form with a unit. A bare number passes here, to be told which unit it lacks. */
+export const amountShape = z.union([z.string(), z.number()]).transform(String);
+
 export const labelsShape = z
   .record(z.string(), z.union([z.string(), z.number().transform(String)]))
   .refine((labels) => Object.keys(labels).length > 0, 'expected a label, such as { zone: b }');

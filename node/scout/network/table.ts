@@ -73,7 +73,8 @@ export function tableChange({ traffic, site, matches, fate, isEarly, more }: Tab
   );
   return {
     what: `nft table ${tag}`,
-    make: [{ run: ['nft', '-f', '-'], input: `${script.join('\n')}\n` }],
+    // As arguments, which nft joins: the standard input that Node gives is a socket, which cannot be opened as /dev/stdin.
+    make: [{ run: ['nft', '--', ...script.map((line) => `${line}\n`)] }],
     undo: [{ run: ['nft', removal.join('; ')] }],
     isGone: { run: ['nft', 'list', 'tables'], lacks: `${tag}\n` },
   };

@@ -35,6 +35,8 @@ export interface Started {
   /** Everything printed so far, both streams. */
   readonly text: () => string;
   readonly isRunning: () => boolean;
+  /** Null while it runs, and when a signal ended it. */
+  readonly exitCode: () => number | null;
   readonly ended: Promise<void>;
 }
 
@@ -89,7 +91,7 @@ function startIn(
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => (text += chunk));
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;
-  return { pid: child.pid ?? -1, startedAtMs, text: () => text, isRunning, ended };
+  return { pid: child.pid ?? -1, startedAtMs, text: () => text, isRunning, exitCode: () => child.exitCode, ended };
 }
 
 async function close(folder: string): Promise<void> {

@@ -50,7 +50,7 @@ export function mayPass(bridge: Bridge, transaction: ServerTransaction): boolean
     return false;
   }
   const isRejected = draw < settings.sipSilentRate + settings.sipRejectRate;
-  if (isRejected || bridge.isStopping) {
+  if (isRejected || bridge.isStopping || bridge.service.isStoreGone) {
     if (isRejected) counters.sip.injected.reject += 1;
     reply(bridge, transaction, 503, [{ name: 'retry-after', value: String(RETRY_AFTER_S) }]);
     return false;

@@ -1,0 +1,66 @@
+// `npm run demo:outage` as a person runs it: to its end, interrupted under a fault, and on a machine that cannot.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { EXIT } from '../../node/base/errors.ts';
+import { needsNetworkLab } from '../support/network-lab.ts';
+import { until } from '../support/until.ts';
+
+const need = needsNetworkLab();
+const script = fileURLToPath(new URL('../../tools/lab/outage/demo.ts', import.meta.url));
+
+function startDemo(environment: Record<string, string> = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'outage-'));
+  const child = spawn(process.execPath, [script], { detached: true, env: { ...process.env, TMPDIR: folder, ...environment } });
+  onTestFinished(() => {
+    child.kill();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const demo = { folder, pid: child.pid!, text: '', ended: once(child, 'close') };
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (demo.text += chunk));
+  return demo;
+}
+
+/** A namespace of the lab ends with its last process, and each of these has inherited the folder. */
+function isAllGone(folder: string): boolean {
+  return readdirSync('/proc').every((pid) => {
+    try {
+      return !readFileSync(`/proc/${pid}/environ`, 'latin1').includes(`TMPDIR=${folder}`);
+    } catch {
+      return true;
+    }
+  });
+}
+
+describe.skipIf(need.isMissing)(need.title('the demo of an outage'), { timeout: 300_000 }, () => {
+  it('ends with what the store and the zone did to callers', async () => {
+    const demo = startDemo();
+    const [exitCode] = await demo.ended;
+    expect([EXIT.pass, EXIT.generatorOverloaded], demo.text).toContain(exitCode);
+    expect(demo.text).toContain('no rule is left on either host');
+    expect(demo.text).toMatch(/felt by .*visitors/);
+    expect(demo.text.slice(-800)).toMatch(/store-gone .* 0 of 20 .*\n +zone-gone .* 10 of 20 +10 /);
+    await until('its processes are gone', () => isAllGone(demo.folder));
+  });
+
+  it('leaves nothing at Ctrl-C', async () => {
+    const demo = startDemo();
+    await until('the store is missed', () => demo.text.includes('status-503'), 200_000);
+    expect(isAllGone(demo.folder)).toBe(false);
+    process.kill(-demo.pid, 'SIGINT');
+    await demo.ended;
+    await until('its processes are gone', () => isAllGone(demo.folder));
+    expect(readdirSync(demo.folder).filter((name) => name.startsWith('quilt-bench'))).toEqual([]);
+  });
+
+  it('says what it needs', async () => {
+    const demo = startDemo({ PATH: '/nowhere' });
+    expect(await demo.ended).toEqual([EXIT.badConfiguration, null]);
+    expect(demo.text).toContain('nft (install nftables)');
+  });
+});

@@ -1,0 +1,79 @@
+// `npm run demo:outage`: two zones on one machine, each a network namespace with the embedded target and a scout, and a
+// store that both targets need. It plays outage.yaml, shows what the seed says, and looks for itself whether a rule was
+// left. Further arguments are the seed's. Exit code: the run's, 1 when something was left, 104 when it cannot run here.
+
+import { existsSync, renameSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { err, out } from '../../../node/adapters/terminal.ts';
+import { EXIT } from '../../../node/base/errors.ts';
+import { kill, type SwarmKit, sleep, until, withSwarmKit } from '../../bench/kit/swarm-kit.ts';
+import { type LabHost, type LabNetwork, missingForNetwork, openNetwork } from '../network.ts';
+import { type ScoutedSwarm, startScoutedSwarm } from '../scouted-swarm.ts';
+
+const STORE_PORT = '6379';
+const POLL_MS = 200;
+const IMPACT_TABLE = /\n.*IMPACT.*(\n.+)+/;
+
+const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const say = (text: string): void => err(`demo: ${text}`);
+
+async function startTarget(kit: SwarmKit, on: LabHost, store: LabHost): Promise<void> {
+  const own = ['--host', on.address, '--port', '8080', '--sip-port', '5060'];
+  const target = kit.start(['target', ...own, '--store-host', store.address, '--store-port', STORE_PORT], on);
+  await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
+}
+
+/** The seed's lines as they come, until it ends. They name the run folder by where it will be kept. */
+async function show({ seed, ticket, runFolder }: ScoutedSwarm, keptFolder: string): Promise<void> {
+  let shownCount = 0;
+  for (let isOver = false; !isOver; ) {
+    isOver = await Promise.race([seed.ended.then(() => true), sleep(POLL_MS).then(() => false)]);
+    const lines = seed.text().split('\n').slice(shownCount, -1);
+    shownCount += lines.length;
+    for (const line of lines) if (line !== ticket) out(line.replace(runFolder, keptFolder));
+  }
+}
+
+async function play(kit: SwarmKit, network: LabNetwork): Promise<number> {
+  const a = await network.addHost();
+  const b = await network.addHost();
+  const store = kit.start([a.address, STORE_PORT], { entry: beside('store.ts'), inside: a.inside });
+  try {
+    await Promise.all([startTarget(kit, a, a), startTarget(kit, b, a)]);
+    say(`zone a (${a.address}) has a server and the store, zone b (${b.address}) a server; about a minute of calls`);
+    const scouts = Object.entries({ a, b }).map(([zone, on]) => ({ on, labels: { host: `server-${zone}`, zone } }));
+    const flags = ['--scenario', beside('outage.yaml'), '-e', `a=${a.address}`, '-e', `b=${b.address}`, ...process.argv.slice(2)];
+    const swarm = await startScoutedSwarm(kit, network.hub, scouts, flags);
+    const keptFolder = `${kit.folder}-report`;
+    await show(swarm, keptFolder);
+    const exitCode = swarm.seed.exitCode();
+    if (exitCode === null) return EXIT.stoppedByOperator;
+    if (existsSync(swarm.runFolder)) renameSync(swarm.runFolder, keptFolder);
+    const left = [a, b].map((host) => host.run(['nft', 'list', 'tables'])).join('');
+    say(left === '' ? `no rule is left on either host; exit ${exitCode}` : `left behind: ${left}`);
+    // Once more, since the rest of the summary has pushed it off the screen.
+    out(IMPACT_TABLE.exec(swarm.seed.text())?.[0] ?? '');
+    return left === '' ? exitCode : EXIT.internalFault;
+  } finally {
+    kill(store.pid);
+  }
+}
+
+async function demo(): Promise<number> {
+  const missing = missingForNetwork();
+  if (missing !== '') {
+    say(`this needs ${missing}`);
+    return EXIT.badConfiguration;
+  }
+  const network = await openNetwork();
+  try {
+    return await withSwarmKit((kit) => play(kit, network));
+  } catch (error) {
+    say((error as Error).message);
+    return EXIT.internalFault;
+  } finally {
+    network.close();
+  }
+}
+
+process.exitCode = await demo();

@@ -1,0 +1,52 @@
+// A swarm with scouts in a lab network, started by the commands that a user would type: a seed and one load node on the
+// hub, and a scout on each host. The hosts share a disk and a host name, so each scout gets a journal and a name of its own.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
+import { type Started, type SwarmKit, ticketOf } from '../bench/kit/swarm-kit.ts';
+import type { LabHost } from './network.ts';
+
+export interface LabScout {
+  readonly on: LabHost;
+  readonly labels: { readonly host: string; readonly zone: string };
+}
+
+export interface ScoutedSwarm {
+  readonly seed: Started;
+  readonly ticket: string;
+  readonly others: readonly Started[];
+  readonly runFolder: string;
+}
+
+/** Only the network is a host's own: its processes and disks are the machine's. */
+const ALLOW = {
+  faults: ['bandwidth', 'blip', 'delay', 'dependency', 'dns', 'flap', 'loss', 'partition', 'port'],
+  ports: 'all',
+  peers: 'all',
+  longest: '1m',
+  atOnce: 2,
+};
+
+export async function startScoutedSwarm(
+  kit: SwarmKit,
+  hub: LabHost,
+  scouts: readonly LabScout[],
+  seedFlags: readonly string[],
+): Promise<ScoutedSwarm> {
+  const pathOf = (name: string): string => join(kit.folder, name);
+  const seed = kit.start(
+    ['seed', '--listen', `/ip4/${hub.address}/tcp/0`, '--data', pathOf('seed'), '--join-within', '1m', ...seedFlags],
+    hub,
+  );
+  const ticket = await ticketOf(seed);
+  const others = [kit.start(['join', '--workers', '1', '--data', pathOf('load')], { ticket, inside: hub.inside })];
+  for (const { on, labels } of scouts) {
+    const data = pathOf(labels.host);
+    writeFileSync(`${data}.yaml`, stringify({ labels, allow: ALLOW }));
+    others.push(
+      kit.start(['scout', '--allow', `${data}.yaml`, '--data', data, '--journal', `${data}-journal`], { ticket, inside: on.inside }),
+    );
+  }
+  return { seed, ticket, others, runFolder: pathOf('seed/report') };
+}
