@@ -5,6 +5,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { numberIn } from '../../scenarios/coerce.ts';
 import { keyText } from '../../scenarios/problems.ts';
 import { type Finding, findingsOf } from '../../scenarios/shape-problems.ts';
 import { readSource, SCENARIO_BYTES_MAX } from '../../scenarios/source-map.ts';
@@ -92,7 +93,7 @@ const allowShape = z.strictObject({
   commands: named(z.strictObject({ run: program, undo: program, healed: program.optional() })),
   /** In ms. */
   longest: durationShape.prefault('5m'),
-  atOnce: z.int().min(1).max(16).default(1),
+  atOnce: z.preprocess((given) => (typeof given === 'string' ? (numberIn(given) ?? given) : given), z.int().min(1).max(16)).default(1),
 });
 
 const fileShape = z.strictObject({
