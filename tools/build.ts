@@ -34,6 +34,7 @@ const late: ReadonlyArray<readonly [source: string, bundle: string]> = [
 ];
 const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/main.ts', 'quilt-swarm.mjs'],
+  ['node/main.ts', 'scout.mjs'],
   ['node/worker/worker.ts', 'worker.mjs'],
   ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
   ...late,
@@ -95,6 +96,22 @@ const lateBundles: Plugin = {
       const bundle = late.find(([each]) => each === source)?.[1];
       return bundle === undefined ? undefined : { path: `./${bundle}`, external: true };
     });
+  },
+};
+
+/** A scout has no other verb, reads no scenario and runs no endpoint (node/commands/parts/scout-lean.ts). */
+const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/)/;
+
+const onlyScout: Plugin = {
+  name: 'only-scout',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
+      const source = relative(rootPath, resolve(resolveDir, path));
+      return kind === 'dynamic-import' && NOT_FOR_SCOUTS.test(source) ? { path: source, namespace: 'left-out' } : undefined;
+    });
+    onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in a scout')` }));
+    // Half of zod is its messages in other languages.
+    onLoad({ filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }));
   },
 };
 
@@ -173,7 +190,7 @@ for (const [source, bundle] of entries) {
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, lateBundles],
+    plugins: [generatedRegistry, lateBundles, ...(bundle === 'scout.mjs' ? [onlyScout] : [])],
     // Names stay, so that a stack can be read; without comments and blanks a node holds 6 MB less. Node prints the
     // whole source line of an error that nobody caught, hence the limit.
     minifyWhitespace: true,

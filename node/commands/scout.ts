@@ -16,6 +16,7 @@ import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './p
 import { deedLines } from './parts/play-view.ts';
 import { programVersion } from './parts/program-version.ts';
 import { hostLines, ownAddresses, readHost } from './parts/scout-host.ts';
+import { becomeLean } from './parts/scout-lean.ts';
 import { leaveOnSignals, leaveWithParent } from './parts/signals.ts';
 
 interface Flags extends OutputFlags {
@@ -125,4 +126,7 @@ export function command(): Command {
   return verb;
 }
 
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);
+export function run(argv: readonly string[]): Promise<number> {
+  becomeLean(argv);
+  return runCommand(command(), argv);
+}

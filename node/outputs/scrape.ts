@@ -2,7 +2,7 @@
 // unless asked for, on loopback unless a host is written: who can reach it reads the figures, and nothing else. Bounded
 // connections and times: a scraper that hangs costs a socket.
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { ListenAddress } from '../base/host-port.ts';
@@ -34,6 +34,8 @@ function answer(request: IncomingMessage, response: ServerResponse, snapshot: ((
 
 export async function openScrape({ host, port }: ListenAddress): Promise<Result<Scrape>> {
   let snapshot: (() => MetricSnapshot) | null = null;
+  // An import would load all that the module can give, a WebSocket client too, into every node and scout.
+  const { createServer } = process.getBuiltinModule('node:http');
   const server = createServer({ requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX }, (request, response) => {
     answer(request, response, snapshot);
   });

@@ -75,18 +75,19 @@ export function parseSelector(text: string): Result<MetricSelector> {
 }
 
 const EXPRESSION =
-  /^\s*([a-z]+)\s*(?:\(\s*([\d.]+)\s*\)|(\d+(?:\.\d+)?))?\s*(<=|>=|=<|=>|≤|≥|===?|!==?|≠|<|>)\s*(-?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[+-]?\d+)?)\s*(%|ms|s)?\s*$/i;
+  /^\s*([a-z]+)\s*(?:\(\s*([\d.]+)\s*\)|(\d+(?:\.\d+)?))?\s*(<=|>=|=<|=>|\u2264|\u2265|===?|!==?|\u2260|<|>)\s*(-?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[+-]?\d+)?)\s*(%|ms|s|[kmg](?:bit|i?b))?\s*$/i;
 /** As people and word processors write them. */
 const SIGNS: Readonly<Record<string, Operator>> = { '===': '==', '!==': '!=', '=<': '<=', '=>': '>=', '≤': '<=', '≥': '>=', '≠': '!=' };
 /** 1,000: a thousand here, and one elsewhere. */
 const THOUSANDS = /^-?[1-9]\d{0,2},\d{3}$/;
-const UNITS: Readonly<Record<string, number>> = { '%': 0.01, ms: 1, s: 1000 };
 /** As others call them. */
 const SAME: Readonly<Record<string, string>> = { median: 'med', mean: 'avg', average: 'avg', maximum: 'max', minimum: 'min' };
 
 /** `aggregation operator number`, e.g. `p(99.9) <= 250`, `rate>0.99`, `rate<1%`, `p95<300ms`, `count==0`. */
 export function parseExpression(text: string): Result<ThresholdExpression> {
   const match = EXPRESSION.exec(text);
+  // Minutes are not taken: 200m is more often a slip for 200ms.
+  if (/\d\s*(m|min|h)\s*$/.test(text)) return problem(`'${text}' is no threshold`, "times are in ms or s: 'p(95)<200ms', 'max<120s'");
   if (match === null)
     return problem(`'${text}' is no threshold`, "write aggregation, operator, number: 'p(95)<200', 'rate>0.99', 'count<10'");
   const [, word = '', argument, joined, sign = '', number = '', written] = match;
@@ -95,10 +96,16 @@ export function parseExpression(text: string): Result<ThresholdExpression> {
   if (THOUSANDS.test(number))
     return problem(`${number} may be ${number.replace(',', '')} or ${Number(number.replace(',', '.'))}`, 'write it without the comma');
   const operator = SIGNS[sign] ?? (sign as Operator);
-  const unit = written?.toLowerCase();
   const amount = Number(number.replace(',', '.'));
-  const limit = unit === '%' ? amount / 100 : amount * (UNITS[unit ?? 'ms'] ?? 1);
-  return ok({ aggregation: aggregation.value, operator, limit, ...(unit === undefined ? {} : { unit: unit === '%' ? 'percent' : 'ms' }) });
+  return ok({ aggregation: aggregation.value, operator, ...limitOf(amount, written?.toLowerCase()) });
+}
+
+function limitOf(amount: number, word: string | undefined): Pick<ThresholdExpression, 'limit' | 'unit'> {
+  if (word === undefined) return { limit: amount };
+  if (word === '%') return { limit: amount / 100, unit: 'percent' };
+  if (word.endsWith('s')) return { limit: word === 's' ? amount * 1000 : amount, unit: 'ms' };
+  const scale = (word.endsWith('ib') ? 1024 : 1000) ** ('kmg'.indexOf(word.charAt(0)) + 1);
+  return { limit: amount * scale, unit: word.endsWith('bit') ? 'bps' : 'bytes' };
 }
 
 function aggregationOf(word: string, argument: string | undefined): Result<Aggregation> {

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { absorbHostWindow, HOST_DECLARATIONS } from '../../node/report/host-families.ts';
 import { createFamilies } from '../../node/report/metric-families.ts';
 import type { Series } from '../../node/report/stats-types.ts';
+import { parseExpression } from '../../node/report/threshold-syntax.ts';
 import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
 import { increaseOf, parseSelector, select } from '../../node/scout/meters/exposition.ts';
 import { growthOf } from '../../node/scout/meters/meter.ts';
@@ -176,6 +177,12 @@ describe("an exporter's page", () => {
     expect(increaseOf(selected('n{a="1"} 100\nn{a="2"} 100', 'n'), selected('n{a="1"} 101\nn{a="2"} 2\nn{a="3"} 4', 'n'))).toBe(7);
   });
 });
+
+it.each([
+  ['max<500MB', 5e8, 'bytes'],
+  ['min > 1.5 GiB', 1.5 * 2 ** 30, 'bytes'],
+  ['p(95)<800Mbit', 8e8, 'bps'],
+])('a limit for a host may be written %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
 
 it('levels leave as gauges, for as long as they are measured', () => {
   const all = createFamilies({ declarations: () => HOST_DECLARATIONS });

@@ -16,7 +16,7 @@ import type { PreparedRun } from './prepare-run.ts';
 import { readHost } from './scout-host.ts';
 
 const LOOK_MS = 50;
-const JOIN_MS_MAX = 45_000;
+const JOIN_MS_MAX = 30_000;
 const MORE_SCOUTS = 'each --scout scout.yaml starts one on this machine; for other hosts: quilt-swarm seed here, quilt-swarm scout there';
 
 /** Several on one machine are called after their files, unless these name their host. */

@@ -17,9 +17,9 @@ export interface WatchedExporter {
 const ANSWER_MS_MAX = 3_000;
 const PAGE_MB_MAX = 8;
 
-/** Not `fetch`, which brings a parser of its own into a process that has to stay small. Redirects are not followed. */
+/** `fetch`, or an import, would bring a second client into a process that has to stay small. Redirects are not followed. */
 async function pageAt(url: URL): Promise<string> {
-  const { get } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
+  const { get } = url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
   try {
     const headers = { accept: 'text/plain;version=0.0.4' };

@@ -1,0 +1,85 @@
+// scout-rest: what a scout takes from its host while a run lasts and nothing is broken, with the series of the host, of a
+// named process and of a log on. Processor time is that of all its threads; memory is the highest resident set
+// (VmRSS), of which more than half is the runtime's own file. The baseline is the process of the load node beside it.
+// The final line is about whichever came closest to its limit.
+
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { out } from '../../node/adapters/terminal.ts';
+import { sumOf } from '../../node/scout/meters/meter.ts';
+import { numberAfter } from '../../node/scout/meters/proc-text.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+import { startTarget } from '../target/target.ts';
+import { kill, pidOf, type SwarmKit, sleep, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+
+export const about = 'processor and memory of a scout that measures its host and breaks nothing';
+
+const PERCENT_REACH = 1;
+const MEMORY_MB_REACH = 90;
+/** Until what the start has left is collected. */
+const SETTLE_MS = 15_000;
+
+interface Cost {
+  readonly percent: number;
+  readonly residentMb: number;
+  readonly ownMb: number;
+}
+
+const scenarioFor = (url: string): string => `name: scout-rest
+targets: { api: '${url}' }
+groups:
+  one:
+    type: http
+    load: { endpoints: 1, shape: [{ ramp: 100%, over: 1s }, { hold: 10m }] }
+    behavior: { think: 2s, requests: [{ url: '${url}/api/meetings' }] }
+`;
+
+const busyMs = (pid: number): number =>
+  sumOf(readdirSync(`/proc/${pid}/task`).map((task) => Number.parseFloat(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8')))) /
+  1e6;
+
+async function costOf(pid: number, seconds: number): Promise<Cost> {
+  const from = { atMs: monotonicNowMs(), busyMs: busyMs(pid) };
+  const looks: string[] = [];
+  while (looks.length < seconds) {
+    await sleep(1000);
+    looks.push(readFileSync(`/proc/${pid}/status`, 'utf8'));
+  }
+  const highestMb = (field: string): number => (Math.max(...looks.map((status) => numberAfter(status, field))) * 1024) / 1e6;
+  const percent = (100 * (busyMs(pid) - from.busyMs)) / (monotonicNowMs() - from.atMs);
+  return { percent, residentMb: highestMb('VmRSS:'), ownMb: highestMb('RssAnon:') };
+}
+
+async function measure(kit: SwarmKit, url: string, seconds: number): Promise<[scout: Cost, node: Cost]> {
+  const runFolder = join(kit.folder, 'runs', 'latest');
+  const dataOf = (name: string): string => join(runFolder, 'nodes', name);
+  const host = {
+    labels: { role: 'media', zone: 'a' },
+    processes: { worker: { pattern: join(kit.folder, 'dist', 'worker') } },
+    watch: { logs: { errors: { file: join(dataOf('seed'), 'node.log'), match: 'error' } } },
+  };
+  writeFileSync(join(kit.folder, 'scout.yaml'), JSON.stringify(host));
+  const inside = ['env', `QUILT_JOURNAL=${join(kit.folder, 'journal')}`];
+  const run = kit.start(['run', kit.writeScenario(scenarioFor(url)), '--scout', 'scout.yaml', '--quiet'], { inside });
+  await until('the load runs', async () => (existsSync(runFolder) && (await statusOf(dataOf('seed')))?.phase === 'running') || null, [run]);
+  await sleep(SETTLE_MS);
+  const costs = await Promise.all([costOf(pidOf(dataOf('scout-1')), seconds), costOf(pidOf(dataOf('node-1')), seconds)]);
+  kill(run.pid, 'SIGINT');
+  await run.ended;
+  if (!readFileSync(join(runFolder, 'timeline.json'), 'utf8').includes('process_cpu'))
+    throw new Error(`nothing was measured:\n${run.text()}`);
+  return costs;
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const target = await startTarget({});
+  const [scout, node] = await withSwarmKit((kit) => measure(kit, target.url, quick ? 20 : 60)).finally(() => target.stop());
+  for (const [name, { percent, residentMb, ownMb }] of Object.entries({ scout, node }))
+    out(
+      `${name.padEnd(6)} ${percent.toFixed(2)} % of a core; ${residentMb.toFixed(1)} MB resident, ${ownMb.toFixed(1)} MB of it in no file`,
+    );
+  if (scout.percent / PERCENT_REACH > scout.residentMb / MEMORY_MB_REACH)
+    return { figure: scout.percent, unit: '%', baseline: node.percent, reach: PERCENT_REACH, better: 'lower' };
+  return { figure: scout.residentMb, unit: 'MB', baseline: node.residentMb, reach: MEMORY_MB_REACH, better: 'lower' };
+}
