@@ -136,7 +136,8 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
     return typoHint(found, issue.values.map(String));
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean')) {
-    return looksLikeDuration(path) ? `with its unit: ${String(found)}s` : `quote it: '${String(found)}'`;
+    if (looksLikeDuration(path)) return `with its unit: ${String(found)}s`;
+    return shareHint(found, path) ?? `quote it: '${String(found)}'`;
   }
   return undefined;
 }
@@ -145,6 +146,9 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
 const durationKeys =
   /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
+
+const shareHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
+  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut)$/.test(String(path.at(-1))) ? 'write it in per cent: 2%' : undefined;
 
 function hintOf(params: Record<string, unknown> | undefined): string | undefined {
   return typeof params?.hint === 'string' ? params.hint : undefined;
@@ -185,7 +189,11 @@ function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], 
   const [list, key] = path.slice(-2);
   // `captures: { text: true }` says where to look, and not what it is called.
   const isUnnamed = (list === 'captures' || list === 'save') && /^(json|header|regex|text)$/.test(String(key));
-  const hint = isUnnamed ? `name it: NAME: { ${String(key)}: ... }` : typeof found === 'string' ? typoHint(found, wanted) : undefined;
+  const hint = isUnnamed
+    ? `name it: NAME: { ${String(key)}: ... }`
+    : typeof found === 'string'
+      ? typoHint(found, wanted)
+      : shareHint(found, path);
   const message = `must be ${wanted.join(' or ') || 'something else'}, not ${kindOf(found)}`;
   return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message, ...(hint === undefined ? {} : { hint }) };
 }

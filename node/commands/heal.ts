@@ -2,6 +2,7 @@
 // are waited for; the timetable goes on. Without a swarm, or with --here, it works from this host's journal, and needs
 // no key. Exit 114 when anything is not known to be healed, with the commands that a person needs.
 
+import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { err, tell } from '../adapters/terminal.ts';
 import type { Problem } from '../base/errors.ts';
@@ -12,21 +13,26 @@ import { healOrder, makeOrderId } from './parts/fault-orders.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { followPlays, runOption } from './parts/follow-plays.ts';
 import { keyOption, sendOrder } from './parts/give-order.ts';
-import { healHost } from './parts/host-hands.ts';
+import { healHost, journalFolder } from './parts/host-hands.ts';
 import { deedLines } from './parts/play-view.ts';
 
 interface Flags {
   readonly here?: boolean;
+  readonly journal?: string;
   readonly run?: string;
   readonly key?: string;
 }
 
 const ON_THE_HOST = 'on a host itself, quilt-swarm heal --here heals everything, without swarm or key';
 
-async function healHere(): Promise<void> {
-  const leftovers = await healHost();
+async function healHere(journal?: string): Promise<void> {
+  if (journal !== undefined && !existsSync(journal))
+    return finishWithProblems([
+      { code: 'QUILT_FILE', message: `there is no folder ${journal}`, hint: "name that of the scout's --journal" },
+    ]);
+  const leftovers = await healHost(journal);
   if (!leftovers.ok) return finishWithProblems(leftovers.problems, 'faultNotReverted');
-  if (leftovers.value.length === 0) tell('no fault has left anything on this host');
+  if (leftovers.value.length === 0) tell(`no fault has left anything on this host, says the journal ${journal ?? journalFolder()}`);
   for (const { name, runId, touched, outcome } of leftovers.value) {
     const deed = { state: outcome.is, touched, why: outcome.why ?? '', commands: outcome.is === 'stuck' ? outcome.commands : [] };
     for (const line of deedLines(`${name} of run ${runId}`, deed)) tell(line);
@@ -53,7 +59,7 @@ async function healSwarm(target: ControlTarget, name: string | null, key: string
 
 async function heal(name: string | undefined, flags: Flags, verb: Command): Promise<void> {
   if (flags.here && name !== undefined) verb.error('error: --here heals everything on this host, and takes no name');
-  if (flags.here) return healHere();
+  if (flags.here) return healHere(flags.journal);
   const target = await findTarget(flags.run);
   const status = target.ok ? await askFor(target.value, { ask: 'status' }) : target;
   if (target.ok) {
@@ -72,6 +78,9 @@ export function command(): Command {
     .description('end faults now: those of a running swarm, or what is left on this host')
     .argument('[name]', 'a fault of the run; default: all')
     .addOption(new Option('--here', 'everything on this host, without asking any swarm').conflicts('run'))
+    .addOption(
+      new Option('--journal <folder>', 'the same, for a scout that was started with this flag').implies({ here: true }).conflicts('run'),
+    )
     .addOption(runOption())
     .addOption(keyOption())
     .action(heal);

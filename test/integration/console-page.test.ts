@@ -168,6 +168,29 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
   });
 
+  it('asks before it breaks, takes no labels that it cannot read, and heals at once', async () => {
+    const { demo, page } = await open({}, '#/live');
+    const button = (name: string) => page.getByRole('button', { name, exact: true });
+    await button('Break dependency').click();
+    await button('Break it').click();
+    await expect.poll(() => demo.orders.length).toBe(1);
+    await button('Break…').click();
+    await page.getByLabel('Fault type').selectOption('dependency');
+    await page.getByLabel('Hosts with the labels').fill('media');
+    await expect.poll(() => button('Break it').isDisabled()).toBe(true);
+    await page.getByLabel('Hosts with the labels').fill('role=media, zone=b');
+    await button('Break it').click();
+    await expect.poll(() => demo.orders.length).toBe(2);
+    await button('Heal all').click();
+    await expect
+      .poll(() => demo.orders)
+      .toEqual([
+        { runId: '7f3a7', order: 'break', fault: 'dependency' },
+        { runId: '7f3a7', order: 'break', fault: 'dependency', options: 'redis', for: '30s', where: { role: 'media', zone: 'b' } },
+        { runId: '7f3a7', order: 'heal' },
+      ]);
+  });
+
   it('asks for the list of runs again when one is over, and shows the charts of each', async () => {
     const { page, demo } = await open({}, '#/runs');
     await page
@@ -227,6 +250,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('timer').waitFor();
     expect(await page.getByRole('tab').allTextContents()).toEqual(['Scoreboard']);
     expect(await page.getByRole('region', { name: 'Steer the run' }).count()).toBe(0);
+    expect(await page.getByRole('button', { name: /^(Break|Heal)/ }).count()).toBe(0);
     await page.getByText('This link only reads').waitFor();
   });
 

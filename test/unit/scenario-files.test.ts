@@ -4,6 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { planFaults, readHosts } from '../../node/commands/parts/fault-plan.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
@@ -47,6 +48,13 @@ describe('shipped scenarios', () => {
     const text = readFileSync(`${folder}${name}`, 'utf8');
     expect(text.split('\n')[0]).toBe('# yaml-language-server: $schema=./scenario.schema.json');
     expect(planOf(text, name).endpointCount).toBeGreaterThan(0);
+  });
+  it.each(['outage-day.yaml', 'zone-loss.yaml'])('%s is allowed by the files for scouts that come with it', async (file) => {
+    const text = readFileSync(`${folder}${file}`, 'utf8');
+    const parsed = parseScenario(text, file, { endpointTypes, faultTypes, files });
+    const hosts = await readHosts(readdirSync(`${folder}scouts`).map((name) => `${folder}scouts/${name}`));
+    const planned = parsed.ok && hosts.ok && (await planFaults(parsed.value.timetable!, hosts.value, { text, file }));
+    expect(planned).toMatchObject({ problems: [] });
   });
   it('demo takes about half a minute, smoke ten seconds', () => {
     const durationS = (name: string): number => planOf(readFileSync(`${folder}${name}`, 'utf8'), name).durationMs / 1000;

@@ -16,7 +16,7 @@ function touchedText(one: string, many: string, touched: readonly (string | numb
   if (touched === 'all') return [`all ${many}`];
   if (touched.length === 0) return [];
   const shown = touched.slice(0, TOUCHED_SHOWN).map((each) => (typeof each === 'object' ? `{${labelsText(each)}}` : each));
-  const more = touched.length > shown.length ? ` and ${touched.length - shown.length} more` : '';
+  const more = touched.length > shown.length ? ` (${touched.length - shown.length} more)` : '';
   return [`${touched.length === 1 ? one : many} ${shown.join(', ')}${more}`];
 }
 

@@ -10,12 +10,13 @@ import { faultRowOf } from './fault-rows.ts';
 /** Three digits that mean something: a state has four such figures of each node, once a second. */
 const brief = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
 
-function rowOf({ node, name, load, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
+function rowOf({ node, name, role, load, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
   const isGone = state === 'lost' || state === 'left';
   return {
     node,
     name,
     role: load ? 'load' : 'witness',
+    ...(role === 'scout' ? { isScout: true } : {}),
     state,
     isCoordinator: node === coordinator,
     labels,

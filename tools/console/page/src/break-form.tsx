@@ -102,7 +102,7 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
             <span class="wide-field">{chosen.summary}</span>
             <div class="wide-field">{field('options', 'Options, as in a scenario')}</div>
             {!chosen.isMoment && field('for', 'For')}
-            {!chosen.isPlaced && field('where', 'Hosts with the labels', 'any, or role=media')}
+            {!chosen.isPlaced && field('where', 'Hosts with the labels', 'e.g. role=media')}
             {!chosen.isPlaced && field('pick', 'How many of them', 'one, all, 2, 50%')}
           </>
         )}

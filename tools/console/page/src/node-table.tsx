@@ -3,7 +3,7 @@
 
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../protocol.ts';
-import { cpuShare, findNodes, type NodeColumn, sortNodes } from './node-rows.ts';
+import { cpuShare, findNodes, type NodeColumn, roleOf, sortNodes } from './node-rows.ts';
 import { Card, Chip, Text, type Tone } from './parts.tsx';
 import { cut, formatBytes, formatCount, formatMs, formatShare, shown } from './text.ts';
 
@@ -51,7 +51,7 @@ function Row({ row, index, hasShards, onLog }: RowProps) {
           {shown(cut(row.name, 28) ?? row.name)}
         </button>
       </th>
-      <td>{row.isCoordinator ? 'coordinator' : row.role}</td>
+      <td>{row.isCoordinator ? 'coordinator' : roleOf(row)}</td>
       <td>
         <Chip tone={stateTone[row.state]}>{row.state}</Chip>
       </td>

@@ -1,0 +1,173 @@
+// Faults before anything is broken: what a scenario's words become, what bad ones are told, what the files of hosts answer,
+// and which wishes by hand become orders.
+
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it } from 'vitest';
+import type { Result } from '../../node/base/errors.ts';
+import { breakOrder, exampleText, healOrder } from '../../node/commands/parts/fault-orders.ts';
+import { type KnownHost, planFaults } from '../../node/commands/parts/fault-plan.ts';
+import { renderFaultPlan } from '../../node/commands/parts/fault-plan-view.ts';
+import { isFaultOrder } from '../../node/goblin/words.ts';
+import type { BreakWish } from '../../node/plan/fault-words.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
+import type { StatusView } from '../../node/runtime/node-status.ts';
+import { parseScoutFile } from '../../node/scout/allow-file.ts';
+import { parseScenario } from '../../scenarios/parse.ts';
+import { renderProblem, renderProblems } from '../../scenarios/problems.ts';
+import { typeRowOf } from '../../tools/console/server/fault-rows.ts';
+import { plainKinds } from '../support/scenarios.ts';
+
+const faultTypes = await loadFaultTypes();
+const HEAD = `name: t
+groups: { web: { type: http, load: { endpoints: 1, shape: [{ step: 100%, for: 10m }] }, behavior: { url: 'http://127.0.0.1:1' } } }
+`;
+const STEADY = 'steady: { http_req_failed: rate<0.01 }\n';
+
+const parse = (text: string) => parseScenario(HEAD + text, 's.yaml', { endpointTypes: plainKinds, faultTypes });
+const complaints = (result: Result<unknown>): string[] => (result.ok ? [] : result.problems.map((problem) => renderProblem(problem)));
+
+function taken<T>(result: Result<T>): T {
+  if (!result.ok) throw new Error(renderProblems(result.problems));
+  return result.value;
+}
+
+describe('the timetable', () => {
+  it('is not there, and so not in the hash of a plan, when nothing of it is used', () => {
+    expect(taken(parse('faults:\nthresholds: { "host_cpu{any:label}": max<0.8 }'))).not.toHaveProperty('timetable');
+  });
+
+  it('has times, hosts and searches, and the options as they were written', () => {
+    const { timetable } = taken(
+      parse(`${STEADY}scouts: 2
+faults:
+  store: { at: 1m, for: 30s, dependency: redis, where: { rack: 7 }, recoverWithin: 10s, search: { pick: 50% } }
+  zones: { after: store, wait: 20s, for: 5s, blip: { between: [a, b] }, search: { for: 1m } }
+  busy: { after: { 'host_cpu{role:media}': avg>0.7 }, cut: 30% }
+  node: { at: 2m, lose-node: }
+thresholds: { 'fault_recovery{fault:store}': max<120s }`),
+    );
+    expect(timetable).toMatchObject({ scoutsExpected: 2, steadyOverMs: 5000, steady: [{ metric: 'http_req_failed' }] });
+    expect(timetable?.faults).toMatchObject([
+      { actor: 'scout', where: [{ rack: '7' }], pick: { count: 1 }, recoverMsMax: 10_000, search: { pickMax: { share: 0.5 } } },
+      { when: { fault: 'store', waitMs: 20_000 }, where: [{ zone: 'a' }, { zone: 'b' }], pick: { share: 1 }, search: { forMsMax: 60_000 } },
+      { when: { thresholds: [{ metric: 'host_cpu' }] }, actor: 'load', options: '30%', pick: { share: 1 }, forMs: 0 },
+      { when: { atMs: 120_000 }, actor: 'load', options: true, pick: { count: 1 } },
+    ]);
+    expect(JSON.parse(JSON.stringify(timetable))).toStrictEqual(timetable);
+  });
+
+  it('is the same of a list', () => {
+    expect(taken(parse('faults: [{ name: a, at: 1m, cut: 1% }]'))).toEqual(taken(parse('faults: { a: { at: 1m, cut: 1% } }')));
+  });
+
+  it.each([
+    ['at: 1m, dependancy: redis', 'did you mean dependency?'],
+    ['at: 1m', 'does not say what is broken'],
+    ['at: 1m, cut: 1%, dns: silent', 'this fault is cut already'],
+    ['at: 1m, cut: 1%, duration: 1s', 'here it is for'],
+    ['at: 1m, cut: 1%, for: 1s', 'cut happens once'],
+    ['at: 1m, dependency: redis', 'dependency needs a length'],
+    ['at: 1m, for: 1s, dependency: ', 'needs a value'],
+    ['at: 1m, cut: { groups: webb }', "no group 'webb'"],
+    ['at: 1m, cut: 1%, pick: 0%', 'more than 0%'],
+    ['at: 1m, for: 1s, blip: { between: [a, b] }, pick: one', 'says itself who is concerned'],
+    ['at: 1m, cut: 30', 'in per cent'],
+    ['cut: 1%', 'has no time'],
+    ['at: 1m, after: first, cut: 1%', 'contradicts at'],
+    ['after: frist, cut: 1%', 'did you mean first?'],
+    ['after: 5m, cut: 1%', 'a time is written at: 5m'],
+    ['at: 10m, cut: 1%', 'begins at 10m, but the load ends at 10m'],
+    ['after: first, wait: 1m, for: 4m, dns: silent', 'ends at 11m or later'],
+    ['at: 4m, for: 1m, dns: silent, search: { for: 4m }', 'its last round ends at 11m'],
+    ['at: 1m, for: 1m, dns: silent, search: { for: 1m }', 'must be longer than 1m'],
+    ['at: 1m, cut: 1%, search: { pick: all }', 'no more than the fault begins with'],
+    ['at: 1m, for: 20s, lose-coordinator: true', 'onCoordinatorLoss: reelect'],
+  ])('refuses { %s }', (fault, told) => {
+    const lines = complaints(parse(`${STEADY}faults:\n  first: { at: 5m, for: 1m, dns: silent }\n  it: { ${fault} }`));
+    expect(lines).toEqual([expect.stringContaining(told)]);
+    expect(lines[0]).toMatch(/^s\.yaml:6:/);
+  });
+
+  it.each([
+    [
+      'faults: { a: { after: b, cut: 1% }, b: { after: a, cut: 1% }, c: { after: a, cut: 1% } }',
+      ['a after b after a', 'b after a after b'],
+    ],
+    ['faults: [{ name: a, at: 1m, cut: 1% }, { name: a, at: 1m, cut: 1% }, 7]', ['two faults are called a', 'must be a map']],
+    ['faults: { a: { at: 1m, for: 1s, dns: silent, search: { for: 9s } } }', ['add steady:']],
+    ["faults: { gone: { cut: 1% } }\nthresholds: { 'fault_recovery{fault:gnoe}': max<1s }", ['did you mean gone?', 'has no time']],
+    ['steady: { fault_recovery: max<1s, host_cpus: max<1 }', ['only at the end of the run', 'did you mean host_cpu?']],
+    ['thresholds: { fault_errors: { threshold: count<1, abortOnFail: true } }', ['leave abortOnFail out']],
+  ])('tells all at once of %s', (text, told) => {
+    expect(complaints(parse(text))).toEqual(told.map((part) => expect.stringContaining(part)));
+  });
+});
+
+describe('the files of hosts', () => {
+  const host = (path: string, text: string): KnownHost => ({ path, file: taken(parseScoutFile(text, path)) });
+  const api = readFileSync(fileURLToPath(new URL('../../scenarios/scouts/api.yaml', import.meta.url)), 'utf8');
+  const hosts = [host('api.yaml', api), host('watching.yaml', 'labels: { role: media, host: m1 }')];
+  const planOf = (...faults: string[]) => {
+    const text = `${STEADY}faults:\n${faults.map((fault, index) => `  f${index}: { at: 1m, for: 30s, dependency: redis, ${fault} }\n`).join('')}`;
+    return planFaults(taken(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
+  };
+
+  it('are shown with their answers; one that allows it is enough for a fault on one host', async () => {
+    const { plan, problems } = await planOf('');
+    expect(problems).toEqual([]);
+    expect(renderFaultPlan(plan).join('\n')).toMatch(
+      /f0, at 1m, for 30s: redis.*one scout; touches ports? 6379.*api.yaml allows it.*watching.yaml REFUSES/s,
+    );
+  });
+
+  it.each([
+    [['pick: all'], 'watching.yaml: '],
+    [['where: { zone: c }'], 'none of these scouts has zone=c'],
+    [['where: { host: unnamed }, search: { for: 3m }'], '2m at most'],
+    [['where: { role: api }', 'where: { role: api }, pick: all'], 'during f1, and allow.atOnce is 1'],
+  ])('make a problem of %j', async (faults, told) => {
+    expect((await planOf(...faults)).problems).toMatchObject([{ line: 5, message: expect.stringContaining(told) }]);
+  });
+});
+
+describe('by hand', () => {
+  const status = {
+    runId: 'r1',
+    phase: 'running',
+    board: { groups: [{ group: 'callers', type: 'sip' }] },
+    nodes: ['scout', 'load'].map((role) => ({ role, state: 'live', labels: { zone: 'a' } })),
+    plays: ['store-gone', 'cut'].map((name) => ({ name, type: 'cut', isByHand: false })),
+  } as unknown as StatusView;
+  const order = (wish: BreakWish, now = status) => breakOrder(now, 'h1', wish, faultTypes);
+
+  it.each([...faultTypes.values()])('$type, as the list shows it, is an order that nodes take', (type) => {
+    const given = taken(order({ fault: type.type, options: exampleText(type), for: typeRowOf(type).isMoment ? undefined : '30s' }));
+    expect(given).toMatchObject({ fault: { fault: { type: type.type, options: type.example } } });
+    expect(given.order === 'fault' && isFaultOrder(given.fault)).toBe(true);
+  });
+
+  it("keeps a new fault apart from the scenario's of the same name", () => {
+    expect(taken(order({ fault: 'cut' }))).toMatchObject({ fault: { fault: 'cut' } });
+    expect(taken(order({ fault: 'cut', pick: '2' }))).toMatchObject({ fault: { fault: { name: 'cut-by-hand', pick: { count: 2 } } } });
+  });
+
+  it.each([
+    [{ fault: 'store-gon' }, 'did you mean store-gone?'],
+    [{ fault: 'store-gone', for: '1s' }, 'as the scenario has it'],
+    [{ fault: 'dependency', options: 'redis' }, '--for is missing'],
+    [{ fault: 'dependency', options: '{ name: ', for: '1s' }, 'the options of dependency'],
+    [{ fault: 'dependency', options: 'redis', for: '1s', where: { zone: 'b' } }, 'no scout with zone=b'],
+  ])('refuses %j', (wish, told) => {
+    expect(complaints(order(wish))).toEqual([expect.stringContaining(told)]);
+  });
+
+  it.each([{ phase: 'draining' as const }, { silentMs: 4000 }])('heals, and does not break, with %j', (change) => {
+    const now = { ...status, ...change };
+    expect([order({ fault: 'cut' }, now).ok, healOrder(now, 'h2', null).ok, healOrder(now, 'h3', 'other').ok]).toEqual([
+      false,
+      true,
+      false,
+    ]);
+  });
+});
