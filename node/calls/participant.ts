@@ -38,9 +38,9 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     const { registration } = this.#signalling;
     signal.addEventListener('abort', this, { once: true });
     try {
-      if (!(await this.#open())) return;
-      if (registration !== null && !(await registration.register())) return;
+      const isReady = (await this.#open()) && (registration === null || (await registration.register()));
       if (signal.aborted) return;
+      if (!isReady) return this.#context.session?.('lost');
       if (!behavior.isCalling) await this.#waitForCalls();
       // Without a registration the call was due when the life was; else as soon as that was done.
       else await this.#makeCalls(registration === null ? dueMs : clock.nowMs());

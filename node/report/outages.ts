@@ -17,6 +17,8 @@ export interface Outage {
   /** Null = nothing did to the end of the load. */
   readonly toMs: number | null;
   readonly failures: number;
+  /** The fault under which it began. */
+  readonly fault?: string;
 }
 
 const OUTAGE_MS_MIN = 3000;

@@ -9,7 +9,7 @@ import { noteEnd } from './breaches.ts';
 import { BUILTIN_METRICS, METRIC, UNANSWERED } from './builtin-metrics.ts';
 import { generatorText, keptOutBy, troubleText } from './cause-words.ts';
 import { measurePlays } from './impact/measure.ts';
-import { faultReasons, lossesOf } from './impact/reasons.ts';
+import { attributed, faultReasons, lossesOf } from './impact/reasons.ts';
 import { faultsSummary } from './impact/summary-faults.ts';
 import { mishapEvents } from './mishaps.ts';
 import { missingLoad } from './missing-load.ts';
@@ -262,7 +262,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
         livesUnseen: facts.groups[index]?.livesUnseen ?? 0,
         missing: missing.get(group.group) ?? null,
         missingShare: allMissing.get(group.group)?.share ?? 0,
-        outages: outages.get(group.group) ?? [],
+        outages: outages.get(group.group)?.map((outage) => attributed(outage, faults)) ?? [],
       }),
     ),
     onNodeLoss: facts.onNodeLoss,

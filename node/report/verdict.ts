@@ -146,10 +146,12 @@ const stalledGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =
       group.unanswered > Math.max(group.activePeakPlanned, group.livesStarted) * VERDICT_LIMITS.unansweredShareMax,
   );
 
+const under = (fault: string | undefined): string => (fault === undefined ? '' : ` under the fault ${fault}`);
+
 function stalledText(group: GroupVerdictFacts): string {
   const outage = lastOutage(group);
   if (outage === undefined) return `${plural(group.unanswered, 'endpoint')} of ${group.group} left without the answer they waited for`;
-  return `nothing of ${group.group} succeeded after ${formatDuration(outage.fromMs)} (${formatCount(outage.failures)} failed)`;
+  return `nothing of ${group.group} succeeded after ${formatDuration(outage.fromMs)}${under(outage.fault)} (${formatCount(outage.failures)} failed)`;
 }
 
 /** Groups that the target did not answer for a while, and then did. */
@@ -158,7 +160,9 @@ const interruptedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts
 
 function interruptedText({ group, outages }: GroupVerdictFacts): string {
   const passed = outages.filter(({ toMs }) => toMs !== null);
-  const spans = passed.slice(0, 3).map(({ fromMs, toMs }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}`);
+  const spans = passed
+    .slice(0, 3)
+    .map(({ fromMs, toMs, fault }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}${under(fault)}`);
   return `${group} ${spans.join(', ')}${passed.length > 3 ? ` and ${passed.length - 3} more times` : ''}`;
 }
 

@@ -76,6 +76,7 @@ export interface CallLabInit {
 
 export interface CallLab {
   readonly story: readonly string[];
+  readonly sessions: readonly string[];
   /** Samples by metric and tags: sums of counters, values of trends. */
   readonly samples: ReadonlyMap<string, readonly number[]>;
   readonly calls: readonly MadeUpCall[];
@@ -191,6 +192,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
     close: () => note('close'),
   };
 
+  const sessions: string[] = [];
   const leaving = new AbortController();
   const context: EndpointContext = {
     share: { stripe: 0, stripes: 1, endpointsMax: 1 },
@@ -210,6 +212,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
     fail: (cause, example) => note(`failed ${cause}: ${example}`),
     broken: (cause, example) => note(`broken ${cause}: ${example}`),
     thrownOut: () => {},
+    session: (event) => void sessions.push(event),
     joined: () => note('joined'),
   };
   const options = optionsShape.parse(behavior);
@@ -225,6 +228,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
   await hand.advance(0);
   return {
     story,
+    sessions,
     samples,
     calls,
     ring() {

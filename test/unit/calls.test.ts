@@ -223,6 +223,20 @@ describe('a call that fails', () => {
     ]);
   });
 
+  it('is told as a session that was lost, and one that is hung up as over', async () => {
+    const lab = await startCallLab({ behavior: { joinedWhen: 'answered', redial: { wait: '1s' } } });
+    const answer = (): void => {
+      lab.call().told.answered(lab.nowMs(), 5);
+      lab.call().told.opened(lab.nowMs());
+    };
+    answer();
+    lab.call().told.ended('remote', 'BYE');
+    await lab.advance(1000);
+    answer();
+    await lab.leave('now');
+    expect(lab.sessions).toEqual(['up', 'lost', 'up', 'over']);
+  });
+
   it('because nobody answers is taken back', async () => {
     const lab = await startCallLab({ behavior: { answerTimeout: '9s' } });
     lab.call().told.ringing(40);

@@ -8,6 +8,7 @@ import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
 import type { Play } from '../../node/goblin/types.ts';
 import { junitText } from '../../node/outputs/junit.ts';
 import { markdownText } from '../../node/outputs/markdown.ts';
+import { attributed } from '../../node/report/impact/reasons.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { openRunFolder } from '../../node/runtime/run-folder.ts';
@@ -149,6 +150,11 @@ describe('a run with callers and a scout', () => {
 
   it('shows nothing of sessions without a fault', () => {
     expect(JSON.stringify(summaryOf(callers(), {}))).not.toMatch(/session|"faults"|"hosts"/);
+  });
+
+  it('names the fault under which an outage began', () => {
+    const names = [10_000, 31_000, 60_000].map((fromMs) => attributed({ fromMs, toMs: null, failures: 9 }, summary.faults!).fault);
+    expect(names).toEqual([undefined, 'store', undefined]);
   });
 
   it('is drawn', async () => {

@@ -70,6 +70,7 @@ class Viewer implements Endpoint {
     try {
       const { clock } = this.#audience.init;
       const dueMs = await performSteps(this.#before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       caller.release();
       if (dueMs === null || context.leaving !== null) return;
       this.#watching = new Watching(this.#audience, { context, captured: caller.captured, cookies: this.#cookies });

@@ -55,6 +55,7 @@ export class Viewer implements Endpoint {
     const caller = this.#caller;
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null || context.leaving !== null) return;
       // Workers are started for the files of stream and socket; a server may keep this one open for minutes.
       caller.release();

@@ -30,12 +30,18 @@ export class Participant implements Endpoint {
     this.#visit?.leave();
   }
 
+  cut(): void {
+    this.#caller.cut();
+    this.#visit?.cut();
+  }
+
   async run(): Promise<void> {
     const { before, after, clock } = this.#group;
     const context = this.#context;
     const caller = this.#caller;
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#stay(dueMs);
       if (context.leaving === 'now' || after.length === 0) return;

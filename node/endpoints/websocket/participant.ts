@@ -57,6 +57,7 @@ export class Participant implements Endpoint {
     const context = this.#context;
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#stay(dueMs, cookies);
       if (context.leaving === 'now' || after.length === 0) return;

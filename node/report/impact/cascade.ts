@@ -27,6 +27,8 @@ const FALLS = /^(host_(cpu|net_in|net_out|exporter_value)|process_(cpu|descripto
 function rulesOf({ metric, kind, unit }: HostTrack): BandRule[] {
   const telling = TELLING[metric];
   if (telling !== undefined) return [telling];
+  // One now and then is what a busy network does.
+  if (/^host_(tcp|udp|net)_/.test(metric) && kind === 'counter') return [{ ...RULES.errors, least: 1.5 }];
   if (kind === 'counter') return metric === 'host_exporter_count' ? [RULES.errors, RULES.throughput] : [RULES.errors];
   const rule = { least: LEAST[metric] ?? LEAST[unit] ?? 5, leastShare: unit === 'percent' ? 0 : 0.4, far: 10 };
   return (FALLS.test(metric) ? (['more', 'less'] as const) : (['more'] as const)).map((worse) => ({ ...rule, worse }));

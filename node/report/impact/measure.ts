@@ -101,6 +101,9 @@ function cascadeIn({ aggregate, moments, stepMs }: Run, { watch, watched }: Look
   return cascadeOf(hostSignals(aggregate.hosts, [...calm, ...near], stepMs), watch);
 }
 
+/** Windows know no finer. */
+const wholeSeconds = (ms: number): number => Math.round(ms / 1000) * 1000;
+
 /** `overMs`: when it was healed and got over. */
 function impactOf(run: Run, seen: Look, overMs: number): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
   const { watch, watched, findings, outcome } = seen;
@@ -116,8 +119,8 @@ function impactOf(run: Run, seen: Look, overMs: number): { impact: Omit<Impact, 
   const impact = {
     outcome,
     firstEffectMs,
-    damageMs: Math.max(0, ...damages.map(({ afterMs, forMs }) => afterMs + forMs)) - (firstEffectMs ?? 0),
-    recoveryMs: outcome === 'recovered' || outcome === 'unfelt' ? Math.round(overMs - watch.toMs) : null,
+    damageMs: wholeSeconds(Math.max(0, ...damages.map(({ afterMs, forMs }) => afterMs + forMs)) - (firstEffectMs ?? 0)),
+    recoveryMs: outcome === 'recovered' || outcome === 'unfelt' ? wholeSeconds(overMs - watch.toMs) : null,
     sessions,
     errors: errorsOf(counted),
     damages: damages.slice(0, DAMAGES_MAX),

@@ -3,8 +3,9 @@
 // later rounds of a search, which is there to find where the service gives way.
 
 import type { NodeId } from '../../core/messages.ts';
+import type { Outage } from '../outages.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
-import type { Span } from './departures.ts';
+import { type Span, WINDOW_MS } from './departures.ts';
 import type { FaultsSummary, PlaySummary } from './types.ts';
 import { listOf, playName, searchText } from './words.ts';
 
@@ -40,6 +41,16 @@ export const lossesOf = ({ plays = [] }: SummaryFacts): Loss[] =>
         fromMs === null ? [] : [{ node, text: `${name} by ${playName(play)}`, fromMs, toMs: fromMs + HANDED_ON_MS }],
       ),
     );
+
+/** With the latest fault that was on, or not got over, when it began. */
+export function attributed(outage: Outage, faults: FaultsSummary | null): Outage {
+  const play = faults?.plays.findLast(({ atMs, forMs, impact }) => {
+    if (atMs === null || impact === null) return false;
+    const lastedMs = Math.max(forMs, (impact.firstEffectMs ?? 0) + impact.damageMs);
+    return outage.fromMs >= atMs - faults.stepMs - WINDOW_MS && outage.fromMs <= atMs + lastedMs;
+  });
+  return play === undefined ? outage : { ...outage, fault: playName(play) };
+}
 
 const isPromised = ({ isByHand, round }: PlaySummary): boolean => !isByHand && (round ?? 1) === 1;
 const told = (parts: readonly string[], sentence: (list: string) => string): string => (parts.length === 0 ? '' : sentence(listOf(parts)));

@@ -172,7 +172,7 @@ export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments:
     const [wanted, samplesMin] = unit === 'mos' ? [5, 1] : [95, SAMPLES_ENOUGH];
     return [{ ...is, unit, figure: `${name} p${wanted}`, read: percentile(key, wanted, samplesMin) }];
   });
-  const waiting: Read = (point) => ({ value: countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000) });
+  const waiting: Read = (point) => ({ value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)) });
   const sources: Source[] = [
     ...failureSources(group, errorKeys(timeline, group), signsOfLife(timeline, facts, group)),
     { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: RULES.waiting, read: waiting },

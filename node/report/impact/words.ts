@@ -78,7 +78,7 @@ function impactDetails(impact: Impact): Detail[] {
   return [
     ...labelled('unknown', outcome === 'unknown' ? ['too little load before it or under it to say what it did'] : []),
     ...labelled('felt by', whoText(impact, 'felt')),
-    ...labelled('not by', whoText(impact, 'spared')),
+    ...labelled('spared', whoText(impact, 'spared')),
     ...KINDS.flatMap((kind) => {
       const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${moveText(damage)}`);
       return labelled(kind, firstOf(texts, DAMAGES_SHOWN));
@@ -95,13 +95,14 @@ export function playText({ text, hosts, isByHand }: PlaySummary): string {
   return `${text}${names.length === 0 ? '' : `, on ${listOf(names)}`}${isByHand ? ', by hand' : ''}`;
 }
 
-export function playDetails({ skipped, hosts, impact, settled }: PlaySummary): Detail[] {
+export function playDetails({ type, skipped, hosts, impact, settled }: PlaySummary): Detail[] {
   const remarks = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
   const steady = settled === null ? [] : [settled.isSteady ? `held again at ${formatClock(settled.atMs)}` : `not back: ${settled.why}`];
   return [
     ...labelled('skipped', skipped === null ? [] : [skipped.why]),
     ...labelled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
     ...(impact === null ? [] : impactDetails(impact)),
+    ...labelled('load', type === 'lose-node' && impact !== null ? ["the node's own endpoints went with it, and count as no drops"] : []),
     ...labelled('steady', steady),
   ];
 }
