@@ -206,7 +206,8 @@ function checkTags(
       continue;
     }
     const values = new Set(emitters.flatMap((emitter) => (Object.hasOwn(emitter.tags, tag) ? [emitter.tags[tag]!] : [])));
-    if (tag === NETWORK_TAG) for (const network of emitters.flatMap(({ networks = [] }) => networks)) values.add(network);
+    if (tag === NETWORK_TAG && declaration.kind !== 'gauge')
+      for (const network of emitters.flatMap(({ networks = [] }) => networks)) values.add(network);
     if (values.has(value)) continue;
     const known = ['group', ...(declaration.tags ?? []), ...new Set(emitters.flatMap((emitter) => Object.keys(emitter.tags)))];
     if (values.size === 0) complain(`${metric} carries no tag ${tag}`, suggestion(tag, known));

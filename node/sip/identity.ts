@@ -40,7 +40,7 @@ export class Identity implements ClientOwner {
   /** Of 2xx to INVITE and UPDATE, and of provisional ones that make a dialog. */
   readonly answerHeaders: readonly SipHeader[];
   /** Those that are not over. */
-  readonly calls = new Set<{ drop(): void }>();
+  readonly calls = new Set<{ drop(): void; cut(): void }>();
   readonly #credentials: Credentials;
 
   constructor(core: Core, port: Port, init: SipAgentInit) {

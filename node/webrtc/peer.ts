@@ -143,10 +143,21 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   async #open(offered: LinkParameters | null): Promise<Link | null> {
-    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs } = this.#init;
+    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs, mile } = this.#init;
     const { links, admitTarget } = this.#components;
     try {
-      const link = await links.open({ offered, toward, iceServers, isRelayOnly, ports, channels, timeoutMs, admitTarget, listener: this });
+      const link = await links.open({
+        offered,
+        toward,
+        iceServers,
+        isRelayOnly,
+        ports,
+        channels,
+        timeoutMs,
+        mile,
+        admitTarget,
+        listener: this,
+      });
       if (this.#isClosed) link.close();
       else this.#link = link;
     } catch (error) {

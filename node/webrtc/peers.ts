@@ -30,8 +30,7 @@ function createShared(clock: Clock) {
     tell(health: PeersInit['health']): void {
       const { receiveDrops: drops, sendFailures } = network.counters();
       const unsent = OVERFLOWS.reduce((sum, code) => sum + (sendFailures.get(code) ?? 0), 0);
-      const taint = schedule.takeTaint();
-      if (taint !== null) health.taint(taint);
+      for (const taint of [schedule.takeTaint(), links.takeTaint?.()]) if (taint) health.taint(taint);
       if (unsent > told.unsent) health.taint('media could not be sent');
       if (drops > told.drops) health.socketDrops(drops - told.drops);
       told = { drops, unsent };

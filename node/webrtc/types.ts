@@ -39,7 +39,7 @@ export interface Profile {
   readonly video: VideoProfile | null;
 }
 
-export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs'> {
+export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs' | 'mile'> {
   /** Of the participant: its CNAME and stream, and the subscriber among the worst pairs. */
   readonly name: string;
   readonly rng: Rng;

@@ -1,6 +1,6 @@
 // A group of the scenario in one worker: its prepared endpoint factory, its tagged statistics, and the counts of its
 // lives. Shared by all claims of the group that this worker runs, so that pools and compiled templates exist once.
-// A group with `impairment` is prepared once for each network, so that all that a type measures has that tag.
+// A group with `impairment` is prepared once for each network, so that what a type measures has that tag.
 
 import { metricsOfBehavior } from '../../scenarios/check-groups.ts';
 import type { Clock } from '../base/clock.ts';
@@ -90,7 +90,7 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     },
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
     all: init.all,
-    sessions: createSessions(group.name, statistics.tagged({ ...group.tags, group: group.name })),
+    sessions: createSessions(group.name, statistics.tagged(tagsOf(group))),
     targetFault: (cause, example) => statistics.error('target', group.name, cause, example),
     generatorFault(cause, example) {
       statistics.error('generator', group.name, cause, example);
@@ -102,10 +102,13 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
 export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> =>
   Promise.allSettled(parts.map(({ factory }) => factory.close()));
 
+const tagsOf = (group: ValidGroup): Tags => ({ ...group.tags, group: group.name });
+
 async function preparePart(init: GroupInit, part: MixPart | null): Promise<GroupPart> {
   const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
-  const tags: Tags = { ...group.tags, group: group.name, ...(part && { [NETWORK_TAG]: part.name }) };
-  const recorder = statistics.tagged(tags);
+  const tags: Tags = { ...tagsOf(group), ...(part && { [NETWORK_TAG]: part.name }) };
+  // Levels stay those of the whole group: its peak cannot be made of the peaks of its parts.
+  const recorder: Recorder = { ...statistics.tagged(tags), gauge: statistics.tagged(tagsOf(group)).gauge };
   const factory = await type.prepare({
     group: group.name,
     options: group.behavior,

@@ -4,6 +4,7 @@
 
 import type { TimerEntry } from '../../base/clock.ts';
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
+import { CUT } from '../../base/network-cause.ts';
 import type { Rng } from '../../base/rng.ts';
 import type { CookieJar } from '../../http/cookies.ts';
 import type { Values } from '../../plan/template.ts';
@@ -96,6 +97,10 @@ export class Visit implements Stage {
     this.#sayGoodbye(Math.min(graceMs * GOODBYE_SHARE, this.#group.timeoutMs));
   }
 
+  cut(): void {
+    this.#end(CUT);
+  }
+
   expectMedia(): void {
     this.#promisedMs = Math.min(this.#promisedMs, this.#group.clock.nowMs());
   }
@@ -116,6 +121,7 @@ export class Visit implements Stage {
     const peer = peers.open({
       name: this.name,
       rng: this.rng,
+      mile: this.#init.context.mile,
       dueMs: wish.isLate ? clock.nowMs() : this.#init.dueMs,
       sends: isSending ? sends : PROFILES.viewer,
       receives: wish.receives ?? { audio: 0, video: 0 },

@@ -15,7 +15,7 @@ import { randomBytes } from './small-crypto.ts';
 import { ATTRIBUTE, decodeStun, isResponse, numberOf } from './stun.ts';
 import type { Link, LinkFailure, LinkInit, LinkListener, LinkParameters } from './types.ts';
 
-export interface IceLinkComponents extends Omit<PathsInit, 'isRelayOnly' | 'owner'> {
+export interface IceLinkComponents extends Omit<PathsInit, 'isRelayOnly' | 'mile' | 'owner'> {
   readonly clock: Clock;
   readonly security: Security;
   readonly onFreed: (link: IceLink) => void;
@@ -46,14 +46,14 @@ export class IceLink implements Link, PathOwner, Carrier {
   #isClosed = false;
 
   constructor(init: LinkInit, components: IceLinkComponents) {
-    const { network, ports, routes, gate, sharing } = components;
+    const { network, ports, routes, gate, sharing, line } = components;
     this.#init = init;
     this.#components = components;
     this.#listener = init.listener;
     this.#security = components.security;
     this.#remote = init.offered;
     this.#name = ports.enrol(this.#takeCheck);
-    this.#paths = new Paths({ network, ports, routes, gate, sharing, isRelayOnly: init.isRelayOnly, owner: this });
+    this.#paths = new Paths({ network, ports, routes, gate, sharing, line, mile: init.mile, isRelayOnly: init.isRelayOnly, owner: this });
     this.#ice = this.#createAgent(init.offered === null);
   }
 
@@ -129,6 +129,7 @@ export class IceLink implements Link, PathOwner, Carrier {
     this.#reached?.close();
     gate.close();
     ports.dismiss(this.#name);
+    if (this.#init.mile?.isCut) this.#path = null;
     if (this.#security.close()) this.free();
     else this.#deadline = clock.at(clock.nowMs() + LINGER_MS, () => this.free());
   }
@@ -143,7 +144,9 @@ export class IceLink implements Link, PathOwner, Carrier {
   }
 
   send(datagram: Uint8Array): void {
-    this.#path?.send(datagram);
+    // A farewell cannot wait on the last mile: its socket is given back next.
+    if (this.#isClosed) this.#path?.base.send(datagram, this.#path.remote);
+    else this.#path?.send(datagram);
   }
 
   ended(cause: string, what: string): void {

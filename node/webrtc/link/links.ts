@@ -1,6 +1,7 @@
 // All links of a process, and what they have in common: sockets, routes, the certificate. It decides who secures a link:
 // our own engine, or the library where there are data channels or OpenSSL cannot be called.
 
+import { DelayLine } from '../../media/delay-line.ts';
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import { fingerprintOf } from './dtls.ts';
@@ -22,6 +23,7 @@ const SHARINGS_MAX = 1_024;
 export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): Links {
   const out = new PacketScratch(OUT_BYTES);
   const ports = new Ports(network);
+  const line = new DelayLine(network, clock.nowMs);
   const routes = createRoutes(clock);
   const sharings = new Map<string, Sharing>();
   const links = new Set<IceLink>();
@@ -52,7 +54,7 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
       const source = await routes.sourceToward(towardAddresses[0] as string);
       const gate = new Gate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget });
       const sharing = init.ports === 'shared' ? sharingOf(toward) : null;
-      const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, onFreed, security: await securityOf(init) });
+      const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, line, onFreed, security: await securityOf(init) });
       links.add(link);
       try {
         if (isClosed) throw Object.assign(new Error('the links are closed'), { code: 'ECANCELED' });
@@ -63,7 +65,9 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
         throw error;
       }
     },
+    takeTaint: () => line.takeTaint(),
     close() {
+      line.close();
       isClosed = true;
       for (const link of links) link.close();
       for (const lingering of links) lingering.free();

@@ -1,8 +1,12 @@
 // The ways between one link and its peer. Each candidate of the peer is paired with the socket that the routing table
 // names for it, opened when it is needed, and with each relay; the peer learns of such a socket by our checks. So a
 // second interface, IPv6 and a shared socket that is taken for this peer are one case. Which way works is ice.ts.
+// All that goes over a path crosses the participant's last mile, where that is impaired.
 
 import { isIP } from 'node:net';
+import type { DelayLine } from '../../media/delay-line.ts';
+import type { Mile } from '../../media/mile.ts';
+import { Way } from '../../media/mile-way.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
 import { type Candidate, placeText } from './candidate.ts';
@@ -29,6 +33,8 @@ export interface PathsInit {
   readonly sharing: Sharing | null;
   readonly isRelayOnly: boolean;
   readonly owner: PathOwner;
+  readonly mile: Mile | undefined;
+  readonly line: DelayLine;
 }
 
 export class Path implements IcePath, Receiver {
@@ -38,12 +44,18 @@ export class Path implements IcePath, Receiver {
   /** The peer has named or used it since the last restart. */
   isFresh = true;
   readonly #owner: PathOwner;
+  readonly #line: DelayLine;
+  #mile: Mile | undefined;
+  #up: Way | null = null;
+  #down: Way | null = null;
 
-  constructor(base: Base, remote: NetAddress, priority: number, owner: PathOwner) {
+  constructor(base: Base, remote: NetAddress, priority: number, { owner, mile, line }: PathsInit) {
     this.base = base;
     this.remote = remote;
     this.priority = priority;
     this.#owner = owner;
+    this.#mile = mile;
+    this.#line = line;
   }
 
   get isRelayed(): boolean {
@@ -51,11 +63,34 @@ export class Path implements IcePath, Receiver {
   }
 
   send(bytes: Uint8Array): void {
-    this.base.send(bytes, this.remote);
+    const mile = this.#mile;
+    if (mile?.isCut) return;
+    if (mile?.up) (this.#up ?? this.#openUp()).carry(mile.up, bytes, 0, bytes.length, this.#line.nowMs());
+    else this.base.send(bytes, this.remote);
   }
 
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    this.#owner.receive(this, bytes, start, end, atMs);
+    const lane = this.#mile?.down;
+    if (lane) (this.#down ?? this.#openDown()).carry(lane, bytes, start, end, atMs);
+    else this.#owner.receive(this, bytes, start, end, atMs);
+  }
+
+  /** What is still on the last mile is lost. */
+  close(): void {
+    this.#mile = undefined;
+    this.#up?.close();
+    this.#down?.close();
+  }
+
+  #openUp(): Way {
+    const { base, remote } = this;
+    this.#up = new Way(this.#line, 'up', base.local.port, (packet, length) => base.send(packet.head(length), remote));
+    return this.#up;
+  }
+
+  #openDown(): Way {
+    this.#down = new Way(this.#line, 'down', 0, ({ bytes }, length, atMs) => this.#owner.receive(this, bytes, 0, length, atMs));
+    return this.#down;
   }
 }
 
@@ -138,7 +173,9 @@ export class Paths {
   }
 
   #keep(isKept: (path: Path) => boolean): void {
-    for (const { base, remote } of this.all.filter((path) => !isKept(path))) {
+    for (const path of this.all.filter((each) => !isKept(each))) {
+      const { base, remote } = path;
+      path.close();
       base.release(remote);
       this.#init.sharing?.forget(remote, this);
     }
@@ -153,7 +190,7 @@ export class Paths {
       return known;
     }
     if (this.#isClosed || this.all.length >= PATHS_MAX || isIP(base.local.host) !== remote.family) return null;
-    const path = new Path(base, remote, priority, owner);
+    const path = new Path(base, remote, priority, this.#init);
     if (!base.claim(remote, path)) return null;
     sharing?.note(remote, this);
     this.all = [...this.all, path];

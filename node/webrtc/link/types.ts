@@ -2,6 +2,7 @@
 // multiplexed. It takes and gives plain RTP and RTCP, and knows nothing of SDP's media or of what the packets mean.
 
 import type { Clock } from '../../base/clock.ts';
+import type { Mile } from '../../media/mile.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { RtcTransport } from '../../wire/sdp-webrtc.ts';
 
@@ -66,6 +67,8 @@ export interface LinkInit {
   /** Throws for a `host:port` that the run does not list (P7); nothing is sent there. */
   readonly admitTarget: (hostPort: string) => void;
   readonly listener: LinkListener;
+  /** Of the participant whose link it is. */
+  readonly mile?: Mile | undefined;
 }
 
 export interface Link {
@@ -100,5 +103,7 @@ export interface Links {
   readonly fallback: string | null;
   /** Rejects, with a `code` as Node's sockets have it, where there is no socket or route; QUILT_NO_LIBRARY where one is needed. */
   open(init: LinkInit): Promise<Link>;
+  /** Why not to trust what was measured since the last call; null: no reason. */
+  takeTaint?(): string | null;
   close(): void;
 }
