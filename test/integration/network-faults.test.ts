@@ -121,6 +121,13 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
       await finds('open', here, 'udp', there.address, sip);
     }));
 
+  it('takes a hundred peers and lifelines, and a week', () => {
+    const addresses = Array.from({ length: 100 }, (_, index) => `10.77.0.${index + 1}`);
+    const lifelines = addresses.map((address, index) => ({ address, port: lifeline + index }));
+    const large = { peers: [{ labels: { zone: 'b' }, addresses }], lifelines, forMs: 7 * 86_400_000 };
+    return lab.during(partition, { from: { zone: 'b' } }, () => finds('silent', here, 'tcp', there.address, sip), large);
+  });
+
   it('the kernel ends a fault that nobody heals', () =>
     lab.during(partition, 'all', () => finds('open', here, 'tcp', there.address, sip), { forMs: 1000 - KERNEL_GRACE_MS }));
 

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import type { Host, HostContext, HostFault, Run } from '../../node/faults/fault.ts';
+import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
 import { type LabHost, missingForNetwork, openNetwork } from '../../tools/lab/network.ts';
 import type { Deeds } from './network-agent.ts';
 import { type Need, needFor } from './parts.ts';
@@ -58,20 +59,23 @@ export async function openNetworkLab() {
   here.run(['nft', firewall(container)]);
   here.run('tc qdisc add dev docker0 root handle 1: pfifo limit 777'.split(' '));
 
-  const host = {
+  const host: Host = {
     async ask({ run, input = '' }: Run) {
       const { status, stdout, stderr } = spawnSync('env', [...here.inside, ...run], { input, encoding: 'utf8' });
       return { code: status, out: stdout, err: stderr };
     },
-  } as Host;
-  const context = {
+  };
+  const context: HostContext = {
+    runId: 'r1',
+    seed: 1,
+    file: ONLY_WATCHING,
     host,
     tag: 'quilt_3f2a',
     forMs: 600_000,
     labels: { zone: 'a' },
     peers: [{ labels: { zone: 'b' }, addresses: [there.address, there.address6, here.address, '1.1 }; flush ruleset'] }],
     lifelines: [swarm.address, swarm.address6].map((address) => ({ address, port: PORTS.lifeline })),
-  } as Partial<HostContext> as HostContext;
+  };
   const state = (): string => here.run(['sh', '-c', 'nft --handle list ruleset && tc -details qdisc show && ip -brief link']);
   const perform = (step: object): string => here.run((step as Run).run, (step as Run).input);
 
