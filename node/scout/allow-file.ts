@@ -74,7 +74,7 @@ const selectorShape = z.string().transform((given, { issues }) => {
 });
 
 const exporterShape = z.strictObject({
-  url: z.url({ protocol: /^https?$/ }),
+  url: z.url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' }),
   series: named(selectorShape).refine((series) => Object.keys(series).length > 0, 'name what to take, such as { calls: mixer_calls }'),
   every: durationShape.prefault('1s'),
 });

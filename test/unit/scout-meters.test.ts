@@ -1,7 +1,9 @@
 // The meters of a host over a kernel of texts: two looks a second apart, and the figures that must come of them.
 
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { absorbHostWindow, HOST_DECLARATIONS } from '../../node/report/host-families.ts';
+import { HOST_METRICS } from '../../node/report/host-metrics.ts';
 import { createFamilies } from '../../node/report/metric-families.ts';
 import type { Series } from '../../node/report/stats-types.ts';
 import { parseExpression } from '../../node/report/threshold-syntax.ts';
@@ -10,6 +12,7 @@ import { increaseOf, parseSelector, select } from '../../node/scout/meters/expos
 import { growthOf } from '../../node/scout/meters/meter.ts';
 import { openMeters } from '../../node/scout/meters/meters.ts';
 import { processIn } from '../../node/scout/meters/proc-text.ts';
+import { metricRows } from '../support/docs.ts';
 import { figuresOf } from '../support/host-figures.ts';
 
 /** `filesAt`: the kernel's files in second 0 and in second 1. */
@@ -183,6 +186,11 @@ it.each([
   ['min > 1.5 GiB', 1.5 * 2 ** 30, 'bytes'],
   ['p(95)<800Mbit', 8e8, 'bps'],
 ])('a limit for a host may be written %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
+
+it("the manual's table is the list of metrics", () => {
+  const manual = readFileSync(new URL('../../node/scout/README.md', import.meta.url), 'utf8');
+  expect(manual).toContain(metricRows([{ type: 'scout', metrics: HOST_METRICS }]).join('\n'));
+});
 
 it('levels leave as gauges, for as long as they are measured', () => {
   const all = createFamilies({ declarations: () => HOST_DECLARATIONS });

@@ -67,24 +67,30 @@ export function openMeters(init: MetersInit): Meters {
   const underWay = new Set<Promise<void>>();
   /** Made anew at each look, so that what is gone is forgotten. */
   let counters = new Map<string, number>();
+  /** By value: most levels are what they were, and a histogram costs more than reading them. */
+  let samples = new Map<number, SeriesData>();
 
   return {
     take(elapsedMs) {
       const series: Series[] = [];
-      const before = counters;
+      const before = { counters, samples };
       counters = new Map();
+      samples = new Map();
       const readings: Readings = {
         elapsedMs,
         level(metric, value, tags) {
           if (!Number.isFinite(value)) return;
-          series.push({ metric, tags: { ...labels, ...tags }, data: oneSample(metric === 'host_exporter_value' ? value : rounded(value)) });
+          const told = metric === 'host_exporter_value' ? value : rounded(value);
+          const data = before.samples.get(told) ?? oneSample(told);
+          samples.set(told, data);
+          series.push({ metric, tags: { ...labels, ...tags }, data });
         },
         count(metric, sum, tags) {
           if (Number.isFinite(sum)) series.push({ metric, tags: { ...labels, ...tags }, data: { kind: 'counter', sum } });
         },
         grown(key, value) {
           counters.set(key, value);
-          return growthOf(before.get(key) ?? Number.NaN, value);
+          return growthOf(before.counters.get(key) ?? Number.NaN, value);
         },
         meanwhile(work) {
           underWay.add(work);

@@ -1,0 +1,41 @@
+// The built scout in a real swarm: its series reach thresholds and summary, and none joins from a host that is broken.
+
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { bootId } from '../../node/scout/journal.ts';
+import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+
+let kit: SwarmKit;
+beforeAll(async () => {
+  kit = await createSwarmKit();
+  kit.environment.QUILT_JOURNAL = join(kit.folder, 'journal');
+  writeFileSync(join(kit.folder, 'scout.yaml'), 'labels: { host: one, role: media }');
+}, PATIENCE_MS);
+afterAll(() => kit.close());
+
+it('measures for thresholds and the summary, and leaves with the run', { timeout: PATIENCE_MS }, async () => {
+  const scenario = kit.scenario('watched', { holdS: 3, threshold: "rate<0.01\n  'host_memory_available{role:media}': med>1MB" });
+  const { code, out, err } = await kit.run('run', scenario, '--scout', 'scout.yaml', '--json');
+  expect(code, err()).toEqual(CARRIED_OUT);
+  const summary = JSON.parse(out()) as Summary;
+  expect(summary.hosts).toContainEqual(expect.objectContaining({ host: 'one' }));
+  expect(readFileSync(join(kit.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('it only watches');
+  expect(kit.processes()).toEqual([]);
+});
+
+it('doctor says what is measured and what is allowed', { timeout: PATIENCE_MS }, async () => {
+  const { code, out } = await kit.run('doctor', '--scout', 'scout.yaml');
+  expect(out()).toMatch(/^ok +processor.*^denied +pause/ms);
+  expect(code).toBe(0);
+});
+
+it('does not join while a fault of an earlier run cannot be healed', { timeout: PATIENCE_MS }, async () => {
+  mkdirSync(join(kit.folder, 'journal'), { mode: 0o700, recursive: true });
+  writeFileSync(join(kit.folder, 'journal', `quilt_0123456789ab.${bootId()}.0.0.json`), 'damaged');
+  const { code, err } = await kit.run('run', kit.scenario('broken', { holdS: 3 }), '--scout', 'scout.yaml');
+  expect(err()).toContain('still broken');
+  expect(code).toBe(114);
+  expect(kit.processes()).toEqual([]);
+});
