@@ -87,8 +87,19 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
             - button "Pause"
             - spinbutton "Factor of the planned load"
             - button "Set" [disabled]
+            - button "Break…"
             - button "Drain and stop…"
             - button "Stop now…"
+          - region "Faults":
+            - heading "Faults" [level=2]
+            - button "Heal all"
+            - button "Copy the command nft delete table inet quilt_NfNa": Copy
+            - list "Timetable":
+                - button "Break delay": Break…
+                - button "Break kill": Break…
+                - button "Break loss": Break…
+                - button "Heal pause": Heal
+                - button "Break dependency": Break…
           - region "Groups":
             - heading "Groups" [level=2]
             - table "Groups":
