@@ -4,7 +4,8 @@ import { HEARD, type HostTracks, meanOfTrack, secondsHeard, sortedTracks } from 
 import type { HostColumn, HostSummary } from './impact/types.ts';
 import type { SummaryFacts } from './summary-facts.ts';
 
-const CHARTED = /^(host_(cpu|memory|net_in|net_out|disk_busy|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;
+const CHARTED =
+  /^(host_(cpu|memory|pressure|cgroup_(cpu|memory)|net_(in|out)|disk_(busy|used)|exporter_(value|count)|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;
 /** More lines than these cannot be told apart, and a console is sent all of them. */
 const HOSTS_CHARTED_MAX = 24;
 

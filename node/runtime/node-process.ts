@@ -12,6 +12,7 @@ import type { NodeState } from '../core/state.ts';
 import { isDispensable, meetingFactsOf, nodeName } from '../core/view.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
 import type { Note } from '../report/notes.ts';
+import type { Series } from '../report/stats-types.ts';
 import { blobsFolderOf, createBlobs } from './blobs.ts';
 import { createCallerHands } from './caller-hands.ts';
 import { type Collector, createCollector, type RunReport } from './collector.ts';
@@ -121,7 +122,7 @@ class Running {
       health: this.#health,
       numberLast: init.restored.windowLast,
       toSwarmMs: (nowMs) => nowMs + this.#state.clock.offsetMs,
-      own: (durationMs) => [...init.ownSeries(durationMs), ...(this.#measuresBetweenNodes() ? swarmTime() : [])],
+      own: (durationMs) => [...this.#ownSeries(durationMs), ...(this.#measuresBetweenNodes() ? swarmTime() : [])],
       spool: async (frame, window) => {
         await store.putWindows(config.self, [frame]);
         // Only what is in the spool will be in the summary.
@@ -273,6 +274,14 @@ class Running {
       metrics: metricsOf(loaded.value),
     });
     this.#push({ type: 'plan-loaded', plan });
+  }
+
+  /** What a scout sees before the load is left out: minutes of waiting would let a host pass its thresholds. */
+  #ownSeries(durationMs: number): readonly Series[] {
+    const { ownSeries, config, clock } = this.#init;
+    const series = ownSeries(durationMs);
+    const middleSwarmMs = clock.nowMs() + this.#state.clock.offsetMs - durationMs / 2;
+    return config.role !== 'scout' || middleSwarmMs >= (this.#state.chain.t0SwarmMs ?? Number.POSITIVE_INFINITY) ? series : [];
   }
 
   #measuresBetweenNodes(): boolean {

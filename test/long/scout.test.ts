@@ -3,8 +3,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Summary } from '../../node/report/summary-types.ts';
+import type { Summary, TimelineReport } from '../../node/report/summary-types.ts';
 import { bootId } from '../../node/scout/journal.ts';
+import { ALL, History } from '../../tools/console/page/src/history.ts';
+import { hostCharts } from '../../tools/console/page/src/host-charts.ts';
 import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 
 let kit: SwarmKit;
@@ -21,6 +23,10 @@ it('measures for thresholds and the summary, and leaves with the run', { timeout
   expect(code, err()).toEqual(CARRIED_OUT);
   const summary = JSON.parse(out()) as Summary;
   expect(summary.hosts).toContainEqual(expect.objectContaining({ host: 'one' }));
+  const timeline = JSON.parse(readFileSync(join(kit.runFolder(), 'timeline.json'), 'utf8')) as TimelineReport;
+  const history = new History();
+  history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
+  expect(hostCharts(history, ALL).find(({ title }) => title === 'Memory')?.lines).toMatchObject([{ label: 'one' }]);
   expect(readFileSync(join(kit.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('it only watches');
   expect(kit.processes()).toEqual([]);
 });

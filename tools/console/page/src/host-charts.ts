@@ -11,7 +11,11 @@ import { formatUnit } from './text.ts';
 const TITLES: Readonly<Record<string, string>> = {
   host_cpu: 'Processor',
   host_memory: 'Memory',
+  host_pressure: 'Highest pressure',
+  host_cgroup_cpu: 'Processor limit of the container',
+  host_cgroup_memory: 'Memory limit of the container',
   host_disk_busy: 'Busiest disk',
+  host_disk_used: 'Fullest file system',
   host_net_in: 'Received, bit/s',
   host_net_out: 'Sent, bit/s',
   host_tcp_retransmits: 'TCP retransmits per second',
@@ -34,16 +38,20 @@ function extentOf(history: History, figure: HostFigure): { readonly high: number
   return { high, swing: Math.max(0, high - low) };
 }
 
+/** Series of exporters have nothing in common, so each gets a chart. */
+const titleOf = ({ metric, service, kind }: HostFigure): string => TITLES[metric] ?? `${service}${kind === 'counter' ? ' per second' : ''}`;
+const labelOf = ({ metric, host, service }: HostFigure): string => (metric in TITLES ? `${host} ${service}`.trimEnd() : host);
+
 export function hostCharts(history: History, host: string): ChartInit[] {
   const figures = history.hosts.filter((figure) => host === ALL || figure.host === host);
-  return Object.entries(TITLES).flatMap(([metric, title]): ChartInit[] => {
-    const all = figures.filter((figure) => figure.metric === metric).map((figure) => ({ ...figure, ...extentOf(history, figure) }));
+  return [...new Set([...Object.values(TITLES), ...figures.map(titleOf)])].flatMap((title): ChartInit[] => {
+    const all = figures.filter((figure) => titleOf(figure) === title).map((figure) => ({ ...figure, ...extentOf(history, figure) }));
     const unit = all.find(({ high }) => high > 0)?.unit;
     if (unit === undefined) return [];
     const lines = all
       .sort((left, right) => right.swing - left.swing)
       .slice(0, tones.length)
-      .map((figure) => ({ label: `${figure.host} ${figure.service}`.trimEnd(), read: () => history.column(hostKey(figure)) }))
+      .map((figure) => ({ label: labelOf(figure), read: () => history.column(hostKey(figure)) }))
       // By name, so that lines keep their colours.
       .sort((left, right) => (left.label < right.label ? -1 : 1))
       .map((line, index) => ({ ...line, tone: tones[index] ?? 'dim' }));
