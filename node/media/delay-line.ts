@@ -17,7 +17,7 @@ export interface Taker {
   take(first: number, second: number, third: number, due: Due): void;
 }
 
-/** 40 MB: five seconds of all that a core can send. */
+/** Five seconds of all that a core can send. */
 const PACKETS_MAX = 2 ** 20;
 const SLOTS_PER_MS = 4;
 /** 16 s: more than the longest delay, jitter and queue together. */
@@ -25,7 +25,9 @@ const SLOTS = 2 ** 16;
 const BATCHES = 32;
 /** So far ahead the next packet is looked for. */
 const HORIZON_SLOTS = 20 * SLOTS_PER_MS;
-/** Row 0 is never used. */
+/** Rows of one slot lie side by side in blocks of so many: fetching scattered ones would be most of the work. */
+const BLOCK_ROWS = 16;
+/** The first block is never used. */
 const NONE = 0;
 
 // A row of 32 bytes, as integers and as doubles.
@@ -41,13 +43,15 @@ export class DelayLine {
   readonly cells = new PacketCells();
   readonly nowMs: () => number;
   readonly #network: Pick<PacketNetwork, 'joinTurns' | 'wake'>;
-  readonly #takers: (Taker | null)[] = [null];
+  readonly #takers: (Taker | null)[] = new Array(BLOCK_ROWS).fill(null);
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);
   /** The first and the last row of each list: those of the slots, then those of the batches. */
   #ends = new Int32Array(0);
   readonly #due = { dueMs: Number.NaN };
-  #free = NONE;
+  /** Blocks, by their first rows: those without packets, and those whose packets are being handed over. */
+  readonly #free: number[] = [];
+  readonly #emptying: number[] = [];
   #size = 0;
   /** Slots, not wrapped: the last that was worked off, and the one for which a turn was asked. */
   #done = 0;
@@ -62,22 +66,21 @@ export class DelayLine {
 
   /** False: there is no room. The numbers are of 32 bits. */
   maybeHold(taker: Taker, first: number, second: number, third: number, { dueMs }: Due): boolean {
-    if (this.#size === PACKETS_MAX - 1) {
+    if (this.#size === PACKETS_MAX) {
       this.overflow();
       return false;
     }
     if (this.#size++ === 0) this.#begin();
-    const row = this.#free === NONE ? this.#newRow() : this.#free;
+    const slot = Math.min(this.#done + SLOTS, Math.max(this.#done + 1, Math.ceil(dueMs * SLOTS_PER_MS)));
+    const row = this.#rowIn(slot & (SLOTS - 1));
     const ints = this.#ints;
     const at = row * INTS;
-    this.#free = ints[at + NEXT] as number;
     this.#takers[row] = taker;
     ints[at + BATCH] = taker.batch & (BATCHES - 1);
     ints[at + WORDS] = first;
     ints[at + WORDS + 1] = second;
     ints[at + WORDS + 2] = third;
     this.#doubles[row * DOUBLES + DUE] = dueMs;
-    const slot = Math.min(this.#done + SLOTS, Math.max(this.#done + 1, Math.ceil(dueMs * SLOTS_PER_MS)));
     this.#append(slot & (SLOTS - 1), row);
     if (slot < this.#awaited) {
       this.#awaited = slot;
@@ -114,27 +117,27 @@ export class DelayLine {
     const until = Math.floor(nowMs * SLOTS_PER_MS);
     const last = Math.min(until, this.#done + SLOTS);
     for (let slot = this.#done + 1; slot <= last; slot++) {
-      for (let row = this.#shift(slot & (SLOTS - 1)); row !== NONE; row = this.#shift(slot & (SLOTS - 1)))
+      for (let row = this.#shift(slot & (SLOTS - 1)); row !== NONE; row = this.#shift(slot & (SLOTS - 1))) {
+        if (row % BLOCK_ROWS === 0) this.#emptying.push(row);
         this.#append(SLOTS + (this.#ints[row * INTS + BATCH] as number), row);
+      }
     }
     this.#done = Math.max(this.#done, until);
     for (let list = SLOTS; list < SLOTS + BATCHES; list++) {
       for (let row = this.#shift(list); row !== NONE; row = this.#shift(list)) this.#handOver(row);
     }
+    while (this.#emptying.length > 0) this.#free.push(this.#emptying.pop() as number);
     let next = this.#done + 1;
     while (next < this.#done + HORIZON_SLOTS && this.#ends[(next & (SLOTS - 1)) * 2] === NONE) next++;
     this.#awaited = this.#size === 0 ? Number.POSITIVE_INFINITY : next;
     return this.#awaited / SLOTS_PER_MS;
   }
 
-  /** The row is free before the taker is called, who may hold an answer. */
   #handOver(row: number): void {
     const ints = this.#ints;
     const at = row * INTS + WORDS;
     const taker = this.#takers[row] as Taker;
     this.#takers[row] = null;
-    ints[row * INTS + NEXT] = this.#free;
-    this.#free = row;
     this.#size--;
     this.#due.dueMs = this.#doubles[row * DOUBLES + DUE] as number;
     taker.take(ints[at] as number, ints[at + 1] as number, ints[at + 2] as number, this.#due);
@@ -154,8 +157,15 @@ export class DelayLine {
     return row;
   }
 
-  #newRow(): number {
-    const row = this.#takers.push(null) - 1;
+  #rowIn(list: number): number {
+    const next = (this.#ends[list * 2 + 1] as number) + 1;
+    const hasRoom = this.#ends[list * 2] !== NONE && next % BLOCK_ROWS !== 0;
+    return hasRoom ? next : (this.#free.pop() ?? this.#newBlock());
+  }
+
+  #newBlock(): number {
+    const row = this.#takers.length;
+    for (let count = 0; count < BLOCK_ROWS; count++) this.#takers.push(null);
     if (row * INTS >= this.#ints.length) {
       const grown = new Int32Array(Math.max(256, row * 2) * INTS);
       grown.set(this.#ints);

@@ -88,7 +88,7 @@ describe('the delay line', () => {
     const taker = { batch: 0, take() {} };
     let held = 0;
     while (line.maybeHold(taker, 0, 0, 0, { dueMs: 100 })) held++;
-    expect([held, line.takeTaint(), line.takeTaint()]).toEqual([2 ** 20 - 1, expect.stringContaining('impaired'), null]);
+    expect([held, line.takeTaint(), line.takeTaint()]).toEqual([2 ** 20, expect.stringContaining('impaired'), null]);
   });
 });
 

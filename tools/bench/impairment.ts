@@ -1,6 +1,7 @@
 // What a bad last mile costs the packet engine, and whether it is what was asked for. Cost: packets sent and received a
 // CPU-second by endpoints with audio and video against echo.c, all of them with loss, delay and jitter both ways, against
-// none; packets that were lost on purpose are not counted. Truth: a plain socket of node:dgram counts what is missing by
+// none. Both run at once on one core, because a machine's speed changes by more than they differ;
+// packets that were lost on purpose are not counted. Truth: a plain socket of node:dgram counts what is missing by
 // sequence numbers, and reads from each timestamp when the packet was due. It fails when that is 5 % off.
 
 import { createSocket } from 'node:dgram';
@@ -12,46 +13,37 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS, startEngineLoad } from './media/engine-load.ts';
 import { describeCores, HOST, type Lab, sleep, withLab } from './media/lab.ts';
-import { alternate, type Contender } from './media/rounds.ts';
 
 export const about = 'packets a CPU-second with a bad last mile against none; loss, delay and jitter at the far end against asked';
 
-const ENDPOINTS = 1_000;
+const ENDPOINTS = 700;
 const PORT = 21_000;
 const PORTS = 4;
-const WARM_UP_MS = 2_500;
+/** The compiler shares the core, and is not done before the first reports have gone both ways. */
+const WARM_UP_MS = 5_000;
 const SENDING = { isSending: true, localPorts: 1, localPort: null, remoteSsrc: null } as const;
 const ASKED = { loss: 0.1, delay: 100, jitter: 10 };
 const OFF_MAX = 0.05;
 /** Of G.711. */
 const TICKS_PER_MS = 8;
 
-function cost(lab: Lab, seconds: number, name: string, impairment?: Impairment): Contender {
-  return {
-    name,
-    async run() {
-      const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
-      await echo.line();
-      const { program } = await startEngineLoad(lab, {
-        ...SENDING,
-        endpoints: ENDPOINTS,
-        profiles: ['audio-80k', 'video-150k'],
-        isReceiving: true,
-        remotePort: PORT,
-        remotePorts: PORTS,
-        impairment,
-      });
-      await sleep(WARM_UP_MS);
-      const { cpuSeconds, elapsedMs, tally } = await measureDeltas(program, seconds);
-      await program.stop('SIGKILL');
-      await echo.stop('SIGKILL');
-      // As much is lost each way: this many left, and were read again.
-      const echoed = Math.sqrt(tally.sum(METRICS.packetsSent) * tally.sum(METRICS.packetsReceived));
-      const lateMs = tally.percentile(METRICS.sendLateness, 99);
-      const words = `${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms`;
-      return { figure: (2 * echoed) / cpuSeconds, words };
-    },
-  };
+/** Packets a CPU-second, against the echo. */
+async function rateOf(lab: Lab, seconds: number, impairment?: Impairment): Promise<number> {
+  const { program } = await startEngineLoad(lab, {
+    ...SENDING,
+    endpoints: ENDPOINTS,
+    profiles: ['audio-80k', 'video-150k'],
+    isReceiving: true,
+    remotePort: PORT,
+    remotePorts: PORTS,
+    impairment,
+  });
+  await sleep(WARM_UP_MS);
+  const { cpuSeconds, tally } = await measureDeltas(program, seconds);
+  await program.stop('SIGKILL');
+  // As much is lost each way: this many left, and were read again.
+  const echoed = Math.sqrt(tally.sum(METRICS.packetsSent) * tally.sum(METRICS.packetsReceived));
+  return (2 * echoed) / cpuSeconds;
 }
 
 async function seenAtFarEnd(lab: Lab, seconds: number): Promise<typeof ASKED> {
@@ -90,12 +82,21 @@ async function seenAtFarEnd(lab: Lab, seconds: number): Promise<typeof ASKED> {
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const [rounds, seconds] = quick ? [1, 3] : [4, 4];
+  const [rounds, seconds] = quick ? [1, 3] : [2, 6];
   out(`${ENDPOINTS} endpoints of 230 kbit/s each way; ${describeCores()}`);
   return withLab(async (lab) => {
-    const contenders = [cost(lab, seconds, 'none'), cost(lab, seconds, 'all on bad-wifi', impairmentOf({ preset: 'bad-wifi' }))];
-    const [baseline, figure] = (await alternate(contenders, rounds, 'packets/CPU-second')) as [number, number];
-    const seen = await seenAtFarEnd(lab, 2 * seconds);
+    const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
+    await echo.line();
+    let figure = 0;
+    let baseline = 0;
+    for (let round = 0; round < rounds; round++) {
+      const [none, impaired] = await Promise.all([rateOf(lab, seconds), rateOf(lab, seconds, impairmentOf({ preset: 'bad-wifi' }))]);
+      out(`  none ${none.toFixed(0)}, all on bad-wifi ${impaired.toFixed(0)} packets/CPU-second: ${(impaired / none).toFixed(2)} times`);
+      baseline += none / rounds;
+      figure += impaired / rounds;
+    }
+    await echo.stop('SIGKILL');
+    const seen = await seenAtFarEnd(lab, 6);
     const wrong: string[] = [];
     for (const key of ['loss', 'delay', 'jitter'] as const) {
       const ratio = seen[key] / ASKED[key];
