@@ -26,8 +26,8 @@ export interface Recent {
 }
 
 export function createRecent({ faults, steady, steadyOverMs }: Timetable, metrics: readonly MetricDeclaration[]): Recent {
-  const awaited = faults.flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : []));
-  const names = new Set([...steady, ...awaited].map(({ metric }) => metric));
+  const triggers = faults.flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : []));
+  const names = new Set([...steady, ...triggers].map(({ metric }) => metric));
   const keptMs = steadyOverMs + WINDOW_LAG_MS * 2;
   const kept = new Map<NodeId, Window[]>();
   return {

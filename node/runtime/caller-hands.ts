@@ -3,7 +3,8 @@
 // nothing lasts longer because this process hangs. Nothing of it outlives a worker, and so nothing can be stuck.
 
 import { fail, ok, type Result } from '../base/errors.ts';
-import type { Hands, Outcome, Task } from '../goblin/types.ts';
+import type { Hands } from '../goblin/hands.ts';
+import type { Outcome, Task } from '../goblin/types.ts';
 import type { Fault } from '../plan/fault-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
 import { groupsInTrouble, type Trouble, whoText } from '../plan/trouble.ts';

@@ -5,7 +5,7 @@ import type { ExitName } from '../base/errors.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { Departure, Restored, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedOrder } from '../core/messages.ts';
-import type { Hands } from '../goblin/types.ts';
+import type { Hands } from '../goblin/hands.ts';
 import type { Series } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';

@@ -3,7 +3,7 @@
 // slept: it is usually the launcher, whose end would be the end of the run. Neither can say anything while it is gone, so
 // each says just before what it is about to do.
 
-import type { Hands } from '../goblin/types.ts';
+import type { Hands } from '../goblin/hands.ts';
 import type { RuntimeClock } from './components.ts';
 
 export interface SwarmHandsInit {

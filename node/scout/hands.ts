@@ -5,7 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import type { Change, FaultRegistry, HostFault } from '../faults/fault.ts';
-import type { Hands, Outcome, Surroundings, Task } from '../goblin/types.ts';
+import type { Hands } from '../goblin/hands.ts';
+import type { Outcome, Surroundings, Task } from '../goblin/types.ts';
 import type { Fault } from '../plan/fault-types.ts';
 import { clashIn, otherRunIn } from './admission.ts';
 import type { ScoutFile } from './allow-file.ts';

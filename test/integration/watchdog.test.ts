@@ -10,7 +10,7 @@ import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { healHost, healHostLeftovers } from '../../node/commands/parts/host-hands.ts';
 import { thisMachine } from '../../node/commands/parts/this-machine.ts';
 import type { Change } from '../../node/faults/fault.ts';
-import type { Hands } from '../../node/goblin/types.ts';
+import type { Hands } from '../../node/goblin/hands.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { openHands } from '../../node/scout/hands.ts';
 import { bootId, Journal } from '../../node/scout/journal.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { openHostHands } from '../../node/commands/parts/host-hands.ts';
-import type { Hands } from '../../node/goblin/types.ts';
+import type { Hands } from '../../node/goblin/hands.ts';
 import { isWritable } from '../../node/scout/cgroups.ts';
 import { findProcesses, maybeSignal, softFileLimitOf, textOf } from '../../node/scout/processes.ts';
 import { cpuSecondsOf } from '../../tools/bench-kit.ts';

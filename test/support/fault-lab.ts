@@ -1,7 +1,8 @@
 // A scout's hands without a swarm: real watchdogs and a real journal in a folder of the test's own.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
-import type { Hands, Outcome, Surroundings } from '../../node/goblin/types.ts';
+import type { Hands } from '../../node/goblin/hands.ts';
+import type { Outcome, Surroundings } from '../../node/goblin/types.ts';
 import type { Fault } from '../../node/plan/fault-types.ts';
 import { parseScoutFile, type ScoutFile } from '../../node/scout/allow-file.ts';
 

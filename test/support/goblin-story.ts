@@ -4,8 +4,9 @@
 import type { NodeId } from '../../node/core/messages.ts';
 import type { NodeState } from '../../node/core/state.ts';
 import { permitOf } from '../../node/goblin/book.ts';
+import type { Hands } from '../../node/goblin/hands.ts';
 import { playsOf } from '../../node/goblin/plays.ts';
-import type { FaultOrder, Hands, Outcome, Play } from '../../node/goblin/types.ts';
+import type { FaultOrder, Outcome, Play } from '../../node/goblin/types.ts';
 import type { PlannedFault, Timetable } from '../../node/plan/fault-types.ts';
 import type { NoteRow } from '../../node/report/notes.ts';
 import type { Window } from '../../node/report/stats-types.ts';

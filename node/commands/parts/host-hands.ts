@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
 import type { Result } from '../../base/errors.ts';
 import type { Host } from '../../faults/fault.ts';
-import type { Hands } from '../../goblin/types.ts';
+import type { Hands } from '../../goblin/hands.ts';
 import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import type { ScoutFile } from '../../scout/allow-file.ts';
 import { openHands } from '../../scout/hands.ts';

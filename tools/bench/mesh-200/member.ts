@@ -156,6 +156,7 @@ function ledgerFolder(path: string, ledger: Ledger): RunFolder {
     appendWindows: nothing,
     writeSummary: nothing,
     writeFacts: nothing,
+    writePlays: nothing,
     writeTimeline: nothing,
     writeHeat: nothing,
     flush: nothing,
