@@ -1,0 +1,45 @@
+// udp-trains: what segmentation offload (UDP GSO) gains for video. Frames of six packets go to one port on loopback, as
+// trains and as single packets, both in batches of sendmmsg; rounds of either take turns. The time is that of the whole
+// process, so the receiving is in it, and only packets that arrived count.
+
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { createUdpNetwork } from '../../node/media/udp-network.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+
+export const about = 'video packets sent and received a core-second with segmentation offload, against without';
+
+const FRAME = [1200, 1200, 1200, 1200, 1200, 700].map((bytes) => new Uint8Array(bytes));
+const FRAMES_A_TURN = 10;
+const TURNS_A_ROUND = 500;
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const network = createUdpNetwork({ nowMs: monotonicNowMs, kind: 'mmsg' });
+  let arrived = 0;
+  network.setSink({ packet: () => void arrived++, unsent() {} });
+  const open = (tag: number, sendsTrains: boolean) => network.openPackets({ host: '127.0.0.1', port: 0, tag, sendsTrains });
+  const server = await open(0, false);
+  const single = { socket: await open(1, false), packets: 0, spentUs: 0 };
+  const trains = { socket: await open(2, true), packets: 0, spentUs: 0 };
+  for (let round = 0; round < (quick ? 10 : 60); round++) {
+    const way = round % 2 === 0 ? single : trains;
+    const before = process.cpuUsage();
+    arrived = 0;
+    for (let turn = 0; turn < TURNS_A_ROUND; turn++) {
+      for (let frame = 0; frame < FRAMES_A_TURN; frame++) for (const packet of FRAME) way.socket.send(packet, server.local);
+      network.turn();
+    }
+    const { user, system } = process.cpuUsage(before);
+    way.packets += arrived;
+    way.spentUs += user + system;
+  }
+  network.close();
+  const perCoreS = ({ packets, spentUs }: typeof single): number => (packets / spentUs) * 1e6;
+  return {
+    figure: perCoreS(trains),
+    unit: 'packets a core-second',
+    baseline: perCoreS(single),
+    reach: 1,
+    reachIs: 'ratio',
+    better: 'higher',
+  };
+}
