@@ -126,6 +126,8 @@ class Pool implements WorkerPool {
   }
 
   teardown(claim: Claim, meetings: readonly MeetingFacts[]): void {
+    // Workers that could not be set up have made none, and would never answer.
+    if (meetings.length === 0) return this.#init.emit({ type: 'torn-down', claim, meetings: [], failures: 0 });
     const slot = this.#lightest();
     const id = claimIdOf(claim);
     slot.tasks.set(id, { claim, what: 'teardown', meetings: new Set(meetings.map(({ meeting }) => meeting)) });

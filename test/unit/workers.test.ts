@@ -66,6 +66,8 @@ describe('the worker pool', () => {
     bad.pool.prepare([{ shard: 0, epoch: 1 }]);
     bad.workers[1]?.say({ type: 'setup-failed', message: 'no python3' });
     expect(bad.events).toMatchObject([{ type: 'prepared', problem: 'no python3' }]);
+    bad.pool.teardown({ shard: 0, epoch: 1 }, []);
+    expect(bad.events[1]).toMatchObject({ type: 'torn-down', failures: 0 });
   });
 
   it('tells a successor of the impairments that still hold', async () => {
