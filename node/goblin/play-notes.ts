@@ -41,8 +41,9 @@ export function notesOf(play: Play, nowSwarmMs: number): Map<string, Note> {
   if (endMs !== null && wasApplied(play) && hosts.every(({ state }) => state !== 'stuck')) {
     const isHealed = forMs > 0 && hosts.every(({ state }) => state !== 'unconfirmed');
     const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
-    const text = `is ${isHealed ? 'healed' : 'over'}${why === undefined ? '' : `: ${why}`}`;
-    say('end', 'info', text, mark('end', Math.min(endMs, nowSwarmMs)));
+    const over = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatDuration(endMs - nowSwarmMs)} at the latest` : 'over';
+    const text = `is ${isHealed ? 'healed' : over}${why === undefined ? '' : `: ${why}`}`;
+    say('end', 'info', text, mark('end', endMs));
   }
   if (settled?.isSteady === false) say('settled', 'error', `is over, and the steady state is not back: ${settled.why}`);
   return notes;
