@@ -38,6 +38,10 @@ export const faultType: HostFault<z.output<typeof options>> = {
     const folder = realFolderOf(path, context);
     if (!folder.ok) return folder;
     if (!isWritable(folder.value)) return refuse(`the scout may not write to ${path}`, 'name another folder on that disk');
+    const { blocks, bavail, bsize } = statfsSync(folder.value);
+    if (blocks === 0) return refuse(`the file system of ${path} has no size, and cannot be filled`, 'name a folder on a disk');
+    if (bavail * bsize <= leave)
+      return refuse(`nothing would be taken: the disk of ${path} has only ${formatBytes(bavail * bsize)} free`, 'leave less, or make room');
     if (wouldStarveScout(folder.value, leave))
       return refuse(`the scout keeps its own files on the disk of ${path}`, 'add leave: 50MB, or put its --data and its output on another');
     const file = join(folder.value, `${context.tag}.fill`);

@@ -12,10 +12,12 @@ import {
   lstatSync,
   openSync,
   readFileSync,
+  readlinkSync,
   statfsSync,
   unlinkSync,
   writeSync,
 } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { clean } from '../base/clean-text.ts';
 import { words } from '../base/shell-words.ts';
 import type { Action, Check, FileLimit, Run } from '../faults/fault.ts';
@@ -41,13 +43,24 @@ const STARTING_MS = 300;
 const FILLS_MAX = 64;
 const COMPLAINT_LENGTH_MAX = 200;
 
+/**
+ * The open folders of the files that this process has filled: a folder that is rotated takes its file along. The file itself
+ * is not held, so that whoever deletes it has the room at once. They close with the watchdog.
+ */
+const foldersOfFills = new Map<string, number>();
+
+function presentPathOf(file: string): string {
+  const folder = foldersOfFills.get(file);
+  return folder === undefined ? file : join(readlinkSync(`/proc/self/fd/${folder}`), basename(file));
+}
+
 /** But for a hog, which is started ahead of its time (hog.ts). */
 export async function perform(action: Action, machine: Machine): Promise<void> {
   if ('run' in action) await succeed(action, machine);
   else if ('start' in action) await start(action, machine);
   else if ('write' in action) overwrite(action.write, action.text);
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, machine);
-  else if ('remove' in action) unlinkSync(action.remove);
+  else if ('remove' in action) unlinkSync(presentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findMarked(action.endMarked), machine);
   else if ('lift' in action) for (const pid of pidsUnder(action.lift)) await succeed(limitFiles(pid, action.toSoft), machine);
   else if ('hog' in action) throw new Error('a hog undoes nothing');
@@ -58,7 +71,7 @@ export async function perform(action: Action, machine: Machine): Promise<void> {
 export async function isMet(check: Check, machine: Machine): Promise<boolean> {
   if ('notStopped' in check) return !isStopped(check.notStopped);
   if ('runs' in check) return !check.after.some(isRunning) && findProcesses(check.runs).length > 0;
-  if ('noFile' in check) return isMissing(check.noFile);
+  if ('noFile' in check) return isMissing(presentPathOf(check.noFile));
   if ('file' in check) return isMissing(check.file) || !plainTextOf(check.file).split('\n').includes(check.lacksLine);
   if ('noneMarked' in check) return findMarked(check.noneMarked).length === 0;
   if ('noneUnder' in check) return pidsUnder(check.noneUnder).length === 0;
@@ -74,7 +87,7 @@ export function commandsOf(action: Action): string[] {
   if ('signal' in action) return kill(action.signal, action.to);
   if ('start' in action) return [...kill('SIGKILL', action.after), words('setsid', '-f', ...action.start)];
   if ('write' in action) return [`${print(action.text)} > ${words(action.write)}`];
-  if ('remove' in action) return [words('rm', action.remove)];
+  if ('remove' in action) return [words('rm', presentPathOf(action.remove))];
   if ('endMarked' in action) return kill('SIGKILL', findMarked(action.endMarked));
   return 'lift' in action ? pidsUnder(action.lift).flatMap((pid) => commandsOf(limitFiles(pid, action.toSoft))) : [];
 }
@@ -136,6 +149,7 @@ export function overwrite(path: string, text: string): void {
 
 /** A file system needs some of its room to keep track of the rest, so the last of it is taken in smaller and smaller pieces. */
 async function fill(path: string, leaveBytes: number, machine: Machine): Promise<void> {
+  foldersOfFills.set(path, openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY));
   const file = openSync(path, 'wx', 0o600);
   const opened = `/proc/${process.pid}/fd/${file}`;
   try {
