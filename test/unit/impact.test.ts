@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { CUT } from '../../node/base/network-cause.ts';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
 import type { Play } from '../../node/goblin/types.ts';
 import { junitText } from '../../node/outputs/junit.ts';
@@ -86,6 +87,17 @@ describe('damage', () => {
   it.each([{ errorShare: 1 }, { perS: 0 }])('is found in sparse traffic: %o', (effect) => {
     const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays }));
     expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
+  });
+
+  it.each([0, 0.1])('is one request that was cut, where a share of %d fails anyway', (errorShare) => {
+    const cut = { ...CUT, group: 'east', count: 1 };
+    const east = traffic('east', 1, () => ({ errorShare })).map(({ node, window }, second) => ({
+      node,
+      window: second === 30 ? { ...window, errors: [...window.errors, cut] } : window,
+    }));
+    const who = { felt: ['east'], spared: ['west'] };
+    const impact = impactOf(summaryOf([...east, ...calm], { plays: [playOf('cut', 30, 30)] }));
+    expect(impact).toMatchObject({ outcome: 'recovered', damages: [{ figure: 'cuts/s' }], groups: who, regions: who });
   });
 
   it('is found in a timeline whose step has doubled', () => {

@@ -2,6 +2,7 @@
 // errors, latencies, throughput and media quality; by region what traces.ts keeps. Which metric is what follows from its
 // declaration and name, so a new endpoint type needs nothing here.
 
+import { CUT } from '../../base/network-cause.ts';
 import type { Aggregate } from '../aggregate.ts';
 import { METRIC } from '../builtin-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../histogram.ts';
@@ -13,7 +14,7 @@ import type { SummaryFacts } from '../summary-facts.ts';
 import { type Point, rollupKey, type Timeline } from '../timeline.ts';
 import { mergedRate, mergedTrend } from '../timeline-merged.ts';
 import type { BandRule, Reading } from './band.ts';
-import { regionScope } from './traces.ts';
+import { CUTS, regionScope } from './traces.ts';
 import type { Damage } from './types.ts';
 
 export interface Signal {
@@ -126,6 +127,13 @@ function failureSources(scope: string, errors: readonly string[], signs: readonl
   ];
 }
 
+/** Only a fault cuts, so one such error is damage, however many others are usual. Those that are drops are told as drops. */
+function cutSource(scope: string, cuts: readonly string[]): Source {
+  const dropped = rollupKey(SESSION_ROW.dropped, scope);
+  const read: Read = (point) => ({ value: Math.max(0, countOfAll(point, cuts) - countAt(point, dropped)) });
+  return { kind: 'errors', figure: 'cuts/s', unit: 'count', rule: RULES.drops, read };
+}
+
 /** Latencies, scores and losses, each once and by name. */
 function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly is: Pick<Source, 'kind' | 'rule'> })[] {
   const main = new Set(latencyMetrics(types));
@@ -173,8 +181,11 @@ export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments:
     return [{ ...is, unit, figure: `${name} p${wanted}`, read: percentile(key, wanted, samplesMin) }];
   });
   const waiting: Read = (point) => ({ value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)) });
+  const errors = errorKeys(timeline, group);
+  const cuts = errors.filter((key) => key.endsWith(`\u001f${CUT.cause}`));
   const sources: Source[] = [
-    ...failureSources(group, errorKeys(timeline, group), signsOfLife(timeline, facts, group)),
+    ...failureSources(group, errors, signsOfLife(timeline, facts, group)),
+    cutSource(group, cuts),
     { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: RULES.waiting, read: waiting },
     ...qualities,
     ...throughputSources(aggregate, group),
@@ -194,5 +205,5 @@ export function regionSignals({ timeline }: Aggregate, facts: SummaryFacts, mome
   const read: Read = (point) => ({ value: countOfAll(point, answered), sources: [countAt(point, active)] });
   const answers: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: RULES.throughput, read };
   const failures = failureSources(scope, [rollupKey(METRIC.errors, scope)], [active]);
-  return signalsOf(region, [...failures, ...qualities, answers], moments, timeline);
+  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUTS, scope)]), ...qualities, answers], moments, timeline);
 }

@@ -2,6 +2,7 @@
 // cells of its points that no rollup names, so charts and summaries do not see them. All sums are whole numbers, so the
 // order of windows does not show.
 
+import { CUT } from '../../base/network-cause.ts';
 import { METRIC } from '../builtin-metrics.ts';
 import { UNITS_PER_VALUE } from '../histogram.ts';
 import { joinMeetings, meetingsOfRow, SESSION_ROW } from '../session-rows.ts';
@@ -13,6 +14,9 @@ const TRACES_MAX = 1000;
 
 /** In the place of a group's name. */
 export const regionScope = (region: string): string => `\u001e${region}`;
+
+/** Of a region: its errors with the cause `cut`. No metric can have this name. */
+export const CUTS = '\u001ecuts';
 
 function addTrace(timeline: Timeline, startMs: number, key: string, data: SeriesData): void {
   if (timeline.traces.size < TRACES_MAX) timeline.traces.add(key);
@@ -43,8 +47,11 @@ function traceLevel(timeline: Timeline, key: string, level: number, fromMs: numb
 export function traceRegion(timeline: Timeline, region: string, window: Window, counts: (group: string | undefined) => boolean): void {
   const add = (metric: string, data: SeriesData): void => addTrace(timeline, window.startMs, rollupKey(metric, regionScope(region)), data);
   for (const { group, active } of window.load) if (counts(group)) add(METRIC.active, { kind: 'counter', sum: active });
-  for (const { group, side, count } of window.errors)
-    if (side === 'target' && counts(group)) add(METRIC.errors, { kind: 'counter', sum: count });
+  for (const { group, side, cause, count } of window.errors) {
+    if (side !== 'target' || !counts(group)) continue;
+    add(METRIC.errors, { kind: 'counter', sum: count });
+    if (cause === CUT.cause) add(CUTS, { kind: 'counter', sum: count });
+  }
   for (const { metric, tags, data } of window.series) {
     if (!counts(tags.group)) continue;
     add(metric, data.kind === 'trend' ? { kind: 'rate', pass: Math.round(data.sum * UNITS_PER_VALUE), total: data.count } : data);
