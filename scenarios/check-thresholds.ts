@@ -90,7 +90,7 @@ function checkList(
   for (const [index, item] of list.entries()) {
     const own = typeof item === 'string' ? { threshold: item, abortOnFail: false, delayAbortEval: 0 } : item;
     const itemPath = [...path, ...(Array.isArray(written) ? [index] : []), ...(typeof item === 'string' ? [] : ['threshold'])];
-    const expression = parseExpression(own.threshold);
+    const expression = parseExpression(own.threshold, selector.ok ? selector.value.metric : undefined);
     const wrong = expression.ok
       ? declaration === null || !selector.ok
         ? null

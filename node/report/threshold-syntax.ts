@@ -5,6 +5,7 @@
 
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
+import { FAULT_METRICS } from './fault-metrics.ts';
 import type { MetricDeclaration, MetricKind, MetricUnit } from './stats-types.ts';
 
 export type Aggregation =
@@ -75,22 +76,24 @@ export function parseSelector(text: string): Result<MetricSelector> {
 }
 
 const EXPRESSION =
-  /^\s*([a-z]+)\s*(?:\(\s*([\d.]+)\s*\)|(\d+(?:\.\d+)?))?\s*(<=|>=|=<|=>|\u2264|\u2265|===?|!==?|\u2260|<|>)\s*(-?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[+-]?\d+)?)\s*(%|ms|s|[kmg](?:bit|i?b))?\s*$/i;
+  /^\s*([a-z]+)\s*(?:\(\s*([\d.]+)\s*\)|(\d+(?:\.\d+)?))?\s*(<=|>=|=<|=>|\u2264|\u2265|===?|!==?|\u2260|<|>)\s*(-?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[+-]?\d+)?)\s*(%|ms|s|min|m|h|[kmg](?:bit|i?b))?\s*$/i;
 /** As people and word processors write them. */
 const SIGNS: Readonly<Record<string, Operator>> = { '===': '==', '!==': '!=', '=<': '<=', '=>': '>=', '≤': '<=', '≥': '>=', '≠': '!=' };
 /** 1,000: a thousand here, and one elsewhere. */
 const THOUSANDS = /^-?[1-9]\d{0,2},\d{3}$/;
 /** As others call them. */
 const SAME: Readonly<Record<string, string>> = { median: 'med', mean: 'avg', average: 'avg', maximum: 'max', minimum: 'min' };
+const MS_PER: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000 };
 
 /** `aggregation operator number`, e.g. `p(99.9) <= 250`, `rate>0.99`, `rate<1%`, `p95<300ms`, `count==0`. */
-export function parseExpression(text: string): Result<ThresholdExpression> {
+export function parseExpression(text: string, metric?: string): Result<ThresholdExpression> {
   const match = EXPRESSION.exec(text);
-  // Minutes are not taken: 200m is more often a slip for 200ms.
-  if (/\d\s*(m|min|h)\s*$/.test(text)) return problem(`'${text}' is no threshold`, "times are in ms or s: 'p(95)<200ms', 'max<120s'");
   if (match === null)
     return problem(`'${text}' is no threshold`, "write aggregation, operator, number: 'p(95)<200', 'rate>0.99', 'count<10'");
   const [, word = '', argument, joined, sign = '', number = '', written] = match;
+  // Faults last minutes. Of a latency, 200m is a slip for 200ms that would never fail.
+  if (written?.toLowerCase() === 'm' && !FAULT_METRICS.some(({ name }) => name === metric))
+    return problem(`'${text}' is no threshold`, `of a time, write ${number}ms or ${number}min`);
   const aggregation = aggregationOf(word.toLowerCase(), argument ?? joined);
   if (!aggregation.ok) return aggregation;
   if (THOUSANDS.test(number))
@@ -103,7 +106,8 @@ export function parseExpression(text: string): Result<ThresholdExpression> {
 function limitOf(amount: number, word: string | undefined): Pick<ThresholdExpression, 'limit' | 'unit'> {
   if (word === undefined) return { limit: amount };
   if (word === '%') return { limit: amount / 100, unit: 'percent' };
-  if (word.endsWith('s')) return { limit: word === 's' ? amount * 1000 : amount, unit: 'ms' };
+  const ms = MS_PER[word];
+  if (ms !== undefined) return { limit: amount * ms, unit: 'ms' };
   const scale = (word.endsWith('ib') ? 1024 : 1000) ** ('kmg'.indexOf(word.charAt(0)) + 1);
   return { limit: amount * scale, unit: word.endsWith('bit') ? 'bps' : 'bytes' };
 }

@@ -53,9 +53,16 @@ describe('expressions', () => {
   it.each([
     ['p(95)<300ms', 300, 'ms'],
     ['avg < 0.5 s', 500, 'ms'],
+    ['max<1.5min', 90_000, 'ms'],
+    ['max<1h', 3_600_000, 'ms'],
+    ['max<2MB', 2e6, 'bytes'],
     ['rate<5%', 0.05, 'percent'],
   ])('%s has its unit', (text, limit, unit) => {
     expect(parseExpression(text)).toMatchObject({ value: { limit, unit } });
+  });
+  it('takes m for minutes only where it is no slip for ms', () => {
+    expect(parseExpression('max<2m', 'fault_recovery')).toMatchObject({ value: { limit: 120_000, unit: 'ms' } });
+    expect(parseExpression('max<200m', 'http_req_duration')).toMatchObject({ problems: [{ hint: 'of a time, write 200ms or 200min' }] });
   });
   it('suggests the nearest aggregation', () => {
     expect(parseExpression('maxx<1')).toMatchObject({ problems: [{ hint: 'did you mean max?' }] });
