@@ -94,6 +94,8 @@ export interface Change {
   readonly isAlwaysUndone?: boolean;
   /** `isGone` may take as long as a service needs to start. */
   readonly isSlow?: boolean;
+  /** `isGone` counts only when it holds again so much later. */
+  readonly lookAgainMs?: number;
   /** All else is gone after a reboot, and not looked at. */
   readonly outlivesBoot?: boolean;
   /** Left out when this process has ended in the meantime. */

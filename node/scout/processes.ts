@@ -2,7 +2,7 @@
 // with the moment of its start, because numbers are given again. Never found: the scout itself, what it started to carry
 // out faults, and threads of the kernel.
 
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { startTicksOf } from '../programs/process-facts.ts';
 
 /** Exactly one of these. */
@@ -72,7 +72,7 @@ export const allPids = (): number[] => (process.platform === 'linux' ? readdirSy
 
 /** Oldest first. Reads one file for each process of the host: who asks often keeps the answer while it `isRunning`. */
 export function findProcesses(finder: Finder): FoundProcess[] {
-  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile))
+  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile).flatMap(withWorkers))
     .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, MARK))
     .map(processOf)
     .filter(({ startTicks }) => startTicks !== '')
@@ -97,13 +97,38 @@ export function matcherOf({ comm, pattern, unit, cgroup }: Finder): (pid: number
     const expression = new RegExp(pattern);
     return (pid) => expression.test(textOf(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd());
   }
-  const part = unit === undefined ? `:${cgroup}/` : `/${unit}/`;
-  return (pid) => textOf(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(part);
+  if (unit !== undefined) {
+    const ofInit = textOf('/proc/1/cgroup');
+    return (pid) => isInUnit(textOf(`/proc/${pid}/cgroup`), unit, ofInit);
+  }
+  return (pid) => textOf(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(`:${cgroup}/`);
+}
+
+/**
+ * From the texts of /proc/PID/cgroup. Only slices stand between this host's systemd and its units: one of the same name
+ * further down belongs to a container or to a user's own systemd.
+ */
+export function isInUnit(memberships: string, unit: string, ofInit: string): boolean {
+  const root = /:(\/.*)\/init\.scope$/m.exec(ofInit)?.[1] ?? '';
+  return [...memberships.matchAll(/^\d+:[^:]*:(.*)$/gm)].some(([, path = '']) => {
+    const names = path.startsWith(`${root}/`) ? path.slice(root.length + 1).split('/') : [];
+    return names.find((name) => name !== '..' && !name.endsWith('.slice')) === unit;
+  });
+}
+
+/**
+ * A pid file names only a master, whose workers would go on serving and keep its ports. They are what it has started under
+ * its own name. Of what has started the scout, such as sshd, they would be other people's sessions.
+ */
+function withWorkers(master: number): number[] {
+  if (lineageOf(process.pid).includes(master)) return [master];
+  const hasItsName = matcherOf({ comm: textOf(`/proc/${master}/comm`).slice(0, -1) });
+  return [master, ...allPids().filter((pid) => pid !== master && hasItsName(pid) && lineageOf(pid).includes(master))];
 }
 
 /**
  * A file that is older than the process was left by another one with that number. And a user who can write the file must
- * not be able to point it at the process of somebody else.
+ * not be able to point it at the process of somebody else, nor put a link to another's file in its place.
  */
 function pidsInFile(path: string): number[] {
   try {
@@ -111,7 +136,7 @@ function pidsInFile(path: string): number[] {
     const pid = file.isFile() ? Number.parseInt(textOf(path), 10) : 0;
     const bootMs = 1000 * Number(/^btime (\d+)/m.exec(textOf('/proc/stat'))?.[1]);
     const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
-    const isOwn = file.uid === 0 || file.uid === Number.parseInt(statusOf(pid, 'Uid'), 10);
+    const isOwn = [file, lstatSync(path)].every(({ uid }) => uid === 0 || uid === Number.parseInt(statusOf(pid, 'Uid'), 10));
     return pid > 0 && isOwn && !isStale ? [pid] : [];
   } catch {
     return [];

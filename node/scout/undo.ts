@@ -27,12 +27,18 @@ export async function undoAll(changes: readonly Change[], machine: Machine): Pro
 }
 
 /** Why it is still there, or null. */
-async function undo({ undo: actions, isGone: check, isAlwaysUndone, isSlow }: Change, machine: Machine): Promise<string | null> {
+async function undo(
+  { undo: actions, isGone: check, isAlwaysUndone, isSlow, lookAgainMs }: Change,
+  machine: Machine,
+): Promise<string | null> {
   const { clock } = machine;
   let doubt = 'it is not as before';
   const isGone = async (): Promise<boolean> => {
     try {
-      return check !== null && (await isMet(check, machine));
+      if (check === null || !(await isMet(check, machine))) return false;
+      if (lookAgainMs === undefined) return true;
+      await clock.until(clock.nowMs() + lookAgainMs);
+      return await isMet(check, machine);
     } catch (error) {
       doubt = messageOf(error);
       return false;

@@ -9,6 +9,7 @@ import type { Change, Host, HostContext } from '../faults/fault.ts';
 import type { NamedProcess } from './allow-file.ts';
 import { isBelowAny } from './allowance.ts';
 import { type FoundProcess, findProcesses, lineageOf, matcherOf, maybeSignal } from './processes.ts';
+import { whyNotDown } from './units.ts';
 
 export interface Victim {
   readonly named: NamedProcess;
@@ -20,6 +21,8 @@ export interface Victim {
 
 /** Beyond it, a pattern that matches too much is likelier than a service. */
 const PROCESSES_MAX = 512;
+/** systemd calls a simple service active as soon as it has forked, also one that fails at once. */
+const UNIT_STARTING_MS = 500;
 
 export const refuse = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_REFUSED', message, hint });
 
@@ -65,10 +68,14 @@ export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', con
   const systemctl = (...args: string[]) => ({ run: ['systemctl', '--no-ask-password', ...args, unit] });
   const isActive = systemctl('is-active');
   if ((await context.host.ask(isActive)).code !== 0) return refuse(`systemd does not call ${unit} active`, `see systemctl status ${unit}`);
+  const why = await whyNotDown(unit, signal, context.host);
+  if (why !== null) return refuse(why, 'pause it instead, or write a command with its undo into allow.commands');
   // Also the killing goes through systemd: who may not do that could not start it either.
   const make = signal === 'SIGKILL' ? systemctl('kill', '--signal=KILL') : systemctl('stop', '--no-block');
   // After some crashes systemd refuses to start a unit, until it is told to forget them.
-  return ok([{ ...common, make: [make], undo: [systemctl('reset-failed'), systemctl('start')], isGone: isActive }]);
+  return ok([
+    { ...common, make: [make], undo: [systemctl('reset-failed'), systemctl('start')], isGone: isActive, lookAgainMs: UNIT_STARTING_MS },
+  ]);
 }
 
 /** Without links, which might lead out of what is allowed. */

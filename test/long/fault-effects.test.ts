@@ -77,6 +77,6 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
 
   it('a restart goes through systemctl', async () => {
     expect(await play(hands, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
-    expect(textOf(join(folder, 'systemctl.log'))).toBe('is-active\nstop\nreset-failed\nstart\nis-active\n');
+    expect(textOf(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nreset-failed\nstart\nis-active\nis-active\n');
   });
 });
