@@ -1,5 +1,7 @@
 // scout.yaml: how it is read, what it allows, and how its names lead to processes and cgroups.
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -102,6 +104,17 @@ describe.skipIf(process.platform !== 'linux')('victims', () => {
     expect(findProcesses({ pidFile })).toHaveLength(1);
     utimesSync(pidFile, 1, 1);
     expect(findProcesses({ pidFile })).toEqual([]);
+  });
+
+  it('are the master of a pid file with its workers, and not the other programs that it runs', async () => {
+    const script = `exec 3<&0; (read line <&3) & (printf other >/proc/self/comm; echo $!; read line <&3) & wait`;
+    const master = spawn('sh', ['-c', script]);
+    try {
+      const worker = Number(String(await once(master.stdout, 'data')));
+      expect(findProcesses({ pidFile: saved('pid', `${master.pid}\n`) }).map(({ pid }) => pid)).toEqual([master.pid, worker]);
+    } finally {
+      master.stdin.end();
+    }
   });
 
   it('are not behind a link that leads out of the allowed paths', () => {
