@@ -89,6 +89,13 @@ describe('damage', () => {
     expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
   });
 
+  it.each([
+    [1, 'unfelt'],
+    [2, 'recovered'],
+  ])('of %d s without an answer, where 15 a second are usual, is %s', (seconds, outcome) => {
+    expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { plays })).outcome).toBe(outcome);
+  });
+
   it.each([0, 0.1])('is one request that was cut, where a share of %d fails anyway', (errorShare) => {
     const cut = { ...CUT, group: 'east', count: 1 };
     const east = traffic('east', 1, () => ({ errorShare })).map(({ node, window }, second) => ({

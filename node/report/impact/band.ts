@@ -133,7 +133,9 @@ export function episodesOf(band: Band, readings: readonly Reading[], stepMs: num
     runs.at(-1)?.push(reading);
     inside = 0;
   }
-  const isFar = (reading: Reading): boolean => reading.isThin !== true && excessOf(band, reading) >= rule.far * width;
+  // A silence is two readings at least, and has been weighed against chance already.
+  const isFar = (reading: Reading): boolean =>
+    silent.has(reading) || (reading.isThin !== true && excessOf(band, reading) >= rule.far * width);
   return runs
     .filter((run) => run.length >= OUTSIDE_MIN || run.some(isFar))
     .map((run) => ({
