@@ -111,6 +111,11 @@ describe('damage', () => {
     expect(impactOf(summaryOf(planted({ errorShare: 0.5 }), { plays }, 40)).recoveryMs).toBe(6000);
   });
 
+  it('counts for a fault without a length when another begins a moment later', () => {
+    const summary = summaryOf(planted({ errorShare: 0.5 }, 30, 35), { plays: [playOf('cut', 30, 30), playOf('store', 30.25, 33)] });
+    expect(impactOf(summary)).toMatchObject({ outcome: 'recovered', recoveryMs: 5000, overlaps: ['store'] });
+  });
+
   it('long after a fault is not its own', () => {
     expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { plays })).outcome).toBe('unfelt');
   });

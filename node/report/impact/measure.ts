@@ -156,7 +156,9 @@ export function measurePlays(aggregate: Aggregate, facts: SummaryFacts): Measure
   const run = runOf(aggregate, facts, t0SwarmMs, endSwarmMs);
   const troubled: Span[] = [];
   const measured = applied.map(({ play, span }) => {
-    const starts = applied.map((other) => other.span.fromMs).filter((atMs) => atMs > span.toMs && atMs < endSwarmMs);
+    // Faults of one `at` begin moments apart: that does not end the watch of one without a length.
+    const soonestMs = Math.max(span.toMs, span.fromMs + CALM_MS_MIN);
+    const starts = applied.map((other) => other.span.fromMs).filter((atMs) => atMs > soonestMs && atMs < endSwarmMs);
     const lookUntil = (untilMs: number): Look => look(run, { ...span, untilMs, troubled });
     const looks = starts.values().take(LOOKS_MAX).map(lookUntil);
     const seen = looks.find(({ outcome }) => outcome !== 'not-recovered') ?? lookUntil(endSwarmMs);
