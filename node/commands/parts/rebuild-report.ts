@@ -10,6 +10,7 @@ import type { Play } from '../../goblin/types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
 import { type Aggregate, absorb, claimKey, createAggregate } from '../../report/aggregate.ts';
 import { type PlaceRules, placeMetrics } from '../../report/places.ts';
+import type { Window } from '../../report/stats-types.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
@@ -28,6 +29,11 @@ export interface RebuiltReport {
   readonly t0SwarmMs: number;
   /** From the curve that was kept; null where none was. */
   readonly plannedAt: PlannedAt | null;
+}
+
+export interface RebuildOptions {
+  /** Told each window that counts, once, in the order of the file, without the groups whose claim lost. */
+  readonly onWindow?: (node: string, window: Window) => void;
 }
 
 function readJson<T>(path: string): T | null {
@@ -58,7 +64,7 @@ interface Folded {
   readonly loaded: LoadSpan | null;
 }
 
-function foldWindows(folder: string, known: SavedFacts | null): Folded {
+function foldWindows(folder: string, known: SavedFacts | null, { onWindow }: RebuildOptions): Folded {
   const lost = new Set(known?.claimsLost ?? []);
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
@@ -72,7 +78,7 @@ function foldWindows(folder: string, known: SavedFacts | null): Folded {
       unreadable += 1;
       continue;
     }
-    absorb(aggregate, node, { ...window.value, number: frame.number });
+    if (absorb(aggregate, node, { ...window.value, number: frame.number }) === 'absorbed') onWindow?.(node, window.value);
     const { startMs, durationMs, load } = window.value;
     if (load.every(({ active, started }) => active + started === 0)) continue;
     loaded ??= { fromMs: startMs, toMs: startMs };
@@ -159,7 +165,7 @@ function stretchOf({ t0SwarmMs, endSwarmMs, plannedCurve }: SummaryFacts): Pick<
 }
 
 /** The summary of a run folder, from its windows. */
-export async function rebuildReport(folder: string): Promise<Result<RebuiltReport>> {
+export async function rebuildReport(folder: string, options: RebuildOptions = {}): Promise<Result<RebuiltReport>> {
   if (!existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
@@ -169,7 +175,7 @@ export async function rebuildReport(folder: string): Promise<Result<RebuiltRepor
   }
   const saved = readJson<SavedFacts>(join(folder, RUN_FILES.facts));
   const known = saved?.factsVersion === 1 ? saved : null;
-  const folded = foldWindows(folder, known);
+  const folded = foldWindows(folder, known, options);
   const { aggregate, unreadable } = folded;
   const facts = known?.facts ?? (await partialFacts(folder, folded));
   const summarized = summarize(aggregate, facts);

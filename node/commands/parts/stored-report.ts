@@ -16,7 +16,7 @@ import type { SavedFacts } from '../../report/summary-facts.ts';
 import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
 import { openRunFolder, RUN_FILES, readWindowFile } from '../../runtime/run-folder.ts';
 import { type ArtifactFlags, openChosenStore } from './artifact-store.ts';
-import { type RebuiltReport, rebuildReport } from './rebuild-report.ts';
+import { type RebuildOptions, type RebuiltReport, rebuildReport } from './rebuild-report.ts';
 
 export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
 
@@ -31,7 +31,11 @@ const isManifest = isSource(RUN_FILES.manifest);
 const isPlays = isSource(RUN_FILES.plays);
 
 /** `runId` undefined = the only one there. */
-export async function reportFromStore(flags: ArtifactFlags, runId: string | undefined): Promise<Result<RebuiltReport>> {
+export async function reportFromStore(
+  flags: ArtifactFlags,
+  runId: string | undefined,
+  options: RebuildOptions = {},
+): Promise<Result<RebuiltReport>> {
   const { artifacts: address = '' } = flags;
   if (address.startsWith('dir:') && !existsSync(address.slice('dir:'.length)))
     return fail({ code: 'QUILT_NO_RUN', message: `there is no folder ${address.slice('dir:'.length)}`, hint: 'correct the address' });
@@ -40,14 +44,19 @@ export async function reportFromStore(flags: ArtifactFlags, runId: string | unde
   const { store } = opened.value;
   const scratch = mkdtempSync(join(tmpdir(), 'quilt-report-'));
   try {
-    return await rebuild(store, runId, scratch);
+    return await rebuild(store, runId, scratch, options);
   } finally {
     store.close();
     rmSync(scratch, { recursive: true, force: true });
   }
 }
 
-async function rebuild(store: ArtifactStore, wanted: string | undefined, scratch: string): Promise<Result<RebuiltReport>> {
+async function rebuild(
+  store: ArtifactStore,
+  wanted: string | undefined,
+  scratch: string,
+  options: RebuildOptions,
+): Promise<Result<RebuiltReport>> {
   const { signal } = new AbortController();
   const runs = await storedRuns(store, signal);
   if (!runs.ok) return runs;
@@ -62,7 +71,7 @@ async function rebuild(store: ArtifactStore, wanted: string | undefined, scratch
   const { nodes, files } = fetched.value;
   const folder = join(scratch, 'run');
   assemble(folder, files);
-  const rebuilt = await rebuildReport(folder);
+  const rebuilt = await rebuildReport(folder, options);
   if (!rebuilt.ok) return rebuilt;
   const { summary } = rebuilt.value;
   const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));

@@ -61,6 +61,57 @@ export interface SourceReading {
   readonly missing: readonly Missing[];
 }
 
+export interface FailureRow {
+  readonly name: string;
+  /** Errors of each side. */
+  readonly target: number;
+  readonly generator: number;
+}
+
+/** Most errors first; who had none has no row. */
+export type Failures = Readonly<Record<'byCause' | 'byType' | 'byRegion' | 'byNode', readonly FailureRow[]>>;
+
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A meeting in which somebody had an error. */
+export interface MeetingRow {
+  /** Its index in the plan, from 0. */
+  readonly meeting: number;
+  /** For how long somebody was in it, and how much of that had errors, in whole steps of the timeline. */
+  readonly heldMs: number;
+  readonly troubledMs: number;
+  /** Where those were who had errors. */
+  readonly groups: readonly string[];
+  readonly nodes: readonly string[];
+  /** The first twenty. Causes are of these groups at that time, in any meeting. */
+  readonly troubles: readonly (Span & { readonly causes: readonly string[] })[];
+}
+
+export interface Meetings {
+  readonly held: number;
+  readonly troubled: number;
+  /** The ten that were troubled longest. */
+  readonly worst: readonly MeetingRow[];
+}
+
+/** Seconds in a row in which some node was too busy to measure well. */
+export interface TaintedStretch extends Span {
+  readonly windows: number;
+  readonly nodes: readonly string[];
+  readonly reasons: readonly string[];
+}
+
+/** Version, run id and the plan's hash are in the summary. Null = not kept with this copy of the run. */
+export interface Reproduction {
+  /** For a POSIX shell, with `...` for whatever may be a secret. */
+  readonly command: string | null;
+  readonly seed: string | null;
+  readonly bundleHash: string | null;
+}
+
 export interface Analysis {
   readonly analysisVersion: 1;
   readonly summary: Summary;
@@ -73,4 +124,10 @@ export interface Analysis {
   readonly markers: readonly Marker[];
   readonly missing: readonly Missing[];
   readonly sources: readonly SourceReading[];
+  readonly failures: Failures;
+  readonly meetings: Meetings;
+  readonly tainted: readonly TaintedStretch[];
+  /** Of the load node that was worst in each, at each point of the timeline: processor, memory, loop delay, lateness. */
+  readonly generator: readonly OutsideSeries[];
+  readonly reproduction: Reproduction;
 }
