@@ -1,0 +1,62 @@
+// Where values lie on an axis, and which round ones are written at it: few enough to stand side by side on a phone.
+
+import type { MetricUnit } from '../stats-types.ts';
+import { formatClock, formatValue } from '../units.ts';
+
+export interface Axis {
+  readonly format: (value: number) => string;
+  readonly label?: string;
+  /** What is left out follows from the data. */
+  readonly min?: number;
+  readonly max?: number;
+  readonly ticks?: readonly number[];
+}
+
+export interface Scale {
+  readonly label: string | undefined;
+  /** From 0 to 1 for values on the axis. */
+  readonly shareOf: (value: number) => number;
+  readonly ticks: readonly { readonly share: number; readonly text: string }[];
+}
+
+const STEPS_MAX = 5;
+const CLOCK_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800];
+const HOUR_S = 3600;
+
+function multiples(step: number, min: number, max: number): number[] {
+  const first = Math.ceil(min / step - 1e-9);
+  const length = Math.floor(max / step + 1e-9) - first + 1;
+  return Array.from({ length }, (_, index) => Number(((first + index) * step).toPrecision(12)));
+}
+
+function roundStep(span: number): number {
+  const power = 10 ** Math.floor(Math.log10(span / STEPS_MAX));
+  return power * ([1, 2, 5].find((factor) => factor * power * STEPS_MAX >= span) ?? 10);
+}
+
+/** Milliseconds from T0. */
+export function timeAxis(toMs: number): Axis {
+  const max = Math.max(1000, toMs);
+  const leastS = max / 1000 / STEPS_MAX;
+  const stepS = CLOCK_STEPS_S.find((seconds) => seconds >= leastS) ?? Math.ceil(leastS / HOUR_S) * HOUR_S;
+  return { format: formatClock, min: 0, max, ticks: multiples(stepS * 1000, 0, max) };
+}
+
+/** Ticks are round, so zeros at the end of a fraction say nothing. */
+export const unitAxis = (unit: MetricUnit): Axis => ({
+  format: (value) => formatValue(value, unit).replace(/\.0+\b|(?<=\.\d*[1-9])0+\b/, ''),
+});
+
+/** The axis with room for these values. */
+export function scaleOf(axis: Axis, values: readonly (number | null)[]): Scale {
+  const known = values.filter((value): value is number => Number.isFinite(value));
+  const least = axis.min ?? known.reduce((left, right) => Math.min(left, right), known[0] ?? 0);
+  const greatest = axis.max ?? known.reduce((left, right) => Math.max(left, right), least);
+  const span = greatest > least ? greatest - least : 1;
+  const step = roundStep(span);
+  const min = axis.min ?? Math.floor(least / step) * step;
+  const max = axis.max === undefined ? Math.ceil((least + span) / step) * step : least + span;
+  const shareOf = (value: number): number => (value - min) / (max - min);
+  const ticks = (axis.ticks ?? multiples(step, min, max)).filter((value) => value >= min && value <= max);
+  return { label: axis.label, shareOf, ticks: ticks.map((value) => ({ share: shareOf(value), text: axis.format(value) })) };
+}

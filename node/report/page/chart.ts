@@ -1,0 +1,79 @@
+// Lines, points and their intervals over any x axis. What was not measured is not drawn: a null breaks its line, and a
+// value between two gaps is a dot. Long lines are thinned, so the size of a chart does not grow with its data.
+
+import { type Axis, type Scale, scaleOf } from './axis.ts';
+import { across, type Backdrop, down, figure, legendKey, type Mark, SIDE } from './figure.ts';
+import { type Html, html } from './html.ts';
+import { type Dot, thinned } from './thin.ts';
+
+export type Column = readonly (number | null)[];
+
+export interface Line {
+  /** Empty = not in the legend. */
+  readonly name: string;
+  /** Rising. */
+  readonly x: readonly number[];
+  readonly y: Column;
+  /** An interval: an area around a line, whiskers on points. */
+  readonly low?: Column;
+  readonly high?: Column;
+  readonly style?: 'line' | 'dashed' | 'points';
+  /** Else by its place among the lines. */
+  readonly color?: number;
+}
+
+export interface ChartInit extends Backdrop {
+  readonly title: string;
+  readonly x: Axis;
+  /** Includes 0 unless it has a `min`. */
+  readonly y: Axis;
+  readonly lines: readonly Line[];
+  /** Limits on the y axis. */
+  readonly levels?: readonly Mark[];
+}
+
+export const COLORS = 6;
+
+const place = ({ x, y }: Dot): string => `${across(x)} ${down(y)}`;
+const through = (dots: readonly Dot[]): string => `M${dots.map(place).join(' ')}`;
+const path = (look: string, parts: readonly string[]): Html | false => parts.length > 0 && html`<path class="${look}" d="${parts}"/>`;
+
+function drawLine(line: Line, x: Scale, y: Scale): Html {
+  const dotsOf = (column: Column = []): (Dot | null)[] =>
+    column.map((value, index) =>
+      value === null || !Number.isFinite(value) ? null : { x: x.shareOf(line.x[index] ?? 0), y: y.shareOf(value) },
+    );
+  const spots = (dots: readonly Dot[]): string[] => dots.map((dot) => `M${place(dot)}h.1`);
+  const pieces = thinned(dotsOf(line.y));
+  const lows = dotsOf(line.low);
+  const highs = dotsOf(line.high);
+  if (line.style === 'points') {
+    const whiskers = lows.flatMap((low, index) => (low && highs[index] ? [through([low, highs[index]])] : []));
+    return html`${path('line', whiskers)}${path('points', spots(pieces.flat()))}`;
+  }
+  const floors = thinned(lows.map((low, index) => (highs[index] ? low : null)));
+  const roofs = thinned(highs.map((high, index) => (lows[index] ? high : null)));
+  const areas = roofs.map((roof, index) => `${through([...roof, ...(floors[index] ?? []).toReversed()])}z`);
+  const strokes = pieces.filter(({ length }) => length > 1).map(through);
+  const alone = pieces.filter(({ length }) => length === 1).flat();
+  return html`${path('area', areas)}${path(line.style ?? 'line', strokes)}${path('alone', spots(alone))}`;
+}
+
+export function chart({ lines, levels = [], ...init }: ChartInit): Html {
+  const joined = (columns: readonly Column[]): Column => ([] as Column).concat(...columns);
+  const x = scaleOf(init.x, joined([...new Set(lines.map((line) => line.x))]));
+  const y = scaleOf(
+    init.y,
+    joined([[0], levels.map(({ at }) => at), ...lines.flatMap((line) => [line.y, line.low ?? [], line.high ?? []])]),
+  );
+  const colorOf = (line: Line, index: number): string => `c${(line.color ?? index) % COLORS}`;
+  const drawing = [
+    lines.map((line, index) => html`<g class="${colorOf(line, index)}">${drawLine(line, x, y)}</g>`),
+    levels.map(({ at }) => path('dashed bad', [`M0 ${down(y.shareOf(at))}H${SIDE}`])),
+  ];
+  const legend = [
+    lines.map((line, index) => line.name !== '' && legendKey(`${line.style ?? 'line'} ${colorOf(line, index)}`, line.name)),
+    levels.map(({ text }) => legendKey('dashed bad', text)),
+  ];
+  return figure({ ...init, x, y, drawing, legend });
+}

@@ -1,0 +1,45 @@
+// A whole page as one file: head, contents and sections. It has no script, and its policy forbids scripts and every
+// fetch, so it reads the same in a mail, in a build's artifacts and in ten years.
+
+import { type Content, html, render } from './html.ts';
+import { STYLE } from './style.ts';
+
+export interface Section {
+  readonly title: string;
+  readonly body: Content;
+}
+
+export interface PageInit {
+  readonly title: string;
+  readonly subtitle?: Content;
+  /** Those with an empty body are left out. */
+  readonly sections: readonly Section[];
+}
+
+/** Fewer are seen at a glance, and need no contents. */
+const LISTED_SECTIONS_MIN = 5;
+
+const anchorOf = (title: string): string => title.toLowerCase().replace(/[^a-z0-9]+/g, '-');
+
+export function page({ title, subtitle, sections }: PageInit): string {
+  const shown = sections.filter(({ body }) => render(body) !== '');
+  const links = shown.map((section) => html`<a href="#${anchorOf(section.title)}">${section.title}</a>`);
+  return render(html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${title} · quilt-swarm</title>
+${STYLE}
+</head>
+<body>
+<header><p class="brand">quilt-swarm</p><h1>${title}</h1><p class="note">${subtitle}</p></header>
+${shown.length >= LISTED_SECTIONS_MIN && html`<nav aria-label="Contents">${links}</nav>`}
+<main>
+${shown.map((section) => html`<section id="${anchorOf(section.title)}"><h2>${section.title}</h2>${section.body}</section>\n`)}
+</main>
+</body>
+</html>
+`);
+}

@@ -1,0 +1,59 @@
+// What pages are made of, beside charts. A part with nothing in it is nothing, so that a section without content goes
+// away by itself; one with too much says what it left out.
+
+import { formatCount } from '../units.ts';
+import { type Content, type Html, html, render } from './html.ts';
+
+export type Tone = 'good' | 'warn' | 'bad' | 'calm';
+export type Fact = readonly [label: string, value: Content];
+type Rows = readonly (readonly Content[])[];
+
+/** Room for a row a node, at about 300 kB. */
+const ROWS_MAX = 1000;
+
+const isSomething = (content: Content): boolean => render(content) !== '';
+
+export const badge = (tone: Tone, text: Content): Html => html`<span class="badge ${tone}">${text}</span>`;
+export const note = (text: Content): Html => html`<p class="note">${text}</p>`;
+export const code = (text: string): Html => html`<code>${text}</code>`;
+export const grid = (charts: Content): Content => isSomething(charts) && html`<div class="charts">${charts}</div>`;
+export const titled = (title: string, body: Content): Content => isSomething(body) && html`<h3>${title}</h3>${body}`;
+
+export const banner = (tone: Tone, headline: Content, body?: Content): Html =>
+  html`<div class="banner ${tone}"><strong>${headline}</strong><div>${body}</div></div>`;
+
+export const fold = (label: Content, body: Content): Content =>
+  isSomething(body) && html`<details><summary>${label}</summary>${body}</details>`;
+
+export const leftOut = (count: number, what: string): Content =>
+  count > 0 && note(`${what} that are not shown here: ${formatCount(count)}. The JSON has them.`);
+
+export const list = (items: readonly Content[]): Content =>
+  items.length > 0 &&
+  html`<ul>${items.slice(0, ROWS_MAX).map((item) => html`<li>${item}</li>`)}</ul>${leftOut(items.length - ROWS_MAX, 'Lines')}`;
+
+function terms(look: string, all: readonly Fact[]): Content {
+  const items = all.filter(([, value]) => isSomething(value)).map(([label, value]) => html`<div><dt>${label}</dt><dd>${value}</dd></div>`);
+  return items.length > 0 && html`<dl class="${look}">${items}</dl>`;
+}
+
+export const facts = (all: readonly Fact[]): Content => terms('facts', all);
+export const tiles = (all: readonly Fact[]): Content => terms('tiles', all);
+
+/** A head that begins with `>` stands over numbers. */
+export function table(heads: readonly string[], rows: Rows): Content {
+  if (rows.length === 0) return null;
+  const looks = heads.map((head) => head.startsWith('>') && html` class="n"`);
+  const head = heads.map((text, column) => html`<th${looks[column]}>${text.replace(/^>/, '')}</th>`);
+  const body = rows.slice(0, ROWS_MAX).map((row) => html`<tr>${row.map((cell, column) => html`<td${looks[column]}>${cell}</td>`)}</tr>\n`);
+  return [
+    html`<div class="scroll" tabindex="0"><table><thead><tr>${head}</tr></thead><tbody>${body}</tbody></table></div>`,
+    leftOut(rows.length - ROWS_MAX, 'Rows'),
+  ];
+}
+
+/** The first rows, and the others folded below them. */
+export const longTable = (heads: readonly string[], rows: Rows, openCount = 12): Content => [
+  table(heads, rows.slice(0, openCount)),
+  fold(`${formatCount(rows.length - openCount)} more`, table(heads, rows.slice(openCount))),
+];

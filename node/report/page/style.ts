@@ -1,0 +1,115 @@
+// The look of the pages, which is the console's: the system's fonts, tabular numerals, one accent; red, amber and green
+// only where they mean something. Dark follows the reader's setting, and paper is always light.
+
+import { html } from './html.ts';
+
+export const STYLE = html`<style>
+:root {
+  color-scheme: light; --bg: #f6f7f9; --card: #ffffff; --border: #e2e5ea; --text: #171b22; --dim: #626b78; --accent: #3a50c4;
+  --good: #156c3f; --warn: #8f5300; --bad: #c42b2b; --good-soft: #e3f4ea; --warn-soft: #fdf1dc; --bad-soft: #fce8e8; --calm-soft: #eceff3;
+  --c0: #4059d8; --c1: #0f8b8d; --c2: #a05cc7; --c3: #d0661c; --c4: #b0567a; --c5: #7c8a98; --amber: #e0a800;
+}
+@media screen and (prefers-color-scheme: dark) { :root {
+  color-scheme: dark; --bg: #0e1116; --card: #161a21; --border: #272d38; --text: #e6e9ef; --dim: #929cab; --accent: #93a5ff;
+  --good: #4cc38a; --warn: #e5a43b; --bad: #f2706f; --good-soft: #14291f; --warn-soft: #2e2413; --bad-soft: #331b1d; --calm-soft: #222832;
+  --c0: #7d92ff; --c1: #3fc1b8; --c2: #cb8cf0; --c3: #f0914d; --c4: #e08bb0; --c5: #8fa3b5;
+} }
+* { box-sizing: border-box; print-color-adjust: exact; }
+body {
+  max-width: 1200px; margin: 0 auto; padding: 32px 24px; background: var(--bg); color: var(--text); overflow-wrap: break-word;
+  font: 14px/1.45 system-ui, -apple-system, "Segoe UI", Roboto, "Noto Sans", sans-serif; font-variant-numeric: tabular-nums;
+}
+h1 { margin: 0; font-size: 28px; }
+h2 { margin: 0 0 12px; font-size: 18px; }
+h3 { margin: 24px 0 4px; font-size: 14px; }
+p, ul, dl, pre, details { margin: 8px 0; }
+ul { padding-left: 20px; }
+li + li { margin-top: 4px; }
+dd { margin: 0; min-width: 0; }
+a, summary, .brand { color: var(--accent); text-decoration: none; }
+a:hover { text-decoration: underline; }
+.brand { margin: 0; font-weight: 600; }
+nav { display: flex; flex-wrap: wrap; gap: 4px 16px; margin: 12px 0; font-size: 13px; }
+section { margin: 16px 0; padding: 20px; background: var(--card); border: 1px solid var(--border); border-radius: 10px; }
+summary { padding: 4px 0; cursor: pointer; }
+code, pre { font: 12.5px/1.5 ui-monospace, Menlo, Consolas, monospace; }
+pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-space: pre-wrap; }
+.note, dt, small, th, .legend, .axis, .plot { color: var(--dim); font-weight: 400; }
+.note { font-size: 13px; }
+.good { color: var(--good); --soft: var(--good-soft); }
+.warn { color: var(--warn); --soft: var(--warn-soft); }
+.bad { color: var(--bad); --soft: var(--bad-soft); }
+.calm { color: var(--dim); --soft: var(--calm-soft); }
+.badge { padding: 2px 8px; background: var(--soft); border-radius: 10px; font-size: 12px; font-weight: 600; white-space: nowrap; }
+.banner { margin: 12px 0; padding: 12px 16px; background: var(--soft); border-left: 4px solid; border-radius: 6px; }
+.banner > strong { font-size: 20px; }
+.banner > div { color: var(--text); }
+.tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: 8px; margin: 12px 0; }
+.tiles > div { padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; }
+.tiles dt, .tiles small { font-size: 12px; }
+.tiles dd { font-size: 20px; font-weight: 600; }
+.facts > div { display: grid; grid-template-columns: 180px minmax(0, 1fr); gap: 0 16px; padding: 4px 0; }
+.scroll {
+  margin: 8px 0; overflow-x: auto;
+  background: linear-gradient(var(--card), var(--card)) right / 20px 100% no-repeat local,
+    linear-gradient(to left, #8886, #8880) right / 12px 100% no-repeat;
+}
+table { width: 100%; border-collapse: collapse; font-size: 13px; }
+th, td { max-width: 60ch; padding: 6px 16px 6px 0; text-align: left; vertical-align: baseline; }
+th { font-size: 12px; vertical-align: bottom; }
+td { border-top: 1px solid var(--border); }
+tr > :last-child { padding-right: 0; }
+.n { text-align: right; }
+td.n { white-space: nowrap; }
+.n:first-child { width: 1%; }
+.prose { display: block; min-width: 24ch; }
+.charts { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 400px), 1fr)); gap: 0 24px; }
+figure { min-width: 0; margin: 12px 0; }
+figcaption { font-size: 13px; font-weight: 600; }
+.plot { position: relative; height: 176px; margin: 16px 20px 24px 0; font-size: 11px; }
+.plot span { position: absolute; white-space: nowrap; }
+.y span { right: calc(100% + 6px); transform: translateY(50%); }
+.x span { top: calc(100% + 6px); transform: translateX(-50%); }
+svg { display: block; width: 100%; height: 100%; overflow: visible; }
+path { fill: none; stroke: currentColor; stroke-width: 1.5; stroke-linecap: round; stroke-linejoin: round; }
+path { vector-effect: non-scaling-stroke; }
+path.rule { stroke: var(--border); stroke-width: 1; }
+path.dashed { stroke-dasharray: 4 5; }
+path.mark { stroke-width: 1; stroke-dasharray: 1 3; }
+path.points { stroke-width: 7; }
+path.alone { stroke-width: 3.5; }
+path.band, path.area { fill: currentColor; stroke: none; opacity: .14; }
+path.heat { fill: var(--c0); stroke: none; shape-rendering: crispEdges; }
+.band.warn { color: var(--amber); }
+.c0 { color: var(--c0); } .c1 { color: var(--c1); } .c2 { color: var(--c2); }
+.c3 { color: var(--c3); } .c4 { color: var(--c4); } .c5 { color: var(--c5); }
+.axis { margin: 0; font-size: 12px; text-align: center; }
+.legend { display: flex; flex-wrap: wrap; gap: 0 14px; margin: 4px 0 0; font-size: 12px; overflow-wrap: anywhere; }
+.legend i { display: inline-block; width: 14px; margin-right: 6px; vertical-align: middle; }
+i.line { border-top: 2px solid; }
+i.dashed { border-top: 2px dashed; }
+i.band { height: 10px; background: currentColor; opacity: .3; }
+.legend i.points { width: 8px; height: 8px; background: currentColor; border-radius: 50%; }
+.legend i.mark { width: 0; height: 12px; border-left: 2px dotted; }
+.legend i.heat { width: 48px; height: 10px; background: linear-gradient(to right, var(--calm-soft), var(--c0)); }
+@media screen and (max-width: 600px) {
+  body { padding: 16px 8px; }
+  header, nav { padding: 0 12px; }
+  section { padding: 16px 12px; }
+  .facts > div { display: block; }
+  .plot { height: 144px; }
+}
+@media print {
+  body { padding: 0; background: none; font-size: 12px; }
+  nav { display: none; }
+  section { padding: 8px 0; border: 0; }
+  h2, h3, summary { break-after: avoid; }
+  figure, tr, .banner, .tiles { break-inside: avoid; }
+  details::details-content { content-visibility: visible; }
+  table, th, td code { font-size: 10px; }
+  th, td { padding: 3px 8px 3px 0; }
+  .scroll { overflow: visible; background: none; }
+  .charts { grid-template-columns: 1fr 1fr; }
+  .plot { height: 120px; font-size: 9px; }
+}
+</style>`;
