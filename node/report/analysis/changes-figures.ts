@@ -1,0 +1,84 @@
+// Which figures are watched for changes, and how much of a change is worth a word. What a metric is follows from its unit
+// and name, so a new endpoint type needs nothing here. Only seconds under load are read: a run's first and last are part
+// empty.
+
+import { betterOf } from '../direction.ts';
+import type { MetricUnit } from '../stats-types.ts';
+import type { MetricSummary, Summary, TimelineMetric, TimelineReport } from '../summary-types.ts';
+import type { Change } from './types.ts';
+
+type Column = readonly (number | null)[];
+type Group = TimelineReport['groups'][number];
+
+export interface Figure extends Pick<Change, 'aspect' | 'what' | 'unit'> {
+  readonly better: 'less' | 'more';
+  readonly isCount: boolean;
+  /** Points of the timeline that have a reading, and their readings. */
+  readonly points: readonly number[];
+  readonly values: readonly number[];
+  /** Of counts: columns of the timeline that they are meant to follow, the group's planned endpoints first. */
+  readonly drivers: readonly (readonly number[])[];
+}
+
+/** Smaller differences are felt by nobody, however certain they are. */
+export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = { ms: 1, percent: 0.005, mos: 0.1, count: 0.2, bps: 1, bytes: 1, usd: 1 };
+
+/** The generator's own, what the scenario sets, and the parts of a request's duration. */
+const UNWATCHED = /^(ep_start_lateness|swarm_time_error|browser_start|http_req_(blocked|service|waiting))$|_(session|call)_duration$/;
+const ANSWERS = /^(http|hls)_req_duration$/;
+const RECEIVED = /_(packets|msgs)_received$/;
+
+export interface Watched extends MetricSummary, Pick<Figure, 'better'> {}
+
+/** Trends and rates that tell of the target, and of which it is known which way is better. */
+export const watchedMetrics = ({ categories }: Summary): Watched[] =>
+  categories
+    .flatMap(({ metrics }) => metrics)
+    .flatMap((each) => {
+      const better = betterOf(each.metric, each);
+      const isWhole = Object.keys(each.tags).length === 0;
+      return better === null || !isWhole || each.kind === 'counter' || UNWATCHED.test(each.metric) ? [] : { ...each, better };
+    });
+
+export const isThroughput = (metric: string): boolean => ANSWERS.test(metric) || RECEIVED.test(metric);
+export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' answers')}/s`;
+export const plannedOf = ({ planned, owned }: Group): readonly number[] => planned ?? owned;
+
+const added = (columns: readonly (readonly number[])[]): number[] =>
+  (columns[0] ?? []).map((_, point) => columns.reduce((sum, column) => sum + (column[point] ?? 0), 0));
+
+function levelFigures({ metric, group, p50, p95, share }: TimelineMetric, { unit, better }: Watched, loaded: readonly number[]): Figure[] {
+  const figure = (aspect: Figure['aspect'], name: string, column: Column = []): Figure => {
+    const points = loaded.filter((point) => typeof column[point] === 'number');
+    const values = points.map((point) => column[point]!);
+    return { aspect, what: `${name} of ${group}`, unit, better, isCount: false, points, values, drivers: [] };
+  };
+  if (share !== undefined) return [{ ...figure(/fail|error|^checks$/.test(metric) ? 'errors' : 'quality', metric, share), unit: 'percent' }];
+  const aspect = unit === 'ms' && !/jitter|stall/.test(metric) ? 'latency' : 'quality';
+  return [figure(aspect, `${metric} p50`, p50), ...(better === 'less' ? [figure(aspect, `${metric} p95`, p95)] : [])];
+}
+
+/** One at a time: together they are as big as the timeline. */
+export function* figuresOf(summary: Summary, { atMs, stepMs, groups, metrics, causes = [] }: TimelineReport): Generator<Figure> {
+  const watched = new Map(watchedMetrics(summary).map((each) => [each.metric, each]));
+  const loaded = [...atMs.keys()].filter((point) => atMs[point]! >= 0 && atMs[point]! + stepMs <= summary.run.durationMs);
+  const everybody = added(groups.map(plannedOf));
+  for (const load of groups) {
+    const { group } = load;
+    const planned = plannedOf(load);
+    const count = (name: string, column: Column, points: readonly number[]) =>
+      ({ what: `${name} of ${group}`, unit: 'count', isCount: true, points, values: points.map((point) => column[point] ?? 0) }) as const;
+    const errors = added(causes.filter((each) => each.side === 'target' && each.group === group).map(({ perS }) => perS));
+    if (errors.length > 0) yield { ...count('errors/s', errors, loaded), aspect: 'errors', better: 'less', drivers: [planned] };
+    // While the plan jumps, nobody can say how much was due in a second.
+    const settled = loaded.filter((point) => Math.abs((planned[point + 1] ?? 0) - (planned[point - 1] ?? 0)) < planned[point]! / 2);
+    for (const column of metrics.filter((each) => each.group === group)) {
+      const metric = watched.get(column.metric);
+      if (metric !== undefined) yield* levelFigures(column, metric, loaded);
+      if (!isThroughput(column.metric)) continue;
+      // What is received may have been sent by any group.
+      const drivers = [planned, load.started, ...(RECEIVED.test(column.metric) ? [everybody] : [])];
+      yield { ...count(throughputName(column.metric), column.perS, settled), aspect: 'throughput', better: 'more', drivers };
+    }
+  }
+}

@@ -1,0 +1,60 @@
+// What happened during a run, to be named beside a change: the corners of the planned load, found in its curve by Douglas
+// and Peucker's simplification, and the run's own events. Nearness in time is all that is claimed, not cause.
+
+import type { Summary, TimelineReport } from '../summary-types.ts';
+import { formatCount } from '../units.ts';
+import type { Marker } from './types.ts';
+
+/** A curve with more corners is a wave or random arrivals, and one of them would be near everything. */
+const CORNERS_MAX = 40;
+/** An effect may take this long to show. */
+const LAG_MS_MAX = 30_000;
+
+function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance: number): number[] {
+  const corners = [0, levels.length - 1];
+  for (let index = 0; index + 1 < corners.length; ) {
+    const from = corners[index]!;
+    const to = corners[index + 1]!;
+    const slope = (levels[to]! - levels[from]!) / (atMs[to]! - atMs[from]!);
+    const off = levels.slice(from, to).map((level, at) => Math.abs(level - levels[from]! - slope * (atMs[from + at]! - atMs[from]!)));
+    const farthest = Math.max(...off);
+    if (farthest > tolerance) corners.splice(index + 1, 0, from + off.indexOf(farthest));
+    else index += 1;
+    if (corners.length > CORNERS_MAX) return [];
+  }
+  return corners;
+}
+
+/** The steps of the ramp, in order. */
+export function markersOf({ run }: Summary, { atMs, stepMs, groups }: TimelineReport): Marker[] {
+  const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + stepMs <= run.durationMs;
+  const times = atMs.filter(isUnderLoad);
+  const markers = groups.flatMap(({ group, planned = [] }) => {
+    const levels = planned.filter(isUnderLoad);
+    if (levels.length < 2) return [];
+    const tolerance = Math.max(1, Math.max(...levels) / 50);
+    const corners = cornersOf(levels, times, tolerance);
+    return corners.slice(0, -1).flatMap((corner, index) => {
+      const from = levels[corner]!;
+      const to = levels[corners[index + 1]!]!;
+      const marker = (does: string): Marker => ({ atMs: times[corner]! + stepMs / 2, kind: 'ramp', text: `the load of ${group} ${does}` });
+      if (Math.abs(to - from) > tolerance) return marker(`${to > from ? 'rises' : 'falls'} from ${formatCount(from)} to ${formatCount(to)}`);
+      // A jump is one event.
+      return corner - (corners[index - 1] ?? corner) > 2 ? marker(`holds at ${formatCount(to)}`) : [];
+    });
+  });
+  return markers.sort((left, right) => left.atMs - right.atMs);
+}
+
+/** At the moment at which they happened, which is before they were noted. A crossed threshold is an effect. */
+export const eventMarkers = ({ events }: Summary): Marker[] =>
+  events
+    .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
+    .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));
+
+/** `blurMs`: how far off `atMs` may be. What came after the change counts as three times as far. */
+export function nearestMarker(markers: readonly Marker[], atMs: number, blurMs: number): Marker | null {
+  const distance = (marker: Marker): number => Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs));
+  const near = markers.filter((marker) => marker.atMs <= atMs + blurMs && marker.atMs >= atMs - Math.max(blurMs, LAG_MS_MAX));
+  return near.sort((left, right) => distance(left) - distance(right))[0] ?? null;
+}

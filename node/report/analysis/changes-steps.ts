@@ -1,0 +1,136 @@
+// Where a series by the second goes from one level to another. Seeded binary segmentation (Kovács, Li, Bühlmann, Munk
+// 2023) proposes cuts in n log n, short incidents in long runs among them. Then the weakest cut is taken back until each
+// stands out of the noise on its two sides. Seconds resemble their neighbours, so that noise is taken as AR(1), and a
+// stretch counts for fewer readings than it has. Whether a step is big enough to matter is the caller's.
+
+/** Indices: the level of [from, at) against that of [at, to). */
+export interface Step {
+  readonly from: number;
+  readonly at: number;
+  readonly to: number;
+}
+
+export interface StepRule {
+  /** Points that make a level. Above one, shorter spikes are clipped. */
+  readonly lengthMin: number;
+  /** The least deviation of a point: in a flat series anything would stand out. */
+  readonly noiseMin: number;
+}
+
+/** Standard errors. High, because the best of thousands of places in hundreds of columns is tested. */
+const SCORE_MIN = 6;
+const CUTS_MAX = 24;
+/** Points on either side by which a cut is judged. */
+const SIDE_MAX = 120;
+const CORRELATION_MAX = 0.95;
+
+export function mean(values: readonly number[]): number {
+  let sum = 0;
+  for (const value of values) sum += value;
+  return sum / values.length;
+}
+
+export function median(values: readonly number[]): number {
+  const sorted = new Float64Array(values).sort();
+  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
+}
+
+/** The deviation of one value, from the median distance of neighbours: steps and spikes do not move it. */
+export const roughness = (values: readonly number[]): number =>
+  median(values.slice(1).map((value, index) => Math.abs(value - values[index]!))) / (0.6745 * Math.SQRT2);
+
+/** Hampel's filter over five points, which leaves edges where they are. */
+const clipped = (values: readonly number[], reach: number): number[] =>
+  values.map((value, index) => {
+    const from = Math.max(0, Math.min(index - 2, values.length - 5));
+    let near = 0;
+    for (let other = from; other < from + 5; other++) if (Math.abs(values[other]! - value) <= reach) near += 1;
+    if (near >= 3) return value;
+    const middle = median(values.slice(from, from + 5));
+    return Math.max(middle - reach, Math.min(middle + reach, value));
+  });
+
+/** `gain`: the sum of squares that the cut explains. */
+function bestCut(sums: Float64Array, from: number, to: number, lengthMin: number): Step & { gain: number } {
+  const level = (sums[to]! - sums[from]!) / (to - from);
+  let best = from;
+  let gain = -1;
+  for (let at = from + lengthMin; at <= to - lengthMin; at++) {
+    const excess = sums[at]! - sums[from]! - level * (at - from);
+    const here = (excess * excess * (to - from)) / ((at - from) * (to - at));
+    if (here <= gain) continue;
+    best = at;
+    gain = here;
+  }
+  return { from, at: best, to, gain };
+}
+
+function proposedCuts(sums: Float64Array, noise: number, lengthMin: number): number[] {
+  const count = sums.length - 1;
+  const found = [];
+  for (let half = 2 * lengthMin; half < 2 * count; half *= 2) {
+    for (let from = 0; from < count; from += half) {
+      const cut = bestCut(sums, from, Math.min(count, from + 2 * half), lengthMin);
+      if (cut.gain > (SCORE_MIN * noise) ** 2) found.push(cut);
+    }
+  }
+  const cuts: number[] = [];
+  for (const cut of found.sort((left, right) => right.gain - left.gain)) {
+    if (cuts.length === CUTS_MAX) break;
+    // What is left of an interval that has been cut may hold the other end of a short incident.
+    const ends = [cut.from, ...cuts.filter((at) => at > cut.from && at < cut.to), cut.to];
+    const [best] = ends
+      .slice(1)
+      .map((to, index) => bestCut(sums, ends[index]!, to, lengthMin))
+      .sort((left, right) => right.gain - left.gain);
+    if (best!.gain >= cut.gain / 2) cuts.push(best!.at);
+    cuts.sort((left, right) => left - right);
+  }
+  return cuts;
+}
+
+/** The difference of the two levels in standard errors. */
+function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }: Step, noise: number): number {
+  const before = (sums[at]! - sums[from]!) / (at - from);
+  const after = (sums[to]! - sums[at]!) / (to - at);
+  let squares = 0;
+  let products = 0;
+  for (let index = from, last = 0; index < to; index++) {
+    const residual = values[index]! - (index < at ? before : after);
+    squares += residual * residual;
+    if (index !== at) products += residual * last;
+    last = residual;
+  }
+  const seen = squares < 1e-12 ? 0 : Math.max(0, products / squares);
+  // Each fitted level hides (1 + 3 r) / n of the correlation (Kendall 1954).
+  const correlation = Math.min(CORRELATION_MAX, seen + (2 * (1 + 3 * seen)) / (to - from));
+  const readings = (length: number): number => Math.max(1, (length * (1 - correlation)) / (1 + correlation));
+  const variance = Math.max(noise * noise, squares / Math.max(1, to - from - 2));
+  return Math.abs(after - before) / Math.sqrt(variance * (1 / readings(at - from) + 1 / readings(to - at)));
+}
+
+/** In order. `series` is on a scale on which its noise does not depend on its level. */
+export function stepsOf(series: readonly number[], { lengthMin, noiseMin }: StepRule): Step[] {
+  const noise = Math.max(noiseMin, roughness(series));
+  const values = lengthMin > 1 ? clipped(series, 3 * noise) : series;
+  const sums = new Float64Array(values.length + 1);
+  for (let index = 0; index < values.length; index++) sums[index + 1] = sums[index]! + values[index]!;
+  const cuts = proposedCuts(sums, noise, lengthMin);
+  const around = (at: number, index: number): Step => ({
+    from: Math.max(cuts[index - 1] ?? 0, at - SIDE_MAX),
+    at,
+    to: Math.min(cuts[index + 1] ?? values.length, at + SIDE_MAX),
+  });
+  while (cuts.length > 0) {
+    const scores = cuts.map((at, index) => scoreOf(values, sums, around(at, index), noise));
+    const weakest = scores.indexOf(Math.min(...scores));
+    if (scores[weakest]! >= SCORE_MIN) break;
+    cuts.splice(weakest, 1);
+    for (const index of [weakest - 1, weakest]) {
+      if (cuts[index] === undefined) continue;
+      const { from, to } = around(cuts[index], index);
+      cuts[index] = bestCut(sums, from, to, lengthMin).at;
+    }
+  }
+  return cuts.map(around);
+}

@@ -1,0 +1,154 @@
+// The three biggest changes within a run. Of the steps in its figures (changes-steps.ts) those are left that are big enough
+// to be felt and that the plan does not explain. One incident moves many figures, and moves them back: it is told once, by
+// the figure that it moved most.
+
+import type { Summary, TimelineReport } from '../summary-types.ts';
+import { DIFFERENCE_MIN, type Figure, figuresOf } from './changes-figures.ts';
+import { eventMarkers, nearestMarker } from './changes-markers.ts';
+import { mean, median, type Step, stepsOf } from './changes-steps.ts';
+import type { Change, Marker } from './types.ts';
+
+export { markersOf } from './changes-markers.ts';
+
+const CHANGES_MAX = 3;
+const POINTS_MIN = 8;
+/** Sizes are logarithms of ratios. */
+const SIZE_MIN = Math.log(1.1);
+const DRIFT_SIZE_MIN = Math.log(1.5);
+/** Changes closer than this are of one incident. */
+const BLUR_MS = 5000;
+
+/** Indices are of the figure's readings. */
+interface Move {
+  readonly at: number;
+  readonly before: number;
+  after: number;
+  /** Later steps of the same incident. */
+  readonly sequels: number[];
+  back?: number;
+  readonly isGradual?: true;
+}
+
+/** Signed. Shares count by their bad part and scores by their distance from the best: 99 % to 90 % is tenfold. */
+function sizeOf({ unit, better }: Figure, before: number, after: number): number {
+  const least = DIFFERENCE_MIN[unit];
+  if (Math.abs(after - before) < least) return 0;
+  const best = unit === 'mos' ? 5 : unit === 'percent' && better === 'more' ? 1 : null;
+  if (best === null) return Math.log((after + least) / (before + least));
+  return Math.log((Math.max(0, best - before) + least) / (Math.max(0, best - after) + least));
+}
+
+/** On the scale that evens out the noise: roots of counts, angles of shares, logarithms of the rest. */
+function stepsIn({ aspect, unit, isCount, points, values, drivers: [planned = []] }: Figure, stepS: number): Step[] {
+  if (aspect === 'throughput') {
+    const usual = mean(points.map((point) => planned[point]!));
+    const roots = values.map((value, index) => Math.sqrt((value * stepS * usual) / planned[points[index]!]!));
+    return stepsOf(roots, { lengthMin: 3, noiseMin: 0.25 });
+  }
+  if (isCount) {
+    // One second of errors is an incident. The root of a Poisson count deviates by a half.
+    const roots = values.map((value) => Math.sqrt(value * stepS));
+    return stepsOf(roots, { lengthMin: 1, noiseMin: 0.5 });
+  }
+  const least = DIFFERENCE_MIN[unit];
+  const scaled = values.map((value) => (unit === 'percent' ? Math.asin(Math.sqrt(Math.min(1, value))) : Math.log(value + least)));
+  return stepsOf(scaled, { lengthMin: 3, noiseMin: 0.01 });
+}
+
+/** Whether the load moved the same way, and at least half as far. */
+const followsPlan = ({ drivers, points }: Figure, { from, at, to }: Step, size: number): boolean =>
+  drivers.some((driver) => {
+    const level = (first: number, end: number): number => median(points.slice(first, end).map((point) => driver[point]!));
+    return Math.log(level(at, to) / level(from, at)) / size >= 0.5;
+  });
+
+function movesOf(figure: Figure, stepS: number): Move[] {
+  const levelOf = figure.isCount || figure.unit === 'percent' ? mean : median;
+  const moves: Move[] = [];
+  for (const step of stepsIn(figure, stepS)) {
+    const { from, at, to } = step;
+    const before = levelOf(figure.values.slice(from, at));
+    const after = levelOf(figure.values.slice(at, to));
+    const size = sizeOf(figure, before, after);
+    if (Math.abs(size) < SIZE_MIN || followsPlan(figure, step, size)) continue;
+    const last = moves.findLast(({ back }) => back === undefined);
+    if (last === undefined || !maybeContinue(figure, last, at, size, after)) moves.push({ at, before, after, sequels: [] });
+  }
+  return moves;
+}
+
+/** Takes a step as part of an earlier move: its second half, or its way back. */
+function maybeContinue(figure: Figure, move: Move, at: number, size: number, after: number): boolean {
+  const whole = sizeOf(figure, move.before, move.after);
+  const shareLeft = sizeOf(figure, move.before, after) / whole;
+  const isOnward = size * whole > 0;
+  // Getting worse is news also where it was as bad before, while caches were cold.
+  if (isOnward ? at - move.at > 3 : shareLeft < -0.5 || size > 0 === (figure.better === 'less')) return false;
+  move.sequels.push(at);
+  if (isOnward) move.after = after;
+  else if (shareLeft < 0.25) move.back = at;
+  return true;
+}
+
+/** A leak or a filling queue has no step: the worst tenth of the run against the first, from where it left that level. */
+function driftOf(figure: Figure): Move[] {
+  const { values, better, isCount } = figure;
+  const length = Math.max(10, Math.floor(values.length / 10));
+  if (isCount || values.length < 3 * length) return [];
+  const sign = better === 'less' ? 1 : -1;
+  const ends = Array.from({ length: Math.floor(values.length / length) - 1 }, (_, index) => values.length - index * length);
+  const levels = ends.map((end) => sign * median(values.slice(end - length, end)));
+  const end = ends[levels.indexOf(Math.max(...levels))]!;
+  const first = values.slice(0, length);
+  const before = median(first);
+  const after = sign * Math.max(...levels);
+  const noise = 1.4826 * median(first.map((value) => Math.abs(value - before)));
+  const at = values.findLastIndex((value, index) => index < end - length / 2 && sign * (value - before) <= 2 * noise) + 1;
+  const isClear = sign * (after - before) > 6 * noise && end - at >= Math.max(20, length);
+  return isClear && sign * sizeOf(figure, before, after) >= DRIFT_SIZE_MIN ? [{ at, before, after, sequels: [], isGradual: true }] : [];
+}
+
+interface Finding {
+  readonly change: Omit<Change, 'nearest'>;
+  readonly weight: number;
+  readonly momentsMs: readonly number[];
+  readonly isGradual: boolean;
+}
+
+function findingsOf(figure: Figure, { atMs, stepMs }: TimelineReport): Finding[] {
+  const { aspect, what, unit, better, points } = figure;
+  if (points.length < POINTS_MIN) return [];
+  const timeOf = (index: number): number => atMs[points[index]!]!;
+  const moves = movesOf(figure, stepMs / 1000);
+  return (moves.length > 0 ? moves : driftOf(figure)).map(({ at, before, after, sequels, back, isGradual = false }) => {
+    const isWorse = after > before === (better === 'less');
+    const until = back === undefined ? {} : { untilMs: timeOf(back) };
+    return {
+      change: { atMs: timeOf(at), aspect, what: isGradual ? `${what} (gradually)` : what, unit, before, after, isWorse, ...until },
+      // Refusals are quick: an incident is told by what got worse.
+      weight: Math.abs(sizeOf(figure, before, after)) * (isWorse ? 1 : 0.25),
+      momentsMs: [at, ...sequels].map(timeOf),
+      isGradual,
+    };
+  });
+}
+
+/** The biggest first. `markers`: what happened beside the summary's events. */
+export function changesOf(summary: Summary, timeline: TimelineReport, markers: readonly Marker[]): Change[] {
+  const blurMs = Math.max(BLUR_MS, 2 * timeline.stepMs);
+  const events = [...eventMarkers(summary), ...markers];
+  const nearestTo = ({ change }: Finding): Marker | null => nearestMarker(events, change.atMs + timeline.stepMs / 2, blurMs);
+  const beginsWith = (one: Finding, other: Finding): boolean => other.momentsMs.some((atMs) => Math.abs(atMs - one.change.atMs) <= blurMs);
+  const isSameIncident = (one: Finding, other: Finding): boolean => {
+    if (one.change.what === other.change.what && one.change.isWorse === other.change.isWorse) return false;
+    if (beginsWith(one, other) || beginsWith(other, one)) return true;
+    if (one.isGradual || other.isGradual) return one.change.aspect === other.change.aspect;
+    return nearestTo(one)?.kind === 'fault' && nearestTo(one) === nearestTo(other);
+  };
+  const findings: Finding[] = [];
+  for (const figure of figuresOf(summary, timeline)) findings.push(...findingsOf(figure, timeline));
+  const told: Finding[] = [];
+  for (const finding of findings.sort((left, right) => right.weight - left.weight))
+    if (told.length < CHANGES_MAX && !told.some((other) => isSameIncident(finding, other))) told.push(finding);
+  return told.map((finding) => ({ ...finding.change, nearest: nearestTo(finding) }));
+}
