@@ -57,3 +57,6 @@ export const longTable = (heads: readonly string[], rows: Rows, openCount = 12):
   table(heads, rows.slice(0, openCount)),
   fold(`${formatCount(rows.length - openCount)} more`, table(heads, rows.slice(openCount))),
 ];
+
+/** Sentences in a table, which a narrow screen must not squeeze to a word a line. */
+export const prose = (text: Content): Html => html`<span class="prose">${text}</span>`;

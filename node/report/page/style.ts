@@ -45,9 +45,12 @@ pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-spa
 .banner > strong { font-size: 20px; }
 .banner > div { color: var(--text); }
 .tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: 8px; margin: 12px 0; }
-.tiles > div { padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; }
-.tiles dt, .tiles small { font-size: 12px; }
-.tiles dd { font-size: 20px; font-weight: 600; }
+.cards { display: grid; grid-template-columns: repeat(auto-fit, minmax(220px, 1fr)); gap: 8px; }
+.tiles > div, .cards > div { padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; }
+.tiles dt, small { font-size: 12px; }
+.tiles small { white-space: nowrap; }
+td code { overflow-wrap: anywhere; }
+.tiles dd, .cards strong { font-size: 20px; font-weight: 600; }
 .facts > div { display: grid; grid-template-columns: 180px minmax(0, 1fr); gap: 0 16px; padding: 4px 0; }
 .scroll {
   margin: 8px 0; overflow-x: auto;
@@ -63,7 +66,7 @@ tr > :last-child { padding-right: 0; }
 td.n { white-space: nowrap; }
 .n:first-child { width: 1%; }
 .prose { display: block; min-width: 24ch; }
-.charts { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 400px), 1fr)); gap: 0 24px; }
+.charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 400px), 1fr)); gap: 0 24px; }
 figure { min-width: 0; margin: 12px 0; }
 figcaption { font-size: 13px; font-weight: 600; }
 .plot { position: relative; height: 176px; margin: 16px 20px 24px 0; font-size: 11px; }

@@ -1,0 +1,56 @@
+// Latencies by band over time, which shows what percentiles hide: two kinds of answers, or a few very slow ones. Counts
+// of neighbouring points are added, and shades are logarithmic, so that a single sample is still seen.
+
+import type { HeatColumns } from '../timeline-report.ts';
+import { plural } from '../units.ts';
+import { scaleOf, unitAxis } from './axis.ts';
+import { across, down, figure, legendKey } from './figure.ts';
+import { type Html, html } from './html.ts';
+import type { RunView } from './run-view.ts';
+
+/** With all 24 bands filled, 70 kB. */
+const COLUMNS_MAX = 120;
+const SHADES = 8;
+const TICKS_MAX = 6;
+
+interface Cell {
+  readonly band: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly count: number;
+}
+
+function cellsOf({ timeline: { atMs, stepMs }, endMs }: RunView, groups: readonly HeatColumns[]): Cell[] {
+  const widthMs = Math.max(1, Math.ceil(endMs / stepMs / COLUMNS_MAX)) * stepMs;
+  const points = atMs.map((startMs, index) => ({ startMs, index })).filter(({ startMs }) => startMs + stepMs > 0);
+  return [...Map.groupBy(points, ({ startMs }) => Math.floor(startMs / widthMs)).values()].flatMap((column) => {
+    const fromMs = column[0]?.startMs ?? 0;
+    const toMs = (column.at(-1)?.startMs ?? 0) + stepMs;
+    const sums = new Map<number, number>();
+    for (const [first = 0, ...counts] of column.flatMap(({ index }) => groups.map(({ rows }) => rows[index] ?? []))) {
+      for (const [offset, count] of counts.entries()) sums.set(first + offset, (sums.get(first + offset) ?? 0) + count);
+    }
+    return [...sums].filter(([, count]) => count > 0).map(([band, count]) => ({ band, fromMs, toMs, count }));
+  });
+}
+
+/** Of all groups together. */
+export function heatMap(view: RunView, metric: string): Html | null {
+  const groups = view.heat.filter((columns) => columns.metric === metric);
+  const cells = cellsOf(view, groups);
+  if (cells.length === 0) return null;
+  const floorsMs = [0, ...(groups[0]?.boundsMs ?? [])];
+  const min = Math.min(...cells.map(({ band }) => band));
+  const max = Math.max(...cells.map(({ band }) => band)) + 1;
+  const most = Math.max(...cells.map(({ count }) => count));
+  const ticks = [...floorsMs.keys()].filter((band) => (band - min) % Math.ceil((max - min) / TICKS_MAX) === 0);
+  const x = scaleOf(view.time.x, []);
+  const y = scaleOf({ min, max, ticks, format: (band) => unitAxis('ms').format(floorsMs[band] ?? 0) }, []);
+  const box = ({ band, fromMs, toMs }: Cell): string => {
+    const left = across(x.shareOf(fromMs));
+    return `M${left} ${down(y.shareOf(band))}H${across(x.shareOf(toMs))}V${down(y.shareOf(band + 1))}H${left}z`;
+  };
+  const byShade = Map.groupBy(cells, ({ count }) => Math.ceil((Math.log1p(count) / Math.log1p(most)) * SHADES));
+  const drawing = [...byShade].map(([shade, all]) => html`<path class="heat" opacity="${shade / SHADES}" d="${all.map(box)}"/>`);
+  return figure({ title: 'Heat map', x, y, drawing, legend: legendKey('heat', `up to ${plural(most, 'sample')} a cell, logarithmic`) });
+}

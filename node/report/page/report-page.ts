@@ -1,0 +1,75 @@
+// The report of a run as one HTML file: a pure function of its analysis, with sections in the order in which a person
+// asks. A section of which the run has nothing (media, meetings, faults, cost) is left out.
+
+import type { Analysis } from '../analysis/types.ts';
+import { formatDuration, plural } from '../units.ts';
+import { page } from './frame.ts';
+import { type Content, html } from './html.ts';
+import { badge, code, facts, fold, longTable, note, table } from './parts.ts';
+import { failuresSection, meetingsSection } from './run-failures.ts';
+import { latencySection } from './run-latency.ts';
+import { costSection, generatorSection, hostsSection } from './run-machines.ts';
+import { mediaSection } from './run-metrics.ts';
+import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
+import { clock, viewOf } from './run-view.ts';
+
+const TONES = { info: 'calm', warning: 'warn', error: 'bad' } as const;
+
+function timelineSection({ summary, markers }: Analysis): Content {
+  const events = [...summary.events, ...markers.map((marker) => ({ ...marker, level: 'info' as const }))];
+  events.sort((left, right) => left.atMs - right.atMs);
+  const rows = events.map(({ atMs, level, kind, text }) => [clock(atMs), badge(TONES[level], kind ?? level), text]);
+  const heads = ['>at', 'kind', 'what happened'];
+  const before = events.filter(({ atMs }) => atMs < 0).length;
+  return [
+    fold(`${plural(before, 'event')} before the load began`, table(heads, rows.slice(0, before))),
+    longTable(heads, rows.slice(before), 30),
+  ];
+}
+
+function reproductionSection({ summary: { run, artifacts }, reproduction: { command, seed, bundleHash }, timeline }: Analysis): Content {
+  const kept = (text: string | null): Content => (text === null ? 'not kept with this copy of the run' : code(text));
+  return [
+    command !== null && html`<pre>${command}</pre>`,
+    facts([
+      ['Command', command === null && kept(command)],
+      ['Version', code(run.version)],
+      ['Seed', kept(seed)],
+      ['Plan hash', code(run.planHash)],
+      ['Bundle hash', kept(bundleHash)],
+      ['Artifact store', artifacts !== undefined && code(artifacts.store)],
+    ]),
+    note(
+      `Times count from the start of the load, in steps of ${formatDuration(timeline.stepMs)}. Percentiles come from merged histograms. ` +
+        'Long lines keep the lowest and highest value of each column (min/max downsampling). A line breaks where nothing was measured.',
+    ),
+  ];
+}
+
+export function reportPage(analysis: Analysis): string {
+  const view = viewOf(analysis);
+  const { run, nodes } = analysis.summary;
+  const began =
+    run.startedWallMs === null ? 'never started' : `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+  const tags = Object.entries(run.tags).map(([name, value]) => `${name}=${value}`);
+  return page({
+    title: run.scenario,
+    subtitle: [`Run ${run.runId}`, began, plural(nodes.length, 'node'), ...tags].join(' · '),
+    sections: [
+      { title: 'Verdict', body: verdictSection(view) },
+      { title: 'Asked and delivered', body: loadSection(view) },
+      { title: 'Thresholds', body: thresholdsSection(view) },
+      { title: 'Biggest changes', body: changesSection(view) },
+      { title: 'Impact of faults', body: faultsSection(view) },
+      { title: 'Latency', body: latencySection(view) },
+      { title: 'Failures', body: failuresSection(view) },
+      { title: 'Media quality', body: mediaSection(view) },
+      { title: 'Meetings', body: meetingsSection(view) },
+      { title: 'Generator health', body: generatorSection(view) },
+      { title: 'Hosts', body: hostsSection(view) },
+      { title: 'Cost', body: costSection(view) },
+      { title: 'Timeline', body: timelineSection(view) },
+      { title: 'How to reproduce', body: reproductionSection(view) },
+    ],
+  });
+}

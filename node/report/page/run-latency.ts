@@ -1,0 +1,82 @@
+// Latency in a run's page. The main metric of each endpoint type is shown as percentiles over time, as a heat map and
+// as its whole spectrum, on HdrHistogram's axis, where each further nine takes the same room. Requests and all other
+// metrics follow as tables.
+
+import type { MetricSummary, RequestSummary } from '../summary-types.ts';
+import { ALL_GROUPS } from '../timeline-merged.ts';
+import { formatCount, formatMs, formatRate } from '../units.ts';
+import { unitAxis } from './axis.ts';
+import { COLORS, chart } from './chart.ts';
+import { heatMap } from './heat-map.ts';
+import { type Content, html } from './html.ts';
+import { fold, grid, leftOut, longTable, note, table, titled } from './parts.ts';
+import { groupsChart, isMedia, metricTables } from './run-metrics.ts';
+import { gallery, type RunView, timeChart } from './run-view.ts';
+
+const OPEN_MAX = 2;
+/** Each takes up to 150 kB. */
+const DETAILED_MAX = 12;
+
+const samplesOf = ({ values }: MetricSummary): number => (values.kind === 'trend' ? values.count : 0);
+
+/** Those that have a heat map, the most frequent first. */
+export const mainLatencies = ({ metrics, heat }: RunView): MetricSummary[] =>
+  metrics.filter((one) => heat.some(({ metric }) => metric === one.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
+
+function spectrumChart(view: RunView, { metric, unit }: MetricSummary): Content {
+  const spectra = view.spectra.filter((one) => one.metric === metric && one.count > 0).sort((left, right) => right.count - left.count);
+  const [whole] = spectra;
+  if (whole === undefined) return null;
+  const lines = spectra.slice(0, COLORS).map(({ group, count, percentiles, values }) => ({
+    name: group === ALL_GROUPS ? 'all groups' : group,
+    // Of n samples the greatest stands at 1 - 1/n: they say nothing of rarer ones.
+    x: percentiles.map((percentile) => Math.log10(Math.min(count, 100 / (100 - percentile)))),
+    y: values,
+  }));
+  const max = Math.max(1, Math.ceil(Math.log10(whole.count)));
+  const ticks = Array.from({ length: max + 1 }, (_, nines) => nines).filter((nines) => nines % Math.ceil(max / 4) === 0);
+  const format = (nines: number): string => (nines === 0 ? 'min' : `p${(100 - 100 / 10 ** nines).toFixed(Math.max(0, nines - 2))}`);
+  const y = { ...unitAxis(unit), label: spectra.length > COLORS ? `the ${COLORS} of ${spectra.length} with most samples` : '' };
+  return chart({ title: 'Percentile spectrum', x: { min: 0, max, ticks, format }, y, lines });
+}
+
+function inDetail(view: RunView, one: MetricSummary): Content {
+  const { overall = [], metrics } = view.timeline;
+  const whole = [...overall, ...metrics].find(({ metric }) => metric === one.metric);
+  const lines = (['p50', 'p95', 'p99'] as const).map((name) => view.line(name, whole?.[name] ?? []));
+  return [
+    note(one.help),
+    grid([
+      timeChart(view, 'Percentiles', one.unit, lines),
+      heatMap(view, one.metric),
+      timeChart(view, 'Slowest sample', one.unit, [{ ...view.line('max', whole?.max ?? []), color: 3 }]),
+      spectrumChart(view, one),
+    ]),
+  ];
+}
+
+const requestRow = ({ name, type, group, count, ratePerS, failed, judged, p50, p95, p99, max }: RequestSummary): Content[] => [
+  html`${name} <small>${group ?? type}</small>`,
+  formatCount(count),
+  formatRate(ratePerS),
+  failed > 0 ? html`<span class="bad">${formatCount(failed)}</span>` : judged === 0 ? '–' : 0,
+  ...[p50, p95, p99, max].map((ms) => (ms === null ? '–' : formatMs(ms))),
+];
+
+export function latencySection(view: RunView): Content {
+  const main = mainLatencies(view);
+  const times = view.metrics.filter((one) => one.kind === 'trend' && one.unit === 'ms' && !isMedia(one));
+  const byGroup = gallery([...new Set([...main, ...times])], (one) => groupsChart(view, one), times.length);
+  const heads = ['request', '>count', '>a second', '>failed', '>p50', '>p95', '>p99', '>max'];
+  const requests = view.summary.requests?.rows ?? [];
+  const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricTables(metrics)));
+  return [
+    metricTables(main),
+    main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(one.metric, inDetail(view, one))),
+    leftOut(main.length - DETAILED_MAX, 'Heat maps'),
+    titled('By request', longTable(heads, requests.filter(({ group }) => group === null).map(requestRow))),
+    fold('Requests by group', table(heads, requests.filter(({ group }) => group !== null).map(requestRow))),
+    fold('Every latency over time, by group', byGroup),
+    fold('Every metric of the run', all),
+  ];
+}

@@ -1,0 +1,103 @@
+// The machines on both sides: whether the generator was fit to measure, what scouts and metric sources saw of the
+// target's hosts on the same time axis, and what it cost.
+
+import type { OutsideSeries } from '../analysis/types.ts';
+import { HOST_METRICS } from '../host-metrics.ts';
+import { HOST_TITLES, hostRows, listOf } from '../impact/words.ts';
+import type { NodeSummary } from '../summary-types.ts';
+import { formatCount, formatMs, formatPercent, formatUsd, plural } from '../units.ts';
+import type { Line } from './chart.ts';
+import type { Content, Html } from './html.ts';
+import { badge, grid, leftOut, longTable, note, tiles, titled } from './parts.ts';
+import { missingList } from './run-outcome.ts';
+import { during, gallery, type RunView, timeChart } from './run-view.ts';
+
+/** Over all sources, shared evenly: each has up to 80 kB. */
+const SOURCE_CHARTS_MAX = 48;
+const NODE_HEADS = ['node', 'role', 'state', '>tainted windows', '>cores used', '>memory', '>loop delay', '>lateness p99', '>socket drops'];
+
+const byName = (series: readonly OutsideSeries[]): [string, OutsideSeries[]][] => [...Map.groupBy(series, ({ name }) => name)];
+
+function seriesChart(view: RunView, title: string, series: readonly OutsideSeries[]): Html | null {
+  const lines = series.map(({ tags, atMs, values }): Line => {
+    const y = atMs.map((at, index) => (at < 0 || at > view.endMs ? null : (values[index] ?? null)));
+    return { name: Object.values(tags).join(' '), x: atMs, y };
+  });
+  return timeChart(view, title, series[0]?.unit ?? 'count', lines);
+}
+
+const nodeRow = (node: NodeSummary): Content[] => [
+  node.name,
+  `${node.isScout ? 'scout' : node.role}${node.isCoordinator ? ', coordinator' : ''}`,
+  node.state === 'lost' ? badge('bad', 'lost') : node.state,
+  `${formatCount(node.windowsTainted)} of ${formatCount(node.windows)}`,
+  `${node.cpuCoresMax.toFixed(2)} of ${node.cores}`,
+  `${formatCount(node.memoryMbMax)} MB`,
+  formatMs(node.loopDelayMsMax),
+  formatMs(node.latenessMsP99Max),
+  formatCount(node.socketDrops),
+];
+
+const worstFirst = (left: NodeSummary, right: NodeSummary): number =>
+  Number(right.state === 'lost') - Number(left.state === 'lost') || right.windowsTainted - left.windowsTainted;
+
+export function generatorSection(view: RunView): Content {
+  const { nodes, integrity } = view.summary;
+  const stretches = view.tainted.map((one) => [
+    during(one.fromMs, one.toMs),
+    listOf(one.nodes),
+    one.reasons.join(', '),
+    formatCount(one.windows),
+  ]);
+  const charts = view.generator.map(({ name, unit, values }) => timeChart(view, name, unit, [view.line('worst load node', values)]));
+  return [
+    note(
+      `A window is one second of one node. It is tainted when that node was too busy to measure well. Tainted here: ` +
+        `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.`,
+    ),
+    grid(charts),
+    titled('Tainted stretches', longTable(['when', 'nodes', 'why', '>windows'], stretches, 6)),
+    titled('Nodes, each at its highest', longTable(NODE_HEADS, nodes.toSorted(worstFirst).map(nodeRow))),
+  ];
+}
+
+function scoutCharts(view: RunView): Content {
+  const columns = view.timeline.hosts ?? [];
+  const ordered = HOST_METRICS.flatMap(({ name }) => columns.filter(({ metric }) => metric === name));
+  // Series of exporters have nothing in common, so each gets a chart.
+  const byTitle = Map.groupBy(
+    ordered,
+    ({ metric, service, kind }) => `${metric.startsWith('host_exporter') ? service : metric}${kind === 'counter' ? ' a second' : ''}`,
+  );
+  const stirred = [...byTitle].filter(([, all]) => all.some(({ values }) => values.some(Boolean)));
+  return gallery(stirred, ([title, all]) => {
+    const lines = all.map(({ host, service, values }) => view.line(`${host} ${service}`, values));
+    return timeChart(view, title, all[0]?.unit ?? 'count', lines);
+  });
+}
+
+export function hostsSection(view: RunView): Content {
+  const heads = HOST_TITLES.map((title) => (title === 'host' || title === 'counted' ? title : `>${title}`));
+  const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, view.sources.length));
+  return [
+    titled('Seen by scouts', [longTable(heads, (view.summary.hosts ?? []).flatMap(hostRows)), scoutCharts(view)]),
+    view.sources.map(({ source, series, missing }) => {
+      const named = byName(series);
+      const charts = gallery(named.slice(0, chartsMax), ([name, all]) => seriesChart(view, name, all));
+      return titled(`Source: ${source}`, [missingList(missing), charts, leftOut(named.length - chartsMax, 'Charts')]);
+    }),
+  ];
+}
+
+export function costSection({ summary: { spending } }: RunView): Content {
+  if (spending === null) return null;
+  return [
+    tiles([
+      ['This run', formatUsd(spending.usd)],
+      ['An hour, at its last pace', formatUsd(spending.usdPerHour)],
+      ['Limit', spending.limitUsd === null ? 'none' : formatUsd(spending.limitUsd)],
+      ['Machines with a price', formatCount(spending.machines)],
+    ]),
+    note("Machines and their traffic by their price tables. The vendor's bill may differ."),
+  ];
+}

@@ -1,0 +1,126 @@
+// The top of a run's page, for whoever reads no further: the verdict and why, what is missing, the load that was asked
+// for against the load delivered, thresholds, the biggest changes and what faults did. Nothing is judged here: verdict
+// and words are the summary's.
+
+import type { Change, Missing } from '../analysis/types.ts';
+import { IMPACT_TITLES, impactCells, playDetails, playName, playText, searchText, stuckOf } from '../impact/words.ts';
+import type { GroupSummary } from '../summary-types.ts';
+import { formatCount, formatDuration, formatMeasured, formatPercent, formatValue } from '../units.ts';
+import type { Line } from './chart.ts';
+import { type Content, html } from './html.ts';
+import { badge, banner, code, facts, fold, grid, list, longTable, note, table, tiles, titled } from './parts.ts';
+import { mainLatencies } from './run-latency.ts';
+import { clock, during, gallery, type RunView, sumOf, timeChart } from './run-view.ts';
+
+const LOOKS = {
+  pass: { tone: 'good', word: 'Passed' },
+  fail: { tone: 'bad', word: 'Failed' },
+  tainted: { tone: 'warn', word: 'Tainted: not a measurement of the target' },
+  'no-samples': { tone: 'warn', word: 'No samples' },
+} as const;
+const MISSING_OPEN = 5;
+
+const outOf = (part: number, whole: number, format = formatCount): Content => html`${format(part)} <small>of ${format(whole)}</small>`;
+
+export function missingList(missing: readonly Missing[]): Content {
+  const items = missing.map(({ text, fromMs, toMs }) => [
+    text,
+    fromMs !== null && html` <small>(${toMs === null ? `from ${clock(fromMs)}` : during(fromMs, toMs)})</small>`,
+  ]);
+  return [list(items.slice(0, MISSING_OPEN)), fold(`${formatCount(items.length - MISSING_OPEN)} more`, list(items.slice(MISSING_OPEN)))];
+}
+
+export function verdictSection({ summary, missing, sources }: RunView): Content {
+  const { verdict, run, load, thresholds, errors, integrity } = summary;
+  const { tone, word } = LOOKS[verdict.verdict];
+  const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
+  const held = thresholds.filter(({ state }) => state === 'pass');
+  const ofSources = sources.flatMap((reading) => reading.missing.map((one) => ({ ...one, text: `${reading.source}: ${one.text}` })));
+  return [
+    banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode} (${verdict.exit}). End of the run: ${run.endMessage}`)]),
+    stuckOf(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
+    run.startedWallMs !== null &&
+      tiles([
+        ['Duration', outOf(run.durationMs, run.plannedDurationMs, formatDuration)],
+        ['Endpoints at peak', outOf(load.total.activePeak, load.total.activePeakPlanned)],
+        ['Thresholds held', thresholds.length === 0 ? 'none set' : outOf(held.length, thresholds.length)],
+        ['Errors of the target', formatCount(errors.targetTotal)],
+        ['Errors of the generator', formatCount(errors.generatorTotal)],
+        ['Tainted windows', formatPercent(integrity.taintedShare)],
+      ]),
+    titled('What this report lacks', missingList([...missing, ...ofSources])),
+  ];
+}
+
+function loadLines(view: RunView, groups: RunView['timeline']['groups']): Line[] {
+  const isPlanKnown = groups.every(({ planned }) => planned !== undefined);
+  const asked = view.line(isPlanKnown ? 'asked' : 'claimed by nodes', sumOf(groups.map(({ planned, owned }) => planned ?? owned)));
+  return [view.line('delivered', sumOf(groups.map(({ active }) => active))), { ...asked, style: 'dashed', color: 5 }];
+}
+
+export function loadSection(view: RunView): Content {
+  const { groups, total } = view.summary.load;
+  const row = (one: GroupSummary): Content[] => [
+    one === total ? html`<b>all</b>` : one.group,
+    one.type,
+    ...[one.activePeakPlanned, one.activePeak, one.livesDue, one.started, one.finished, one.failed].map(formatCount),
+  ];
+  const rates = mainLatencies(view).map(({ metric }) =>
+    view.line(metric, sumOf(view.timeline.metrics.filter((column) => column.metric === metric).map(({ perS }) => perS))),
+  );
+  const byGroup = groups.length > 1 ? view.timeline.groups : [];
+  const groupCharts = gallery(byGroup, (one) => timeChart(view, one.group, 'count', loadLines(view, [one])), byGroup.length);
+  return [
+    grid([
+      timeChart(view, 'Active endpoints', 'count', loadLines(view, view.timeline.groups)),
+      timeChart(view, 'Throughput: answers a second', 'count', rates),
+    ]),
+    table(
+      ['group', 'type', '>peak asked', '>peak delivered', '>starts due', '>started', '>finished', '>failed'],
+      (groups.length > 1 ? [...groups, total] : groups).map(row),
+    ),
+    fold('Active endpoints by group', groupCharts),
+  ];
+}
+
+export function thresholdsSection({ summary: { thresholds } }: RunView): Content {
+  const failedFirst = thresholds.toSorted((left, right) => Number(left.state === 'pass') - Number(right.state === 'pass'));
+  const rows = failedFirst.map(({ state, selector, expression, observed, limit, unit, why }) => [
+    badge(LOOKS[state].tone, LOOKS[state].word),
+    code(`${selector} ${expression}`),
+    observed === null ? (why ?? '–') : formatMeasured(observed, limit, unit),
+  ]);
+  return table(['result', 'threshold', '>measured'], rows);
+}
+
+function changeCard({ atMs, aspect, what, unit, before, after, isWorse, nearest }: Change): Content {
+  // Throughput follows the load, so that more or less of it is not good or bad by itself.
+  const sign = badge(aspect === 'throughput' ? 'calm' : isWorse ? 'bad' : 'good', `${aspect} ${after > before ? 'up' : 'down'}`);
+  return html`<div>${sign} <small>at ${clock(atMs)}</small><p>${what}</p>
+<strong>${formatValue(before, unit)} → ${formatValue(after, unit)}</strong>
+${note(nearest === null ? 'No event near it.' : `Nearest event, at ${clock(nearest.atMs)}: ${nearest.text}`)}</div>`;
+}
+
+export function changesSection({ changes, summary }: RunView): Content {
+  if (changes.length > 0) return html`<div class="cards">${changes.map(changeCard)}</div>`;
+  return summary.run.durationMs > 0 && note('No step was found in latency, errors, throughput or quality.');
+}
+
+export function faultsSection({ summary: { faults } }: RunView): Content {
+  if (faults === undefined) return null;
+  const heads = IMPACT_TITLES.map((title, column) => (column === 0 ? title : `>${title}`));
+  const rows = faults.plays.map((play) =>
+    impactCells(play).map((cell) => (play.impact?.outcome === 'not-recovered' ? html`<b class="bad">${cell}</b>` : cell)),
+  );
+  const details = faults.plays.map((play) => {
+    const told = facts(playDetails(play).map(([label, texts]) => [label, texts.map((text) => html`<div>${text}</div>`)]));
+    const name = `${playName(play)}: ${playText(play)}`;
+    return fold(name, told) || note(name);
+  });
+  return [
+    longTable(heads, rows, 30),
+    list(faults.searches.map(searchText)),
+    details,
+    note(`Recovery counts from the healing. ${faults.method}`),
+  ];
+}

@@ -1,0 +1,94 @@
+// What the sections of a run's page share: one time axis with the same bands and marks behind every chart, so that the
+// eye can go straight down from a fault to what it did. The timeline has no point for a second of which no window came;
+// here such a jump becomes a gap. Lines a chart and charts a kind are bounded, and with them the size of the page.
+
+import type { Analysis } from '../analysis/types.ts';
+import { bandsOf } from '../notes.ts';
+import type { MetricUnit } from '../stats-types.ts';
+import type { MetricSummary } from '../summary-types.ts';
+import { formatClock } from '../units.ts';
+import { type Axis, timeAxis, unitAxis } from './axis.ts';
+import { COLORS, type Column, chart, type Line } from './chart.ts';
+import type { Backdrop, Band } from './figure.ts';
+import type { Content, Html } from './html.ts';
+import { fold, grid, leftOut } from './parts.ts';
+
+export interface RunView extends Analysis {
+  readonly endMs: number;
+  readonly time: Backdrop & { readonly x: Axis };
+  /** Each metric as a whole, without its lines by tag. */
+  readonly metrics: readonly MetricSummary[];
+  /** A column of the timeline as a line. */
+  readonly line: (name: string, column: Column) => Line;
+}
+
+/** A chart has up to 80 kB, and a page has six kinds of them. */
+const CHARTS_MAX = 24;
+
+export const clock = (atMs: number): string => `${atMs <= -500 ? '−' : ''}${formatClock(Math.abs(atMs) + 500)}`;
+export const during = (fromMs: number, toMs: number): string => `${clock(fromMs)} to ${clock(toMs)}`;
+
+function backdropOf({ summary, tainted, missing, markers }: Analysis, endMs: number): Backdrop {
+  const faults = bandsOf(summary.events, new Set(['fault']));
+  const band = (tone: Band['tone'], text: string, from: number, to: number | null): Band => ({ tone, text, from, to: to ?? endMs });
+  const bands = [
+    ...faults.map(({ fromMs, toMs }) => band('bad', 'fault', fromMs, toMs)),
+    ...tainted.map(({ fromMs, toMs }) => band('warn', 'tainted', fromMs, toMs)),
+    ...missing.flatMap(({ fromMs, toMs }) => (fromMs === null ? [] : band('calm', 'data missing', fromMs, toMs))),
+  ];
+  const marks = [
+    ...bandsOf(summary.events, new Set(['loss'])).map(({ fromMs }) => ({ at: fromMs, text: 'node lost' })),
+    ...bandsOf(summary.events, new Set(['scale'])).map(({ fromMs }) => ({ at: fromMs, text: 'load steered' })),
+    ...markers.map(({ atMs, kind }) => ({ at: atMs, text: kind })),
+  ];
+  return { bands: bands.filter(({ from, to }) => to >= 0 && from < endMs), marks: marks.filter(({ at }) => at > 0 && at < endMs) };
+}
+
+export function viewOf(analysis: Analysis): RunView {
+  const { atMs, stepMs } = analysis.timeline;
+  const endMs = Math.max(analysis.summary.run.durationMs, atMs.at(-1) ?? 0);
+  const points = atMs.flatMap((startMs, index) => {
+    if (startMs + stepMs <= 0) return [];
+    const point = { x: startMs + stepMs / 2, index };
+    const isAfterGap = startMs - (atMs[index - 1] ?? startMs) > stepMs * 1.5;
+    return isAfterGap ? [{ x: startMs, index: null }, point] : [point];
+  });
+  const x = points.map((point) => point.x);
+  return {
+    ...analysis,
+    endMs,
+    time: { x: timeAxis(endMs), ...backdropOf(analysis, endMs) },
+    metrics: analysis.summary.categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0),
+    line: (name, column) => ({ name, x, y: points.map(({ index }) => (index === null ? null : (column[index] ?? null))) }),
+  };
+}
+
+/** Point by point; what was silent counts as nothing. */
+export const sumOf = (columns: readonly Column[]): number[] =>
+  (columns[0] ?? []).map((_, index) => columns.reduce((sum, column) => sum + (column[index] ?? 0), 0));
+
+function swingOf({ y }: Line): number {
+  const known = y.filter((value) => value !== null);
+  return known.reduce((left, right) => Math.max(left, right)) - known.reduce((left, right) => Math.min(left, right));
+}
+
+/** Of more lines than can be told apart, those that moved most: a host that fell silent matters like one that ran hot. */
+export function timeChart(view: RunView, title: string, unit: MetricUnit, all: readonly Line[]): Html | null {
+  const known = all.filter(({ y }) => y.some((value) => value !== null));
+  if (known.length === 0) return null;
+  const y = unit === 'mos' ? { ...unitAxis(unit), min: 1, max: 5 } : unitAxis(unit);
+  if (known.length <= COLORS) return chart({ ...view.time, title, y, lines: known });
+  const ranked = known.map((line) => ({ line, swing: swingOf(line) })).sort((left, right) => right.swing - left.swing);
+  const lines = ranked.slice(0, COLORS).map(({ line }) => line);
+  return chart({ ...view.time, title, y: { ...y, label: `the ${COLORS} of ${known.length} that moved most` }, lines });
+}
+
+/** The first charts, and further ones folded below them. */
+export function gallery<T>(items: readonly T[], draw: (item: T) => Html | null, openCount = 4): Content {
+  const charts = items.slice(0, CHARTS_MAX).flatMap((item) => draw(item) ?? []);
+  return [
+    grid(charts.slice(0, openCount)),
+    fold(`More charts (${charts.length - openCount})`, grid(charts.slice(openCount))),
+    leftOut(items.length - CHARTS_MAX, 'Charts'),
+  ];
+}
