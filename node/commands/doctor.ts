@@ -1,8 +1,8 @@
 // `quilt-swarm doctor`: what this machine has, what it lacks, and what that costs. `--install` installs the Debian
 // packages of missing parts where it may (root, apt-get present) and says what to type where it may not; `--json`
 // prints the findings for programs. `--cloud` looks at a vendor instead (doctor-clouds.ts), `--scout` at a host under
-// test (doctor-scout.ts), and `--artifacts` tries an artifact store as well. Exit code 0 when at most optional parts are
-// missing, 1 when a required part is broken, 104 when the store does not work.
+// test (doctor-scout.ts), `--source` at metric sources (sources.ts), and `--artifacts` tries an artifact store as well.
+// Exit code 0 when at most optional parts are missing, 1 when a required part is broken, 104 when the store does not work.
 
 import { spawnSync } from 'node:child_process';
 import { Command, Option } from 'commander';
@@ -12,6 +12,7 @@ import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from
 import { examineClouds, isBroken, leastRights, showClouds } from './parts/doctor-clouds.ts';
 import { examine, type Finding, findExecutable } from './parts/doctor-parts.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
+import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
 
 const installMinutesMax = 5;
 
@@ -73,7 +74,7 @@ function show(findings: readonly Finding[]): void {
   else tell('ready; nothing is missing');
 }
 
-interface Options extends Omit<ArtifactFlags, 'artifactsEvery'> {
+interface Options extends Omit<ArtifactFlags, 'artifactsEvery'>, SourceFlags {
   readonly install?: boolean;
   readonly forTests?: boolean;
   readonly json?: boolean;
@@ -99,6 +100,10 @@ async function doctor(options: Options): Promise<void> {
   if (options.scout !== undefined) {
     const { doctorScout } = await import('./parts/doctor-scout.ts');
     return doctorScout(options.scout === true ? undefined : options.scout, options.json === true);
+  }
+  if (options.source !== undefined || options.sources !== undefined) {
+    const { doctorSources } = await import('./parts/sources.ts');
+    return doctorSources(options, options.json === true);
   }
   const forTests = options.forTests === true;
   let findings = await examine(forTests);
@@ -135,6 +140,7 @@ export function command(): Command {
     .option('--json', 'print the findings as JSON')
     .action(doctor);
   for (const option of [artifactsOption(), ...s3Options()]) verb.addOption(option);
+  for (const option of sourceOptions()) verb.addOption(option.conflicts(['cloud', 'scout', 'install']));
   return verb;
 }
 

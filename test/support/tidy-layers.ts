@@ -24,6 +24,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/artifacts\/(address|ledger|manifest|pace|resume|rotation)\.ts$/, level: 0, name: 'artifact decisions' },
   { pattern: /^node\/artifacts\//, level: 1, name: 'artifacts' },
   { pattern: /^node\/outputs\/(output|address|sender|rows|row-file|summary-file|scrape)\.ts$/, level: 1, name: 'output contract' },
+  { pattern: /^node\/metrics\/kit\//, level: 1, name: 'what metric sources share' },
   { pattern: /^node\/sip\//, level: 1, name: 'SIP stack' },
   { pattern: /^node\/http\//, level: 1, name: 'HTTP client' },
   { pattern: /^node\/websocket\//, level: 1, name: 'WebSocket client' },

@@ -1,0 +1,15 @@
+// The flags that name metric sources, for `report` and `doctor`. Apart from sources.ts, which a plain `doctor` never loads.
+
+import { Option } from 'commander';
+
+export interface SourceFlags {
+  readonly source?: readonly string[];
+  readonly sources?: string;
+}
+
+export const sourceOptions = (): Option[] => [
+  new Option('--source <name=from>', 'a metric source: prometheus=URL, atop=LOG, sensu=URL, newrelic=ACCOUNT; repeatable').argParser(
+    (text, all: string[] = []) => [...all, text],
+  ),
+  new Option('--sources <file>', 'metric sources from a YAML file, with queries of your own'),
+];

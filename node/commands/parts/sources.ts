@@ -1,0 +1,106 @@
+// Metric sources (node/metrics) put together with this machine's clock, environment and files: for a report, those
+// that read the run's windows, those that the flags name, and what the run folder kept; and `doctor --source`.
+
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
+import { out, tell } from '../../adapters/terminal.ts';
+import { readFileOrPipe } from '../../adapters/whole-file.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../metrics/kit/choose.ts';
+import { type Pulled, questionOf, withKept } from '../../metrics/kit/kept.ts';
+import { type ChosenSource, checkSource, clockWords, type PullComponents, pullSource, titleOf } from '../../metrics/kit/pull.ts';
+import { beginReading, gapOf } from '../../metrics/kit/reading.ts';
+import type { SourceReading } from '../../report/analysis/types.ts';
+import type { Window } from '../../report/stats-types.ts';
+import type { RunSummary, Summary } from '../../report/summary-types.ts';
+import { loadMetricSources } from '../../runtime/metric-registry.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { finish, finishWithProblems } from './finish.ts';
+import { UNJUDGED } from './rebuild-report.ts';
+import type { SourceFlags } from './source-flags.ts';
+
+const FILE_BYTES_MAX = 2 ** 20;
+
+const components: PullComponents = {
+  // A key that was read from a file often ends in a line feed.
+  variable: (name) => environmentVariable(name)?.trim() || undefined,
+  wallNowMs,
+  after: createRuntimeClock(monotonicNowMs, wallNowMs).after,
+};
+
+export interface SourcedRun {
+  /** Null where nothing can be kept. */
+  readonly folder: string | null;
+  readonly summary: Pick<Summary, 'run' | 'nodes'>;
+  readonly t0SwarmMs: number;
+}
+
+export interface Sources {
+  /** Wants each window of the run once, before `pull`. */
+  readonly onWindow: (node: string, window: Window) => void;
+  /** Never rejects. */
+  pull(run: SourcedRun): Promise<SourceReading[]>;
+}
+
+async function readEntries(path: string): Promise<Result<SourceEntry[]>> {
+  const bytes = await readFileOrPipe(path, FILE_BYTES_MAX);
+  if (bytes.ok) return entriesOfFile(new TextDecoder().decode(bytes.value), path);
+  return fail(...bytes.problems.map((problem) => ({ ...problem, hint: '--sources takes a YAML file, --source takes NAME=FROM' })));
+}
+
+async function choose({ source = [], sources }: SourceFlags): Promise<Result<ChosenSource[]>> {
+  const listed = sources === undefined ? ok([]) : await readEntries(sources);
+  if (!listed.ok) return listed;
+  const known = (await loadMetricSources()).filter((each) => each.kind === 'pulled');
+  return chooseSources([...listed.value, ...source.map(entryOfFlag)], known, components.variable);
+}
+
+async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, chosen: ChosenSource): Promise<SourceReading> {
+  if (startedWallMs === null || durationMs <= 0)
+    return { source: titleOf(chosen), series: [], markers: [], missing: [gapOf('not asked: the run has no known start')] };
+  const reading = await pullSource(chosen, { fromMs: startedWallMs, toMs: startedWallMs + durationMs }, components);
+  if (endMessage !== UNJUDGED) return reading;
+  const doubt = gapOf('its times count from when the run was ordered: add the time until the load began to clockAhead');
+  return { ...reading, missing: [...reading.missing, doubt] };
+}
+
+export async function openSources(flags: SourceFlags): Promise<Result<Sources>> {
+  const chosen = await choose(flags);
+  if (!chosen.ok) return chosen;
+  const watchers = (await loadMetricSources()).flatMap((each) => (each.kind === 'windows' ? { name: each.name, ...each.watch() } : []));
+  return ok({
+    onWindow(node, window) {
+      for (const watcher of watchers) watcher.onWindow(node, window);
+    },
+    async pull({ folder, summary, t0SwarmMs }) {
+      const own = watchers.map((watcher) => {
+        const findings = beginReading(watcher.name, { fromMs: t0SwarmMs, toMs: t0SwarmMs + summary.run.durationMs });
+        watcher.tell(findings, summary);
+        const reading = findings.end();
+        // A node without load is silent here and no gap; windows that are lost the report names by itself.
+        return { ...reading, missing: reading.missing.filter(({ fromMs }) => fromMs === null) };
+      });
+      const fresh: Pulled[] = await Promise.all(
+        chosen.value.map(async (each) => ({ question: questionOf(each), reading: await pullFor(summary.run, each) })),
+      );
+      const pulled = folder === null ? fresh.map(({ reading }) => reading) : withKept(folder, summary.run.runId, fresh);
+      return [...pulled, ...own.filter(({ series }) => series.length > 0)];
+    },
+  });
+}
+
+async function examine(chosen: ChosenSource): Promise<{ source: string; isOk: boolean; detail: string }> {
+  const source = titleOf(chosen);
+  const checked = await checkSource(chosen, components);
+  if (!checked.ok) return { source, isOk: false, detail: checked.problems.map(({ message }) => message).join('; ') };
+  return { source, isOk: true, detail: checked.value === 0 ? 'can be read' : `can be read; ${clockWords(checked.value)}` };
+}
+
+export async function doctorSources(flags: SourceFlags, asJson: boolean): Promise<void> {
+  const chosen = await choose(flags);
+  if (!chosen.ok) return finishWithProblems(chosen.problems);
+  const findings = await Promise.all(chosen.value.map(examine));
+  if (asJson) out(JSON.stringify(findings, null, 2));
+  else for (const { source, isOk, detail } of findings) tell(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${source}: ${detail}`);
+  finish(findings.every(({ isOk }) => isOk) ? 'pass' : 'internalFault');
+}

@@ -1,0 +1,29 @@
+// What scouts measured on the hosts under test, from their windows, folded as the summary's table of hosts is
+// (report/host-tracks.ts). Counters are by the second. A figure that was zero all the time makes no line.
+
+import { addToHostTracks, createHostTracks, HEARD, meanOfTrack, sortedTracks } from '../report/host-tracks.ts';
+import type { WindowSource } from './metric.ts';
+
+export const metricSource: WindowSource = {
+  kind: 'windows',
+  name: 'scouts',
+  watch() {
+    const all = createHostTracks();
+    return {
+      onWindow(_node, window) {
+        if (window.load.length === 0) addToHostTracks(all, window);
+      },
+      tell(findings) {
+        const times = [...all.points.keys()].map((key) => key * all.stepMs);
+        for (const track of sortedTracks(all)) {
+          const { host, service, metric, kind, unit } = track;
+          const values = times.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs));
+          if (metric === HEARD || !values.some(Boolean)) continue;
+          const name = kind === 'counter' ? `${metric}_per_second` : metric;
+          const add = findings.line({ name, unit, tags: service === '' ? { host } : { host, service } });
+          for (const [index, value] of values.entries()) if (value !== null) add(times[index]!, value);
+        }
+      },
+    };
+  },
+};

@@ -1,0 +1,104 @@
+// Sensu Go, by `core/v2/events`. Sensu holds one event for each entity and check: the statuses of its last 21
+// executions, and at most the metric points of the last one. Statuses become lines, and their changes markers.
+
+import { z } from 'zod';
+import { addressComplaints, below, timeOf } from './kit/ask.ts';
+import type { Answer, PullContext, PulledSource, SourceContext } from './metric.ts';
+
+const PAGE_EVENTS = 200;
+const PAGES_MAX = 50;
+const HISTORY_LENGTH = 21;
+const STATUS_WORDS = ['ok', 'warning', 'critical'];
+
+const NAME = z.object({ name: z.string() });
+const POINT = z.object({
+  name: z.string(),
+  value: z.number(),
+  timestamp: z.number(),
+  tags: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
+});
+const EVENT = z.object({
+  entity: z.object({ metadata: NAME }),
+  check: z.object({ metadata: NAME, history: z.array(z.object({ status: z.number(), executed: z.number() })).nullish() }).nullish(),
+  metrics: z.object({ points: z.array(POINT).nullish() }).nullish(),
+});
+const EVENTS = z.array(EVENT);
+type SensuEvent = z.infer<typeof EVENT>;
+
+function askPage({ settings: { from, where }, variable, ask }: SourceContext, limit: number, token = ''): Promise<Answer> {
+  const namespace = new URL(from).hash.slice(1) || variable('SENSU_NAMESPACE') || 'default';
+  const search = [`limit=${limit}`];
+  if (token !== '') search.push(`continue=${encodeURIComponent(token)}`);
+  if (where !== undefined) search.push(`fieldSelector=${encodeURIComponent(where)}`);
+  const url = below(from, `/api/core/v2/namespaces/${encodeURIComponent(namespace)}/events?${search.join('&')}`);
+  return ask({ url, headers: { authorization: `Key ${variable('SENSU_API_KEY')}` } });
+}
+
+/** Points are stamped in whatever their check printed, from seconds to nanoseconds. */
+function stampMs(stamp: number): number {
+  if (stamp < 1e11) return stamp * 1000;
+  if (stamp < 1e14) return stamp;
+  return stamp / (stamp < 1e17 ? 1e3 : 1e6);
+}
+
+function readHistory({ entity, check }: SensuEvent, { findings, span }: PullContext): void {
+  if (!check?.history) return;
+  const tags = { host: entity.metadata.name, check: check.metadata.name };
+  const history = check.history.toSorted((left, right) => left.executed - right.executed);
+  const add = findings.line({ name: 'check_status', unit: 'count', tags });
+  for (const [index, { status, executed }] of history.entries()) {
+    add(executed * 1000, status);
+    if (status === (history[index - 1]?.status ?? status)) continue;
+    findings.mark(executed * 1000, 'alert', `${tags.check} on ${tags.host} is ${STATUS_WORDS[status] ?? `unknown (${status})`}`);
+  }
+  const oldestMs = (history[0]?.executed ?? 0) * 1000;
+  if (history.length >= HISTORY_LENGTH && oldestMs > span.fromMs)
+    findings.lack(`${tags.check} on ${tags.host}: only the last ${HISTORY_LENGTH} results are remembered`, {
+      fromMs: span.fromMs,
+      toMs: oldestMs,
+    });
+}
+
+/** Tells whether there were points from after the run. */
+function readPoints({ entity, metrics }: SensuEvent, { findings, span }: PullContext): boolean {
+  const points = metrics?.points ?? [];
+  for (const { name, value, timestamp, tags } of points) {
+    const own = Object.fromEntries((tags ?? []).map((tag) => [tag.name, tag.value]));
+    findings.line({ name, unit: 'count', tags: { host: entity.metadata.name, ...own } })(stampMs(timestamp), value);
+  }
+  return points.some(({ timestamp }) => stampMs(timestamp) > span.toMs);
+}
+
+export const metricSource: PulledSource = {
+  kind: 'pulled',
+  name: 'sensu',
+  example: 'https://sensu.example:8080#NAMESPACE',
+  fromVariable: 'SENSU_API_URL',
+  secrets: ['SENSU_API_KEY'],
+  takes: ['where'],
+  complaints: ({ settings, variable }) => [
+    ...addressComplaints(settings.from),
+    ...(variable('SENSU_API_KEY') ? [] : ['SENSU_API_KEY is not set']),
+  ],
+  async check(context) {
+    const answer = await askPage(context, 1);
+    EVENTS.parse(answer.json);
+    return timeOf(answer);
+  },
+  async pull(context) {
+    let token = '';
+    let pages = 0;
+    let hasLaterPoints = false;
+    do {
+      const { json, headers } = await askPage(context, PAGE_EVENTS, token);
+      for (const event of EVENTS.parse(json)) {
+        readHistory(event, context);
+        if (readPoints(event, context)) hasLaterPoints = true;
+      }
+      token = headers.get('sensu-continue') ?? '';
+    } while (token !== '' && ++pages < PAGES_MAX);
+    if (hasLaterPoints)
+      context.findings.lack('later metric points have replaced those of the run: ask the database that Sensu hands them to');
+    if (token !== '') throw new Error(`it has more than ${PAGES_MAX * PAGE_EVENTS} events: narrow them with "where"`);
+  },
+};
