@@ -93,10 +93,10 @@ export function thresholdsSection({ summary: { thresholds } }: RunView): Content
   return table(['result', 'threshold', '>measured'], rows);
 }
 
-function changeCard({ atMs, aspect, what, unit, before, after, isWorse, nearest }: Change): Content {
+function changeCard({ atMs, untilMs, aspect, what, unit, before, after, isWorse, nearest }: Change): Content {
   // Throughput follows the load, so that more or less of it is not good or bad by itself.
   const sign = badge(aspect === 'throughput' ? 'calm' : isWorse ? 'bad' : 'good', `${aspect} ${after > before ? 'up' : 'down'}`);
-  return html`<div>${sign} <small>at ${clock(atMs)}</small><p>${what}</p>
+  return html`<div>${sign} <small>at ${clock(atMs)}${untilMs !== undefined && `, back at ${clock(untilMs)}`}</small><p>${what}</p>
 <strong>${formatValue(before, unit)} → ${formatValue(after, unit)}</strong>
 ${note(nearest === null ? 'No event near it.' : `Nearest event, at ${clock(nearest.atMs)}: ${nearest.text}`)}</div>`;
 }

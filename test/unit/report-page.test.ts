@@ -1,0 +1,75 @@
+// The page of a run: its order, that text stays text, and that charts neither lose an extreme nor bridge a gap.
+
+import { describe, expect, it } from 'vitest';
+import { scaleOf, timeAxis, unitAxis } from '../../node/report/page/axis.ts';
+import { chart } from '../../node/report/page/chart.ts';
+import { render } from '../../node/report/page/html.ts';
+import { table } from '../../node/report/page/parts.ts';
+import { reportPage } from '../../node/report/page/report-page.ts';
+import { viewOf } from '../../node/report/page/run-view.ts';
+import { COLUMNS, thinned } from '../../node/report/page/thin.ts';
+import { analysisOf } from '../support/page-analysis.ts';
+
+describe('the page of a run', () => {
+  it('answers in the order in which a person asks', () => {
+    expect(
+      reportPage(analysisOf())
+        .match(/(?<=<h2>)[^<]+/g)
+        ?.join(', '),
+    ).toBe(
+      'Verdict, Asked and delivered, Thresholds, Biggest changes, Impact of faults, Latency, Failures, Media quality, Meetings, ' +
+        'Generator health, Hosts, Cost, Timeline, How to reproduce',
+    );
+  });
+
+  it('leaves out a section of which the run has nothing', () => {
+    expect(reportPage(analysisOf({ metrics: 1 }))).not.toContain('Media quality');
+  });
+
+  it('keeps text as text, and refers to nothing outside', () => {
+    const page = reportPage(analysisOf({ text: `"'><em>&` }));
+    expect(page).toContain('<h1>&quot;&#39;&gt;&lt;em&gt;&amp;</h1>');
+    expect(page).toContain(`content="default-src 'none';`);
+    expect(page).not.toMatch(/<em>|"'>|<script|src=|href="[^#]|url\(|@import/);
+  });
+
+  it.each([0, 1, 10])('has only real numbers with %i points', (points) => {
+    expect(reportPage(analysisOf({ points }))).not.toMatch(/NaN|Infinity|undefined|\[object/);
+  });
+
+  it('has a gap where no window came', () => {
+    const analysis = analysisOf();
+    const view = viewOf({ ...analysis, timeline: { ...analysis.timeline, atMs: [-2000, 0, 1000, 5000] } });
+    expect(view.line('', [9, 1, 2, 3]).y).toEqual([null, 1, 2, null, 3]);
+  });
+
+  it('says how many rows a table left out', () => {
+    expect(render(table(['a'], new Array(1003).fill(['b'])))).toContain('not shown here: 3.');
+  });
+});
+
+describe('a chart', () => {
+  it('keeps one high, one low and one missing second of twelve hours', () => {
+    const odd: Record<number, number> = { 12345: 1, 12346: 0 };
+    const pieces = thinned(Array.from({ length: 43_200 }, (_, at) => (at === 30_000 ? null : { x: at / 43_200, y: odd[at] ?? 0.5 })));
+    expect(pieces).toHaveLength(2);
+    expect(pieces.flat().length).toBeLessThanOrEqual(2 * COLUMNS);
+    expect(pieces.flat().flatMap(({ y }) => (y === 0.5 ? [] : y))).toEqual([1, 0]);
+  });
+
+  it('breaks a line at a gap, and shows a lone value as a dot', () => {
+    const lines = [{ name: 'a', x: [0, 1, 2, 4], y: [0, 4, null, 2] }];
+    expect(render(chart({ title: '', x: unitAxis('count'), y: unitAxis('count'), lines }))).toContain(
+      '<path class="line" d="M0 2000 500 0"/><path class="alone" d="M2000 1000h.1"/>',
+    );
+  });
+
+  it.each([
+    [timeAxis(43_200_000), [], '00:00|3:00:00|6:00:00|9:00:00|12:00:00'],
+    [unitAxis('ms'), [0, 1400], '0 ms|500 ms|1 s|1.5 s'],
+    [unitAxis('percent'), [0, 0.003], '0 %|0.1 %|0.2 %|0.3 %'],
+    [unitAxis('count'), [-900, null, 2000], '-1,000|0|1,000|2,000'],
+  ])('has round ticks (%#)', (axis, values, ticks) => {
+    expect(scaleOf(axis, values).ticks.map(({ text }) => text)).toEqual(ticks.split('|'));
+  });
+});
