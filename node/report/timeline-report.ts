@@ -24,12 +24,15 @@ function metricColumns(
   };
   const kind = first(points.find((point) => first(point) !== undefined))?.kind ?? 'counter';
   if (kind === 'trend') {
-    const histograms = points.map((point) => mergedTrend(point, rollups));
-    const at = (percentile: number): (number | null)[] =>
-      histograms.map((one) => (one === null ? null : valueAtPercentile(one, percentile)));
-    const perS = histograms.map((one) => (one === null ? null : one.count / stepS));
-    const max = histograms.map((one) => (one === null ? null : one.maxUnits / UNITS_PER_VALUE));
-    return { ...name, kind, perS, p50: at(50), p95: at(95), p99: at(99), max };
+    // One histogram at a time: an hour of them takes hundreds of megabytes.
+    const rows = points.map((point) => {
+      const one = mergedTrend(point, rollups);
+      if (one === null) return null;
+      const [p50, p95, p99] = [50, 95, 99].map((percentile) => valueAtPercentile(one, percentile));
+      return { perS: one.count / stepS, p50, p95, p99, max: one.maxUnits / UNITS_PER_VALUE };
+    });
+    const column = (figure: 'perS' | 'p50' | 'p95' | 'p99' | 'max'): (number | null)[] => rows.map((row) => row?.[figure] ?? null);
+    return { ...name, kind, perS: column('perS'), p50: column('p50'), p95: column('p95'), p99: column('p99'), max: column('max') };
   }
   if (kind === 'rate') {
     const rates = points.map((point) => mergedRate(point, rollups));
@@ -58,7 +61,7 @@ export interface Stretch {
 }
 
 /** Points of a stretch, in order. */
-function keysOf({ timeline }: Aggregate, t0SwarmMs: number, { fromMs, untilMs }: Stretch): number[] {
+export function keysOf({ timeline }: Aggregate, t0SwarmMs: number, { fromMs, untilMs }: Stretch): number[] {
   const stepMs = timeline.stepS * 1000;
   const from = fromMs ?? Number.NEGATIVE_INFINITY;
   const until = untilMs ?? Number.POSITIVE_INFINITY;

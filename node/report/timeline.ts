@@ -162,6 +162,11 @@ function mergePoints(into: Point, from: Point): void {
   }
 }
 
+/** Changes nothing but the memory that it takes. */
+export function packTimeline({ points }: Timeline): void {
+  for (const point of points.values()) if (!point.isPacked) packPoint(point);
+}
+
 function doubleStep(timeline: Timeline): void {
   const points = new Map<number, Point>();
   for (const [key, point] of timeline.points) {
@@ -169,8 +174,9 @@ function doubleStep(timeline: Timeline): void {
     const target = points.get(wider);
     if (target === undefined) points.set(wider, point);
     else mergePoints(target, point);
+    // At once: all points open together take gigabytes.
+    packPoint(target ?? point);
   }
-  for (const point of points.values()) packPoint(point);
   timeline.points = points;
   timeline.stepS *= 2;
   timeline.newest = Math.floor(timeline.newest / 2);

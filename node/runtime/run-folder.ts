@@ -1,7 +1,7 @@
 // The files of a run: manifest, scenario, plan hash, merged windows, summary, every entry of the log, the nodes' own
 // logs. Enough to rebuild the report from the folder alone (P6). windows.bin is a sequence of records, four bytes of
 // length and dag-cbor [node, number, payload]: written once a second, so that a killed coordinator leaves all but the
-// last; a cut-off record at the end is ignored by the reader.
+// last; window-file.ts reads it.
 
 import {
   closeSync,
@@ -9,7 +9,6 @@ import {
   fsyncSync,
   openSync,
   readdirSync,
-  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -17,12 +16,13 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { decode, encode } from '@ipld/dag-cbor';
+import { encode } from '@ipld/dag-cbor';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import { wireBodyOf } from '../wire/node-role.ts';
 import type { Bundle } from './bundle.ts';
 import { makeFolder } from './make-folder.ts';
+import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './window-file.ts';
 
 export const RUN_FILES = {
   manifest: 'manifest.json',
@@ -65,7 +65,6 @@ export interface RunFolder {
   close(): void;
 }
 
-const LENGTH_BYTES = 4;
 /** Buffered before a write: entries come one by one, and a system call each would be most of their cost. */
 const BUFFER_BYTES_MAX = 64 * 1024;
 /** What waits is lost with a killed process. */
@@ -175,25 +174,9 @@ export function openRunFolder(path: string): RunFolder {
  * All windows of a run folder in the order they arrived; the same (node, number) may come twice after a change of
  * coordinator.
  */
-export function* readWindows(folder: string): Generator<StoredWindow, void, undefined> {
+export function* readWindows(folder: string, onDamage?: (bytes: number) => void): Generator<StoredWindow, void, undefined> {
   const path = join(folder, RUN_FILES.windows);
-  if (existsSync(path)) yield* readWindowFile(path);
-}
-
-export interface StoredWindow {
-  readonly node: NodeId;
-  readonly frame: WindowFrame;
-}
-
-export function* readWindowFile(path: string): Generator<StoredWindow, void, undefined> {
-  const bytes = readFileSync(path);
-  for (let offset = 0; offset + LENGTH_BYTES <= bytes.byteLength; ) {
-    const end = offset + LENGTH_BYTES + bytes.readUInt32BE(offset);
-    if (end > bytes.byteLength) return;
-    const [node, number, payload] = decode<[string, number, Uint8Array]>(bytes.subarray(offset + LENGTH_BYTES, end));
-    yield { node, frame: { number, payload } };
-    offset = end;
-  }
+  if (existsSync(path)) yield* readWindowFile(path, onDamage);
 }
 
 /** `2026-11-23T14-05-09-smoke`: sorts by time, and is a file name everywhere. */

@@ -7,34 +7,28 @@ import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Manifest } from '../../core/messages.ts';
 import type { Play } from '../../goblin/types.ts';
+import type { Plan } from '../../plan/plan-types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
-import { type Aggregate, absorb, claimKey, createAggregate } from '../../report/aggregate.ts';
+import { type Aggregate, claimKey, createAggregate } from '../../report/aggregate.ts';
+import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
+import { CLOCK_SLACK_MS } from '../../report/analysis/missing.ts';
 import { type PlaceRules, placeMetrics } from '../../report/places.ts';
-import type { Window } from '../../report/stats-types.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
-import type { Summary } from '../../report/summary-types.ts';
-import type { PlannedAt } from '../../report/timeline-report.ts';
-import { decodeWindow } from '../../report/window-codec.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
-import { RUN_FILES, readWindows } from '../../runtime/run-folder.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { type Folded, type FoldInit, foldWindows } from './fold-windows.ts';
+import { reproductionOf } from './reproduction.ts';
 
-export interface RebuiltReport {
-  readonly summary: Summary;
-  readonly aggregate: Aggregate;
-  /** False when facts.json is missing. */
-  readonly isWhole: boolean;
+export interface RebuiltReport extends AnalyzedRun {
   readonly unreadableWindows: number;
-  readonly t0SwarmMs: number;
-  /** From the curve that was kept; null where none was. */
-  readonly plannedAt: PlannedAt | null;
 }
 
-export interface RebuildOptions {
-  /** Told each window that counts, once, in the order of the file, without the groups whose claim lost. */
-  readonly onWindow?: (node: string, window: Window) => void;
-}
+export type RebuildOptions = Pick<FoldInit, 'onWindow'>;
+
+/** Beyond the plan's graceful stop, nobody takes this long to leave. */
+const LEAVING_MS_MAX = 60_000;
 
 function readJson<T>(path: string): T | null {
   if (!existsSync(path)) return null;
@@ -51,48 +45,33 @@ function placesOf({ nodes, types }: SummaryFacts): PlaceRules {
   return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric) };
 }
 
-/** When there was load, by the windows (swarm time). */
-interface LoadSpan {
-  fromMs: number;
-  toMs: number;
-}
-
-interface Folded {
-  readonly aggregate: Aggregate;
-  readonly unreadable: number;
-  /** Null when there never was any. */
-  readonly loaded: LoadSpan | null;
-}
-
-function foldWindows(folder: string, known: SavedFacts | null, { onWindow }: RebuildOptions): Folded {
+function aggregateFor(known: SavedFacts | null): Aggregate {
   const lost = new Set(known?.claimsLost ?? []);
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
   const isScout = (node: string): boolean => scouts.has(node);
-  const aggregate = createAggregate({ isWinner, isScout, ...(known === null ? {} : { places: placesOf(known.facts) }) });
-  let unreadable = 0;
-  let loaded: LoadSpan | null = null;
-  for (const { node, frame } of readWindows(folder)) {
-    const window = decodeWindow(frame.payload);
-    if (!window.ok) {
-      unreadable += 1;
-      continue;
-    }
-    if (absorb(aggregate, node, { ...window.value, number: frame.number }) === 'absorbed') onWindow?.(node, window.value);
-    const { startMs, durationMs, load } = window.value;
-    if (load.every(({ active, started }) => active + started === 0)) continue;
-    loaded ??= { fromMs: startMs, toMs: startMs };
-    loaded.fromMs = Math.min(loaded.fromMs, startMs);
-    loaded.toMs = Math.max(loaded.toMs, startMs + durationMs);
-  }
-  return { aggregate, unreadable, loaded };
+  return createAggregate({ isWinner, isScout, ...(known === null ? {} : { places: placesOf(known.facts) }) });
+}
+
+function entryLines(folder: string): string[] {
+  const path = join(folder, RUN_FILES.entries);
+  return existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
+}
+
+/** Who was in the run, and when: by its facts, else by its log. */
+function boundsOf(folder: string, facts: SummaryFacts | undefined, manifest: Manifest | null): Pick<FoldInit, 'members' | 'possible'> {
+  const authors = (): string[] => entryLines(folder).flatMap((line) => /"author":"([^"]+)"/.exec(line)?.[1] ?? []);
+  const members = new Map(facts?.nodes.map(({ node, windowLast }) => [node, windowLast]) ?? authors().map((node) => [node, 0]));
+  const t0Ms = facts?.t0SwarmMs ?? decidedStart(folder);
+  if (t0Ms === null) return { members, possible: { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY } };
+  const endMs = facts?.endSwarmMs ?? t0Ms + (manifest?.wallMsMax ?? Number.POSITIVE_INFINITY);
+  const stopMs = readJson<Plan>(join(folder, RUN_FILES.plan))?.gracefulStopMs ?? 0;
+  return { members, possible: { fromMs: t0Ms - CLOCK_SLACK_MS, toMs: endMs + stopMs + LEAVING_MS_MAX } };
 }
 
 /** When its load began, as its last coordinator had decided; null = it had not, or the folder does not tell. */
 function decidedStart(folder: string): number | null {
-  const path = join(folder, RUN_FILES.entries);
-  const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
-  const decision = lines.findLast((line) => line.includes('"phase":"running"'));
+  const decision = entryLines(folder).findLast((line) => line.includes('"phase":"running"'));
   try {
     return (JSON.parse(decision ?? 'null') as { body: { atSwarmMs: number } } | null)?.body.atSwarmMs ?? null;
   } catch {
@@ -120,8 +99,7 @@ function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[]
 }
 
 /** What can be said of a run that nobody judged. */
-async function partialFacts(folder: string, { aggregate, loaded }: Folded): Promise<SummaryFacts> {
-  const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
+async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: Folded): Promise<SummaryFacts> {
   const plays = readJson<Play[]>(join(folder, RUN_FILES.plays)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
@@ -166,19 +144,34 @@ function stretchOf({ t0SwarmMs, endSwarmMs, plannedCurve }: SummaryFacts): Pick<
 
 /** The summary of a run folder, from its windows. */
 export async function rebuildReport(folder: string, options: RebuildOptions = {}): Promise<Result<RebuiltReport>> {
-  if (!existsSync(join(folder, RUN_FILES.windows))) {
+  const saved = readJson<SavedFacts>(join(folder, RUN_FILES.facts));
+  const known = saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) ? saved : null;
+  if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
       message: `${folder} holds no windows of a run`,
       hint: `name a run folder: it has a ${RUN_FILES.windows}`,
     });
   }
-  const saved = readJson<SavedFacts>(join(folder, RUN_FILES.facts));
-  const known = saved?.factsVersion === 1 ? saved : null;
-  const folded = foldWindows(folder, known, options);
-  const { aggregate, unreadable } = folded;
-  const facts = known?.facts ?? (await partialFacts(folder, folded));
+  const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
+  const folded = foldWindows(folder, { ...options, aggregate: aggregateFor(known), ...boundsOf(folder, known?.facts, manifest) });
+  const { aggregate, flaws, loaded } = folded;
+  const facts = known?.facts ?? (await partialFacts(folder, manifest, folded));
   const summarized = summarize(aggregate, facts);
   const summary = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
-  return ok({ summary, aggregate, isWhole: known !== null, unreadableWindows: unreadable, ...stretchOf(facts) });
+  const { t0SwarmMs, plannedAt } = stretchOf(facts);
+  const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
+  return ok({
+    summary,
+    aggregate,
+    flaws,
+    isWhole: known !== null,
+    unreadableWindows: flaws.unreadable,
+    t0SwarmMs,
+    plannedAt,
+    // The window in which the last endpoint leaves has its samples, and no load at its end.
+    stretch: { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) },
+    types: facts.types,
+    reproduction: reproductionOf(folder, manifest?.bundleHash ?? null),
+  });
 }

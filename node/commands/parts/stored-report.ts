@@ -11,10 +11,12 @@ import { artifactsSummary } from '../../artifacts/manifest.ts';
 import { surveyRun } from '../../artifacts/manifest-writer.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { addNumber, createNumberSet, type NumberSet } from '../../base/number-set.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { SavedFacts } from '../../report/summary-facts.ts';
 import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
-import { openRunFolder, RUN_FILES, readWindowFile } from '../../runtime/run-folder.ts';
+import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { readWindowFile } from '../../runtime/window-file.ts';
 import { type ArtifactFlags, openChosenStore } from './artifact-store.ts';
 import { type RebuildOptions, type RebuiltReport, rebuildReport } from './rebuild-report.ts';
 
@@ -27,7 +29,9 @@ const isSource =
     names.some((name) => source === name || source === `report/${name}`);
 const isWindows = isSource(RUN_FILES.windows, OWN_WINDOWS);
 const isFacts = isSource(RUN_FILES.facts);
-const isManifest = isSource(RUN_FILES.manifest);
+/** The same on every node. */
+const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
+const isCommon = isSource(...COMMON);
 const isPlays = isSource(RUN_FILES.plays);
 
 /** `runId` undefined = the only one there. */
@@ -63,7 +67,7 @@ async function rebuild(
   const chosen = chooseRun(store.address, runs.value, wanted);
   if (!chosen.ok) return chosen;
   const runId = chosen.value;
-  const isWanted = (source: string): boolean => isWindows(source) || isFacts(source) || isManifest(source) || isPlays(source);
+  const isWanted = (source: string): boolean => isWindows(source) || isFacts(source) || isCommon(source) || isPlays(source);
   const parts = join(scratch, 'parts');
   mkdirSync(parts);
   const fetched = await fetchRun({ store, runId, isWanted, folder: parts, signal });
@@ -95,28 +99,33 @@ function chooseRun(address: string, runs: readonly string[], wanted: string | un
   return ok(chosen);
 }
 
+const largestFirst = (left: string, right: string): number => statSync(right).size - statSync(left).size;
+
 /** A run folder from the parts: all windows, and the facts and manifest of whoever judged. */
 function assemble(folder: string, files: readonly FetchedFile[]): void {
   const run = openRunFolder(folder);
-  const known = new Set<string>();
-  for (const { source, path } of files) {
-    if (!isWindows(source) || !existsSync(path)) continue;
+  const known = new Map<string, NumberSet>();
+  const windows = files.filter(({ source, path }) => isWindows(source) && existsSync(path)).map(({ path }) => path);
+  // The largest is the coordinator's, in the order of time, which is the cheapest to fold.
+  for (const path of windows.sort(largestFirst)) {
     for (const { node, frame } of readWindowFile(path)) {
-      const name = `${node} ${frame.number}`;
-      if (!known.has(name)) run.appendWindows(node, [frame]);
-      known.add(name);
+      const numbers = known.get(node) ?? createNumberSet();
+      known.set(node, numbers);
+      if (addNumber(numbers, frame.number)) run.appendWindows(node, [frame]);
     }
   }
   run.close();
   const facts = files.filter(({ source, isWhole }) => isFacts(source) && isWhole);
   // Several when a coordinator was lost: who sealed the run was its coordinator in its own eyes, and wrote last.
   const judged = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
-  const manifest = files.findLast(({ source, isWhole }) => isManifest(source) && isWhole);
   if (judged !== undefined) copyFileSync(judged.path, join(folder, RUN_FILES.facts));
-  if (manifest !== undefined) copyFileSync(manifest.path, join(folder, RUN_FILES.manifest));
+  for (const name of COMMON) {
+    const copy = files.findLast(({ source, isWhole }) => isSource(name)(source) && isWhole);
+    if (copy !== undefined) copyFileSync(copy.path, join(folder, name));
+  }
   // Every node keeps the plays, and they grow with what it hears.
   const plays = files.filter(({ source, isWhole }) => isPlays(source) && isWhole).map(({ path }) => path);
-  const [fullest] = plays.sort((left, right) => statSync(right).size - statSync(left).size);
+  const [fullest] = plays.sort(largestFirst);
   if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
 }
 

@@ -15,6 +15,8 @@ export interface Marker {
 /** A figure that went from one level to another. */
 export interface Change {
   readonly atMs: number;
+  /** When it was back; absent = it stayed. */
+  readonly untilMs?: number;
   readonly aspect: 'latency' | 'errors' | 'throughput' | 'quality';
   /** "http_req_duration p95 of visitors" */
   readonly what: string;

@@ -1,0 +1,85 @@
+// Puts the analysis of a run together (types.ts) from its folded windows, what metric sources had, and what people marked.
+// It shows the time from T0 to the end of the load: what lies outside is a swarm that formed, or a clock that was off.
+
+import { select } from '../aggregate-read.ts';
+import { valueAtPercentile } from '../histogram.ts';
+import { latencyMetrics } from '../places.ts';
+import type { TypeMetrics } from '../stats-types.ts';
+import { ALL_GROUPS } from '../timeline-merged.ts';
+import { heatColumns, keysOf, type PlannedAt, type Stretch, timelineReport } from '../timeline-report.ts';
+import { changesOf, markersOf } from './changes.ts';
+import { type Details, failuresOf, generatorOf, taintedOf } from './details.ts';
+import { meetingsOf } from './meetings.ts';
+import { missingOf, type ReadRun } from './missing.ts';
+import type { Analysis, Marker, Reproduction, SourceReading, Spectrum } from './types.ts';
+
+export interface AnalyzedRun extends ReadRun {
+  /** From the curve that was kept; null where none was. */
+  readonly plannedAt: PlannedAt | null;
+  /** From T0 until the last endpoint had left. */
+  readonly stretch: Stretch;
+  readonly types: readonly TypeMetrics[];
+  readonly reproduction: Reproduction;
+}
+
+/** Tenths, then eight steps to each further nine, for as long as there is a sample beyond. */
+function percentilesFor(count: number): number[] {
+  const percentiles = [0, 1, 5, 10, 20, 30, 40, 50, 60, 70, 75, 80, 85, 90];
+  for (let scale = 1; scale * count >= 10; scale /= 10) {
+    const tails = [7.5, 6, 5, 4, 3, 2, 1.5, 1].map((tail) => tail * scale).filter((tail) => tail * count >= 100);
+    percentiles.push(...tails.map((tail) => Number((100 - tail).toFixed(12))));
+  }
+  return [...percentiles, 100];
+}
+
+function spectraOf({ summary, aggregate }: ReadRun): Spectrum[] {
+  const trends = summary.categories
+    .flatMap(({ metrics }) => metrics)
+    .filter(({ kind, tags }) => kind === 'trend' && Object.keys(tags).length === 0);
+  return trends.flatMap(({ metric, unit, groups }) =>
+    [ALL_GROUPS, ...groups.map(({ group }) => group)].flatMap((group) => {
+      const selected = select(aggregate, metric, group === ALL_GROUPS ? {} : { group });
+      if (selected?.kind !== 'trend') return [];
+      const { histogram } = selected;
+      const percentiles = percentilesFor(histogram.count);
+      return {
+        metric,
+        group,
+        unit,
+        count: histogram.count,
+        percentiles,
+        values: percentiles.map((each) => valueAtPercentile(histogram, each)),
+      };
+    }),
+  );
+}
+
+export function analyze(
+  run: AnalyzedRun,
+  details: Details,
+  sources: readonly SourceReading[] = [],
+  marks: readonly Marker[] = [],
+): Analysis {
+  const { summary, aggregate, t0SwarmMs, stretch } = run;
+  const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
+  const keys = keysOf(aggregate, t0SwarmMs, stretch);
+  const meetingBits = keys.map((key) => aggregate.timeline.points.get(key)?.meetings);
+  const markers = [...markersOf(summary, timeline), ...marks, ...sources.flatMap((source) => source.markers)];
+  markers.sort((left, right) => left.atMs - right.atMs);
+  return {
+    analysisVersion: 1,
+    summary,
+    timeline,
+    heat: heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs, stretch),
+    spectra: spectraOf(run),
+    changes: changesOf(summary, timeline, markers),
+    markers,
+    missing: missingOf(run),
+    sources,
+    failures: failuresOf(summary, aggregate, details),
+    meetings: meetingsOf(summary, timeline, meetingBits, details),
+    tainted: taintedOf(summary, aggregate, t0SwarmMs),
+    generator: generatorOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
+    reproduction: run.reproduction,
+  };
+}

@@ -1,0 +1,105 @@
+// What the analysis takes from each window as it passes, because the aggregate does not keep it: who had the errors, in
+// which meetings, and how the generator fared by the second. Sums, maxima and unions only, so order does not show.
+
+import type { Aggregate } from '../aggregate.ts';
+import { meetingsOfRow, SESSION_ROW } from '../session-rows.ts';
+import type { GeneratorHealth, MetricUnit, Window } from '../stats-types.ts';
+import type { Summary } from '../summary-types.ts';
+import type { FailureRow, Failures, OutsideSeries, TaintedStretch } from './types.ts';
+
+export interface Details {
+  readonly errorsByNode: Map<string, { target: number; generator: number }>;
+  /** A bit for each meeting in which it had an error. */
+  readonly hitByNode: Map<string, bigint>;
+  readonly hitByGroup: Map<string, bigint>;
+  /** By swarm second: the highest of each of HEALTH. */
+  readonly health: Map<number, number[]>;
+}
+
+const HEALTH: readonly { name: string; unit: MetricUnit; read: (health: GeneratorHealth) => number }[] = [
+  { name: 'cores in use', unit: 'count', read: ({ cpuCores }) => cpuCores },
+  { name: 'memory', unit: 'bytes', read: ({ memoryMb }) => memoryMb * 1e6 },
+  { name: 'event-loop delay', unit: 'ms', read: ({ loopDelayMsMax }) => loopDelayMsMax },
+  { name: 'lateness p99', unit: 'ms', read: ({ latenessMsP99 }) => latenessMsP99 },
+];
+
+export const createDetails = (): Details => ({ errorsByNode: new Map(), hitByNode: new Map(), hitByGroup: new Map(), health: new Map() });
+
+export function addDetails({ errorsByNode, hitByNode, hitByGroup, health }: Details, node: string, window: Window): void {
+  for (const { side, count } of window.errors) {
+    const errors = errorsByNode.get(node) ?? { target: 0, generator: 0 };
+    errors[side] += count;
+    errorsByNode.set(node, errors);
+  }
+  for (const series of window.series) {
+    if (series.metric !== SESSION_ROW.meetings) continue;
+    const { hit } = meetingsOfRow(series);
+    const { group = '' } = series.tags;
+    hitByNode.set(node, (hitByNode.get(node) ?? 0n) | hit);
+    hitByGroup.set(group, (hitByGroup.get(group) ?? 0n) | hit);
+  }
+  if (window.load.length === 0) return;
+  const second = Math.floor(window.startMs / 1000);
+  const known = health.get(second);
+  const highest = HEALTH.map(({ read }, index) => Math.max(known?.[index] ?? 0, read(window.health)));
+  health.set(second, highest);
+}
+
+/** Names for people, sorted. */
+export function namesOf({ nodes }: Summary, ids: ReadonlySet<string>): string[] {
+  return nodes.flatMap(({ node, name }) => (ids.has(node) ? name : [])).sort();
+}
+
+function ranked<T extends Omit<FailureRow, 'name'>>(parts: readonly T[], nameOf: (part: T) => string | undefined): FailureRow[] {
+  const rows = [...Map.groupBy(parts, (part) => nameOf(part) || 'unknown')].map(([name, same]) => ({
+    name,
+    target: same.reduce((sum, { target }) => sum + target, 0),
+    generator: same.reduce((sum, { generator }) => sum + generator, 0),
+  }));
+  return rows.sort((left, right) => right.target + right.generator - left.target - left.generator || (left.name < right.name ? -1 : 1));
+}
+
+export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { errorsByNode }: Details): Failures {
+  const causes = [...errors.values()].map(({ cause, group, side, count }) => ({ cause, group, target: 0, generator: 0, [side]: count }));
+  const places = [...errorsByNode].map(([id, counts]) => ({ ...counts, node: nodes.find(({ node }) => node === id) }));
+  return {
+    byCause: ranked(causes, ({ cause }) => cause),
+    byType: ranked(causes, ({ group }) => load.groups.find((each) => each.group === group)?.type),
+    byRegion: nodes.some(({ labels }) => labels.region !== undefined) ? ranked(places, ({ node }) => node?.labels.region) : [],
+    byNode: ranked(places, ({ node }) => node?.name),
+  };
+}
+
+/** `keys`: points of the timeline. */
+export function generatorOf({ health }: Details, keys: readonly number[], stepS: number, atMs: readonly number[]): OutsideSeries[] {
+  const byPoint = Map.groupBy(health, ([second]) => Math.floor(second / stepS));
+  return HEALTH.map(({ name, unit }, index) => {
+    const values = keys.map((key) => byPoint.get(key)?.reduce((most, [, highest]) => Math.max(most, highest[index] ?? 0), 0) ?? null);
+    return { name, tags: {}, unit, atMs, values };
+  });
+}
+
+/** Items in rows whose neighbours are at most `apart`, ascending. */
+export function rowsOf<T>(items: readonly T[], placeOf: (item: T) => number, apart: number): { from: number; to: number; items: T[] }[] {
+  const rows: { from: number; to: number; items: T[] }[] = [];
+  for (const item of items.toSorted((left, right) => placeOf(left) - placeOf(right))) {
+    const [place, last] = [placeOf(item), rows.at(-1)];
+    if (last === undefined || place - last.to > apart) rows.push({ from: place, to: place, items: [item] });
+    else {
+      last.to = place;
+      last.items.push(item);
+    }
+  }
+  return rows;
+}
+
+export function taintedOf(summary: Summary, { tainted, timeline }: Aggregate, t0SwarmMs: number): TaintedStretch[] {
+  const sinceStart = tainted.filter(({ startMs }) => startMs + 1000 > t0SwarmMs);
+  return rowsOf(sinceStart, ({ startMs }) => Math.round(startMs - t0SwarmMs), 1500 * timeline.stepS).map(({ from, to, items }) => ({
+    fromMs: from,
+    toMs: to + 1000,
+    windows: items.length,
+    nodes: namesOf(summary, new Set(items.map(({ node }) => node))),
+    reasons: [...new Set(items.flatMap(({ reasons }) => reasons))].sort(),
+  }));
+}

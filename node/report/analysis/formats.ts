@@ -1,0 +1,75 @@
+// A run over time for other tools, line by line: CSV (RFC 4180) for spreadsheets, and HdrHistogram's interval log, version
+// 1.3, with a tag for each trend and group. Compression comes from outside.
+
+import { csvField } from '../../base/csv-field.ts';
+import { METRIC } from '../builtin-metrics.ts';
+import { encode, joinBytes, UNITS_PER_VALUE } from '../histogram.ts';
+import { mergedTrend } from '../timeline-merged.ts';
+import { keysOf } from '../timeline-report.ts';
+import type { AnalyzedRun } from './analyze.ts';
+import type { Analysis } from './types.ts';
+
+const FIGURES = ['perS', 'p50', 'p95', 'p99', 'max', 'share', 'level'] as const;
+type Columns = { readonly metric: string; readonly group: string } & Partial<Record<(typeof FIGURES)[number], readonly (number | null)[]>>;
+
+/** A row for each point, metric and group that has a figure. */
+export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
+  const all: Columns[] = [
+    ...timeline.groups.flatMap(({ group, active, planned = [] }) => [
+      { metric: METRIC.planned, group, level: planned },
+      { metric: METRIC.active, group, level: active },
+    ]),
+    ...timeline.metrics,
+    ...(timeline.overall ?? []),
+    ...(timeline.causes ?? []).map(({ side, cause, group, perS }) => ({
+      metric: `${METRIC.errors}{side:${side},cause:${cause}}`,
+      group,
+      perS,
+    })),
+  ];
+  yield 'at_s,metric,group,per_s,p50,p95,p99,max,share,level,tainted';
+  for (const [index, atMs] of timeline.atMs.entries()) {
+    const isTainted = tainted.some(({ fromMs, toMs }) => fromMs < atMs + timeline.stepMs && toMs - 1000 >= atMs);
+    for (const columns of all) {
+      const figures = FIGURES.map((name) => columns[name]?.[index] ?? '');
+      if (figures.every((figure) => figure === '')) continue;
+      yield [atMs / 1000, csvField(columns.metric), csvField(columns.group), ...figures, Number(isTainted)].join(',');
+    }
+  }
+}
+
+const COMPRESSED_COOKIE = 0x1c849314;
+
+function wrapped(deflated: Uint8Array): string {
+  const head = new DataView(new ArrayBuffer(8));
+  head.setInt32(0, COMPRESSED_COOKIE);
+  head.setInt32(4, deflated.length);
+  return btoa(Array.from(joinBytes([new Uint8Array(head.buffer), deflated]), (byte) => String.fromCharCode(byte)).join(''));
+}
+
+/** `deflate`: zlib's format (RFC 1950). */
+export function* hlogLines(
+  { summary, aggregate, t0SwarmMs, stretch }: AnalyzedRun,
+  deflate: (bytes: Uint8Array) => Uint8Array,
+): Generator<string> {
+  const { points, rollups, stepS } = aggregate.timeline;
+  const keys = keysOf(aggregate, t0SwarmMs, stretch);
+  const [first = 0] = keys;
+  const { startedWallMs } = summary.run;
+  const startS = (startedWallMs === null ? 0 : (startedWallMs - t0SwarmMs) / 1000 + first * stepS).toFixed(3);
+  yield '#[Histogram log format version 1.3]';
+  yield "#[Values are thousandths of the metric's unit: microseconds for times]";
+  yield `#[StartTime: ${startS} (seconds since epoch)]`;
+  yield `#[BaseTime: ${startS} (seconds since epoch)]`;
+  yield '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"';
+  for (const key of keys) {
+    for (const rollup of [...rollups].sort()) {
+      const histogram = mergedTrend(points.get(key), [rollup]);
+      if (histogram === null) continue;
+      const tag = rollup.replace('\u001f', '/').replaceAll(/[\s,=%]/g, encodeURIComponent);
+      const figures = [(key - first) * stepS, stepS, histogram.maxUnits / UNITS_PER_VALUE].map((figure) => figure.toFixed(3));
+      // Other tools know no layers.
+      yield [`Tag=${tag}`, ...figures, wrapped(deflate(encode({ ...histogram, layers: null })))].join(',');
+    }
+  }
+}

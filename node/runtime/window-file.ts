@@ -1,0 +1,60 @@
+// Reads a file of windows (run-folder.ts has its form) piece by piece, so that its size does not matter. Bytes that are no
+// record are passed over until one begins again: a damaged block costs the windows in it, and not the rest of the run.
+// Records have no checksum; whether a payload is a window is for window-codec.ts to say.
+
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { decode } from '@ipld/dag-cbor';
+import type { NodeId, WindowFrame } from '../core/messages.ts';
+
+export interface StoredWindow {
+  readonly node: NodeId;
+  readonly frame: WindowFrame;
+}
+
+export const LENGTH_BYTES = 4;
+const PIECE_BYTES = 256 * 1024;
+/** Above the largest window: a damaged length must not be allocated. */
+const RECORD_BYTES_MAX = 9 * 1024 * 1024;
+/** How every record begins in CBOR. */
+const LIST_OF_THREE = 0x83;
+
+function recordOf(bytes: Uint8Array): StoredWindow | null {
+  try {
+    const [node, number, payload] = decode<unknown[]>(bytes);
+    const isRecord = typeof node === 'string' && typeof number === 'number' && payload instanceof Uint8Array;
+    return isRecord ? { node, frame: { number, payload } } : null;
+  } catch {
+    return null;
+  }
+}
+
+/** `onDamage` is told at the end how many bytes were in no record, if any. */
+export function* readWindowFile(path: string, onDamage?: (bytes: number) => void): Generator<StoredWindow, void, undefined> {
+  const fd = openSync(path, 'r');
+  try {
+    const { size } = fstatSync(fd);
+    let [piece, pieceAt, at, goodBytes] = [Buffer.alloc(0), 0, 0, 0];
+    /** Where `at` is in a piece that holds so many bytes from there. A new piece each time: payloads may be views of it. */
+    const reach = (bytes: number): number => {
+      if (at + bytes > pieceAt + piece.length) {
+        [piece, pieceAt] = [Buffer.alloc(Math.max(bytes, PIECE_BYTES)), at];
+        readSync(fd, piece, 0, piece.length, at);
+      }
+      return at - pieceAt;
+    };
+    while (at + LENGTH_BYTES < size) {
+      const head = reach(LENGTH_BYTES + 1);
+      const bytes = LENGTH_BYTES + piece.readUInt32BE(head);
+      const isLikely = piece[head + LENGTH_BYTES] === LIST_OF_THREE && bytes <= Math.min(RECORD_BYTES_MAX, size - at);
+      const from = isLikely ? reach(bytes) : null;
+      const record = from === null ? null : recordOf(piece.subarray(from + LENGTH_BYTES, from + bytes));
+      at += record === null ? 1 : bytes;
+      if (record === null) continue;
+      goodBytes += bytes;
+      yield record;
+    }
+    if (goodBytes < size) onDamage?.(size - goodBytes);
+  } finally {
+    closeSync(fd);
+  }
+}

@@ -1,0 +1,138 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { deflateSync } from 'node:zlib';
+import { HistogramLogReader } from 'hdr-histogram-js';
+import { afterAll, describe, expect, it } from 'vitest';
+import { csvField } from '../../node/base/csv-field.ts';
+import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
+import { reproductionOf } from '../../node/commands/parts/reproduction.ts';
+import { keepStarted } from '../../node/commands/parts/started.ts';
+import { analyze } from '../../node/report/analysis/analyze.ts';
+import { addDetails, createDetails } from '../../node/report/analysis/details.ts';
+import { csvLines, hlogLines } from '../../node/report/analysis/formats.ts';
+import { meetingRows } from '../../node/report/session-rows.ts';
+import { encodeWindow } from '../../node/report/window-codec.ts';
+import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
+import { sampleFacts } from '../support/sample-run.ts';
+import { makeWindow } from '../support/windows.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'quilt-analysis-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const HOUR_MS = 3_600_000;
+const sample = sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 11_000, seconds: 10, missing: [], events: [] });
+const nodes = [{ ...sample.nodes[1], node: 'a', name: 'anna', labels: { region: 'eu' }, windowLast: 10 }];
+writeFileSync(join(folder, RUN_FILES.facts), JSON.stringify({ factsVersion: 1, facts: { ...sample, nodes }, claimsLost: [] }));
+
+/** Ten seconds of a node, the fourth and fifth with trouble. */
+const recordsOf = (node: string, offMs = 0): Uint8Array[] =>
+  Array.from({ length: 10 }, (_, index) => {
+    const number = index + 1;
+    const hit = { 4: [7], 5: [2, 7] }[number] ?? [];
+    const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: '' } as const];
+    const trouble = hit.length > 0 ? { errors, tainted: ['busy'] } : {};
+    const window = makeWindow({
+      number,
+      startMs: number * 1000 + offMs,
+      durations: { viewers: [1, 2] },
+      load: [{ active: 5 }],
+      ...trouble,
+    });
+    const series = [...window.series, ...meetingRows('viewers', [0, 2, 7], hit)];
+    return windowRecord(node, { number, payload: encodeWindow({ ...window, series }) });
+  });
+
+async function read(parts: readonly Uint8Array[]) {
+  writeFileSync(join(folder, RUN_FILES.windows), Buffer.concat(parts));
+  const details = createDetails();
+  const run = await rebuildReport(folder, { onWindow: (node, window) => addDetails(details, node, window) });
+  if (!run.ok) throw new Error(run.problems[0]?.message);
+  return { run: run.value, analysis: analyze(run.value, details) };
+}
+
+const records = recordsOf('a');
+const { run, analysis: sound } = await read(records);
+
+describe('the analysis', () => {
+  it('says who failed, in which meetings, and when the generator was busy', () => {
+    const span = { fromMs: 3000, toMs: 5000 };
+    expect(sound).toMatchObject({
+      missing: [],
+      failures: {
+        byCause: [{ name: 'reset', target: 6 }],
+        byRegion: [{ name: 'eu', target: 6 }],
+        byNode: [{ name: 'anna', generator: 0 }],
+      },
+      meetings: {
+        held: 3,
+        worst: [{ meeting: 7, heldMs: 10_000, nodes: ['anna'], troubles: [{ ...span, causes: ['reset'] }] }, { meeting: 2 }],
+      },
+      tainted: [{ ...span, windows: 2, reasons: ['busy'] }],
+      spectra: [{ metric: 'http_req_duration', count: 20 }],
+    });
+  });
+
+  it('is the same from reordered and repeated windows', async () => {
+    const { analysis } = await read([...records.toReversed(), ...records]);
+    expect(analysis).toEqual({ ...sound, summary: { ...sound.summary, integrity: { ...sound.summary.integrity, duplicates: 10 } } });
+  });
+
+  it.each([
+    ['missing', records.toSpliced(2, 3), 2, 3],
+    ['cut off', [...records.slice(0, 8), records[8]!.subarray(0, 30)], 8, 2],
+    ['overwritten', records.toSpliced(2, 2, Buffer.alloc(99, 0x83)), 2, 2],
+    ['zeros up to the edge of what is read at once', records.toSpliced(0, 1, Buffer.alloc(256 * 1024 - 20)), 0, 1],
+  ])('names the gap of windows that are %s, and keeps the rest', async (_how, parts, fromS, seconds) => {
+    const { missing, summary } = (await read(parts)).analysis;
+    const text = expect.stringContaining(`anna are missing for ${seconds}`);
+    expect(missing.at(-1)).toEqual({ text, fromMs: fromS * 1000, toMs: (fromS + seconds) * 1000 });
+    expect(summary.integrity.windows).toBe(10 - seconds);
+  });
+
+  it.each([
+    ['other nodes', recordsOf('b')],
+    ['the same node', recordsOf('a', -HOUR_MS)],
+  ])('leaves out another run of %s', async (_who, others) => {
+    const missing = [{ text: 'left out as not of this run: 10 windows', fromMs: null, toMs: null }];
+    expect((await read([...others, ...records])).analysis).toEqual({ ...sound, missing });
+  });
+
+  it.each([
+    [HOUR_MS, 'the clock of anna was off for 4'],
+    [-3000, 'the clock of anna leapt back by 3'],
+  ])('counts what a clock that was off by %d ms measured, and says so', async (offMs, text) => {
+    const { missing, summary, timeline } = (await read([...records.slice(0, 6), ...recordsOf('a', offMs).slice(6)])).analysis;
+    expect(missing[0]?.text).toContain(text);
+    expect(summary.integrity.windows).toBe(10);
+    expect(timeline.atMs.at(-1)).toBeLessThan(10_000);
+  });
+});
+
+describe('files for other tools', () => {
+  it('has an interval log that hdr-histogram-js reads', () => {
+    const reader = new HistogramLogReader([...hlogLines(run, deflateSync)].join('\n'));
+    for (let second = 0; second < 10; second++) {
+      const { tag, totalCount, maxValue, startTimeStampMsec } = reader.nextIntervalHistogram()!;
+      expect([tag, totalCount, maxValue]).toEqual(['http_req_duration/viewers', 2, 2000]);
+      expect(startTimeStampMsec).toBe(sample.startedWallMs! + second * 1000);
+    }
+    expect(reader.nextIntervalHistogram()).toBeNull();
+  });
+
+  it('has rows by the second, in which no text is a formula', () => {
+    const rows = ['4,http_req_duration,viewers,2,1,2,2,2,,,1', '5,ep_active,viewers,,,,,,,5,0'];
+    expect([...csvLines(sound)]).toEqual(expect.arrayContaining(rows));
+    expect(['=A1', '-1+A1', '-1.5', 'a,"b"'].map(csvField)).toEqual(["'=A1", "'-1+A1", '-1.5', '"a,""b"""']);
+  });
+});
+
+it.each([
+  ['s.yaml -e A=secret -eB=secret --variable=C=secret --for=5s', 's.yaml -e A=... -e B=... --variable C=... --for 5s'],
+  ['https://me:secret@shop.example/secret?key=secret --users 3', 'https://shop.example/... --users 3'],
+  ['s.yaml --out influx=http://me:secret@db --password --secret', 's.yaml --out influx=... --password ...'],
+])('tells how to run %s again without its secrets', (given, shown) => {
+  const words = given.split(' ');
+  keepStarted(folder, 'run', words[0]!, words, { nodes: 2 });
+  expect(reproductionOf(folder, null).command).toBe(`quilt-swarm run ${shown} -n 2`);
+});
