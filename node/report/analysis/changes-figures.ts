@@ -10,6 +10,9 @@ import type { Change } from './types.ts';
 type Column = readonly (number | null)[];
 type Group = TimelineReport['groups'][number];
 
+/** What is read of a summary. */
+export type ChangedRun = Pick<Summary, 'categories' | 'events'> & { readonly run: Pick<Summary['run'], 'durationMs'> };
+
 export interface Figure extends Pick<Change, 'aspect' | 'what' | 'unit'> {
   readonly better: 'less' | 'more';
   readonly isCount: boolean;
@@ -21,7 +24,15 @@ export interface Figure extends Pick<Change, 'aspect' | 'what' | 'unit'> {
 }
 
 /** Smaller differences are felt by nobody, however certain they are. */
-export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = { ms: 1, percent: 0.005, mos: 0.1, count: 0.2, bps: 1, bytes: 1, usd: 1 };
+export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = {
+  ms: 1,
+  percent: 0.005,
+  mos: 0.1,
+  count: 0.2,
+  bps: 1000,
+  bytes: 1,
+  usd: 1,
+};
 
 /** The generator's own, what the scenario sets, and the parts of a request's duration. */
 const UNWATCHED = /^(ep_start_lateness|swarm_time_error|browser_start|http_req_(blocked|service|waiting))$|_(session|call)_duration$/;
@@ -31,7 +42,7 @@ const RECEIVED = /_(packets|msgs)_received$/;
 export interface Watched extends MetricSummary, Pick<Figure, 'better'> {}
 
 /** Trends and rates that tell of the target, and of which it is known which way is better. */
-export const watchedMetrics = ({ categories }: Summary): Watched[] =>
+export const watchedMetrics = ({ categories }: ChangedRun): Watched[] =>
   categories
     .flatMap(({ metrics }) => metrics)
     .flatMap((each) => {
@@ -53,13 +64,14 @@ function levelFigures({ metric, group, p50, p95, share }: TimelineMetric, { unit
     const values = points.map((point) => column[point]!);
     return { aspect, what: `${name} of ${group}`, unit, better, isCount: false, points, values, drivers: [] };
   };
-  if (share !== undefined) return [{ ...figure(/fail|error|^checks$/.test(metric) ? 'errors' : 'quality', metric, share), unit: 'percent' }];
+  if (share !== undefined)
+    return [{ ...figure(/fail|error|^checks$/.test(metric) ? 'errors' : 'quality', metric, share), unit: 'percent' }];
   const aspect = unit === 'ms' && !/jitter|stall/.test(metric) ? 'latency' : 'quality';
   return [figure(aspect, `${metric} p50`, p50), ...(better === 'less' ? [figure(aspect, `${metric} p95`, p95)] : [])];
 }
 
 /** One at a time: together they are as big as the timeline. */
-export function* figuresOf(summary: Summary, { atMs, stepMs, groups, metrics, causes = [] }: TimelineReport): Generator<Figure> {
+export function* figuresOf(summary: ChangedRun, { atMs, stepMs, groups, metrics, causes = [] }: TimelineReport): Generator<Figure> {
   const watched = new Map(watchedMetrics(summary).map((each) => [each.metric, each]));
   const loaded = [...atMs.keys()].filter((point) => atMs[point]! >= 0 && atMs[point]! + stepMs <= summary.run.durationMs);
   const everybody = added(groups.map(plannedOf));

@@ -1,8 +1,9 @@
 // What happened during a run, to be named beside a change: the corners of the planned load, found in its curve by Douglas
 // and Peucker's simplification, and the run's own events. Nearness in time is all that is claimed, not cause.
 
-import type { Summary, TimelineReport } from '../summary-types.ts';
+import type { TimelineReport } from '../summary-types.ts';
 import { formatCount } from '../units.ts';
+import type { ChangedRun } from './changes-figures.ts';
 import type { Marker } from './types.ts';
 
 /** A curve with more corners is a wave or random arrivals, and one of them would be near everything. */
@@ -26,7 +27,7 @@ function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance
 }
 
 /** The steps of the ramp, in order. */
-export function markersOf({ run }: Summary, { atMs, stepMs, groups }: TimelineReport): Marker[] {
+export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: TimelineReport): Marker[] {
   const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + stepMs <= run.durationMs;
   const times = atMs.filter(isUnderLoad);
   const markers = groups.flatMap(({ group, planned = [] }) => {
@@ -38,7 +39,8 @@ export function markersOf({ run }: Summary, { atMs, stepMs, groups }: TimelineRe
       const from = levels[corner]!;
       const to = levels[corners[index + 1]!]!;
       const marker = (does: string): Marker => ({ atMs: times[corner]! + stepMs / 2, kind: 'ramp', text: `the load of ${group} ${does}` });
-      if (Math.abs(to - from) > tolerance) return marker(`${to > from ? 'rises' : 'falls'} from ${formatCount(from)} to ${formatCount(to)}`);
+      if (Math.abs(to - from) > tolerance)
+        return marker(`${to > from ? 'rises' : 'falls'} from ${formatCount(from)} to ${formatCount(to)}`);
       // A jump is one event.
       return corner - (corners[index - 1] ?? corner) > 2 ? marker(`holds at ${formatCount(to)}`) : [];
     });
@@ -47,7 +49,7 @@ export function markersOf({ run }: Summary, { atMs, stepMs, groups }: TimelineRe
 }
 
 /** At the moment at which they happened, which is before they were noted. A crossed threshold is an effect. */
-export const eventMarkers = ({ events }: Summary): Marker[] =>
+export const eventMarkers = (events: ChangedRun['events']): Marker[] =>
   events
     .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));

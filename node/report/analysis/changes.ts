@@ -2,8 +2,8 @@
 // to be felt and that the plan does not explain. One incident moves many figures, and moves them back: it is told once, by
 // the figure that it moved most.
 
-import type { Summary, TimelineReport } from '../summary-types.ts';
-import { DIFFERENCE_MIN, type Figure, figuresOf } from './changes-figures.ts';
+import type { TimelineReport } from '../summary-types.ts';
+import { type ChangedRun, DIFFERENCE_MIN, type Figure, figuresOf } from './changes-figures.ts';
 import { eventMarkers, nearestMarker } from './changes-markers.ts';
 import { mean, median, type Step, stepsOf } from './changes-steps.ts';
 import type { Change, Marker } from './types.ts';
@@ -12,6 +12,7 @@ export { markersOf } from './changes-markers.ts';
 
 const CHANGES_MAX = 3;
 const POINTS_MIN = 8;
+const RAMP_POINTS = 10;
 /** Sizes are logarithms of ratios. */
 const SIZE_MIN = Math.log(1.1);
 const DRIFT_SIZE_MIN = Math.log(1.5);
@@ -43,7 +44,11 @@ function stepsIn({ aspect, unit, isCount, points, values, drivers: [planned = []
   if (aspect === 'throughput') {
     const usual = mean(points.map((point) => planned[point]!));
     const roots = values.map((value, index) => Math.sqrt((value * stepS * usual) / planned[points[index]!]!));
-    return stepsOf(roots, { lengthMin: 3, noiseMin: 0.25 });
+    return stepsOf(roots, { lengthMin: 3, noiseMin: 0.25 }).map(({ from, at, to }) => {
+      // On a ramp, levels further from the step are those of another load.
+      const reach = new Set(points.slice(from, to).map((point) => planned[point])).size > 1 ? RAMP_POINTS : to - from;
+      return { from: Math.max(from, at - reach), at, to: Math.min(to, at + reach) };
+    });
   }
   if (isCount) {
     // One second of errors is an incident. The root of a Poisson count deviates by a half.
@@ -80,7 +85,8 @@ function movesOf(figure: Figure, stepS: number): Move[] {
 /** Takes a step as part of an earlier move: its second half, or its way back. */
 function maybeContinue(figure: Figure, move: Move, at: number, size: number, after: number): boolean {
   const whole = sizeOf(figure, move.before, move.after);
-  const shareLeft = sizeOf(figure, move.before, after) / whole;
+  const shareLeft =
+    figure.unit === 'percent' ? (after - move.before) / (move.after - move.before) : sizeOf(figure, move.before, after) / whole;
   const isOnward = size * whole > 0;
   // Getting worse is news also where it was as bad before, while caches were cold.
   if (isOnward ? at - move.at > 3 : shareLeft < -0.5 || size > 0 === (figure.better === 'less')) return false;
@@ -134,16 +140,22 @@ function findingsOf(figure: Figure, { atMs, stepMs }: TimelineReport): Finding[]
 }
 
 /** The biggest first. `markers`: what happened beside the summary's events. */
-export function changesOf(summary: Summary, timeline: TimelineReport, markers: readonly Marker[]): Change[] {
+export function changesOf(summary: ChangedRun, timeline: TimelineReport, markers: readonly Marker[]): Change[] {
   const blurMs = Math.max(BLUR_MS, 2 * timeline.stepMs);
-  const events = [...eventMarkers(summary), ...markers];
-  const nearestTo = ({ change }: Finding): Marker | null => nearestMarker(events, change.atMs + timeline.stepMs / 2, blurMs);
+  const events = [...eventMarkers(summary.events), ...markers];
+  const beginnings = [...eventMarkers(summary.events.filter(({ spans }) => spans?.[0]?.is !== 'end')), ...markers];
+  const nearestTo = ({ change }: Finding): Marker | null => {
+    const atMs = change.atMs + timeline.stepMs / 2;
+    // Media are judged every five seconds: a short fault is over before its damage shows.
+    return (change.isWorse ? nearestMarker(beginnings, atMs, blurMs) : null) ?? nearestMarker(events, atMs, blurMs);
+  };
   const beginsWith = (one: Finding, other: Finding): boolean => other.momentsMs.some((atMs) => Math.abs(atMs - one.change.atMs) <= blurMs);
   const isSameIncident = (one: Finding, other: Finding): boolean => {
     if (one.change.what === other.change.what && one.change.isWorse === other.change.isWorse) return false;
     if (beginsWith(one, other) || beginsWith(other, one)) return true;
     if (one.isGradual || other.isGradual) return one.change.aspect === other.change.aspect;
-    return nearestTo(one)?.kind === 'fault' && nearestTo(one) === nearestTo(other);
+    const event = nearestTo(one);
+    return event?.kind === 'fault' && event.atMs === nearestTo(other)?.atMs;
   };
   const findings: Finding[] = [];
   for (const figure of figuresOf(summary, timeline)) findings.push(...findingsOf(figure, timeline));

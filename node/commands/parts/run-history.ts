@@ -1,0 +1,100 @@
+// The summaries of all runs below a folder or in an artifact store. Only summaries are read, so that hundreds of runs take
+// moments; a run that has none, or a damaged one, is named and stops nothing.
+
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { planWarning } from '../../../tools/scoreboard/two-runs.ts';
+import { fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
+import type { ArtifactStore } from '../../artifacts/store.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
+import { type FoundRun, readingsOf } from '../../report/trend/trend.ts';
+import type { LeftOut } from '../../report/trend/types.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { openChosenStore } from './artifact-store.ts';
+import type { OpenFlags } from './open-run.ts';
+import { isStoreAddress } from './stored-report.ts';
+
+type PastRun = FoundRun | LeftOut;
+
+/** CI unpacks the runs of each build into a folder of its own. */
+const DEPTH_MAX = 4;
+const NO_SUMMARY = 'it has no summary: it is still going, or was killed';
+
+/** Null: not a summary of this version. Whatever a trend reads of it is tried here, where the file can still be named. */
+function summaryIn(path: string): Summary | null {
+  try {
+    const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
+    const { run, verdict, summaryVersion } = summary;
+    readingsOf(summary);
+    planWarning(summary, summary);
+    const texts = [run.runId, run.scenario, ...Object.values(run.tags), ...verdict.reasons.map(({ message }) => message)];
+    const hasTime = !Number.isNaN(new Date(run.startedWallMs ?? 0).getTime());
+    return summaryVersion === SUMMARY_VERSION && hasTime && texts.every((text) => typeof text === 'string') ? summary : null;
+  } catch {
+    return null;
+  }
+}
+
+function readRun(where: string, path: string): PastRun {
+  const summary = summaryIn(path);
+  return summary === null ? { where, why: `no readable summary of version ${SUMMARY_VERSION}` } : { where, summary };
+}
+
+/** Links, such as `latest`, are not followed. */
+function runsBelow(folder: string, depth: number): PastRun[] {
+  if (existsSync(join(folder, RUN_FILES.summary))) return [readRun(folder, join(folder, RUN_FILES.summary))];
+  if (existsSync(join(folder, RUN_FILES.windows))) return [{ where: folder, why: NO_SUMMARY }];
+  try {
+    return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+      const path = join(folder, entry.name);
+      if (entry.isFile()) return depth === 0 && entry.name.endsWith('.json') ? readRun(path, path) : [];
+      return entry.isDirectory() && depth < DEPTH_MAX && !/^(\.|node_modules$)/.test(entry.name) ? runsBelow(path, depth + 1) : [];
+    });
+  } catch (error) {
+    return [{ where: folder, why: (error as Error).message }];
+  }
+}
+
+async function storedRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {
+  const where = `${store.address}#${runId}`;
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
+  try {
+    const isWanted = (source: string): boolean => source === RUN_FILES.summary || source === `report/${RUN_FILES.summary}`;
+    const fetched = await fetchRun({ store, runId, isWanted, folder, signal });
+    if (!fetched.ok) return fetched;
+    const copies = fetched.value.files.filter(({ isWhole }) => isWhole).map(({ path }) => readRun(where, path));
+    // A node that was cut off leaves a summary of its own.
+    const judged = copies.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
+    return ok(judged ?? copies.at(-1) ?? { where, why: NO_SUMMARY });
+  } catch (error) {
+    return ok({ where, why: `its summary cannot be unpacked: ${(error as Error).message}` });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {
+  const { signal } = new AbortController();
+  const ids = await storedRuns(store, signal);
+  if (!ids.ok) return ids;
+  const runs: PastRun[] = [];
+  for (const runId of ids.value) {
+    const run = await storedRun(store, runId, signal);
+    if (!run.ok) return run;
+    runs.push(run.value);
+  }
+  return ok(runs);
+}
+
+export async function readHistory(where: string, flags: OpenFlags): Promise<Result<readonly PastRun[]>> {
+  const folder = where.replace(/^dir:/, '');
+  if (!where.startsWith('s3:') && !(existsSync(folder) && statSync(folder).isDirectory()))
+    return fail({ code: 'QUILT_NO_RUN', message: `there is no folder ${folder}`, hint: 'name the folder that holds the run folders' });
+  if (!isStoreAddress(where)) return ok(runsBelow(where, 0));
+  const opened = await openChosenStore({ ...flags, artifacts: where, artifactsEvery: 0 });
+  if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
+  const { store } = opened.value;
+  return runsIn(store).finally(() => store.close());
+}

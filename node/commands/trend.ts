@@ -1,0 +1,100 @@
+// `quilt-swarm trend [FOLDER|STORE]`: which build stepped, in which figure and by how much, over all runs of a scenario
+// (report/trend). The exit code says whether there were runs to look at; with --fail-within it is a gate.
+
+import { Command } from 'commander';
+import { planWarning } from '../../tools/scoreboard/two-runs.ts';
+import { out } from '../adapters/terminal.ts';
+import { clean } from '../base/clean-text.ts';
+import { fail, ok, type Result } from '../base/errors.ts';
+import { openSummaryFile } from '../outputs/summary-file.ts';
+import { trendPage } from '../report/page/trend-page.ts';
+import type { Tags } from '../report/stats-types.ts';
+import { type FoundRun, regressionsOf, trendOf } from '../report/trend/trend.ts';
+import type { Trend } from '../report/trend/types.ts';
+import { headline, trendLines } from '../report/trend/words.ts';
+import { s3Options } from './parts/artifact-store.ts';
+import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from './parts/finish.ts';
+import type { OpenFlags } from './parts/open-run.ts';
+import { readHistory } from './parts/run-history.ts';
+
+interface Flags extends OpenFlags {
+  readonly scenario?: string;
+  readonly tag: Tags;
+  readonly last: number;
+  readonly minStep: number;
+  readonly withTainted?: boolean;
+  readonly failWithin?: number;
+  readonly out: readonly string[];
+  readonly json?: boolean;
+  readonly line?: boolean;
+}
+
+/** The search takes the square of it. */
+const RUNS_MAX = 1000;
+
+function chosenRuns(where: string, all: readonly FoundRun[], { scenario, tag }: Flags): Result<readonly FoundRun[]> {
+  const refuse = (holds: string, hint: string) => fail({ code: 'QUILT_NO_RUN', message: `${where} holds ${holds}`, hint });
+  if (all.length === 0) return refuse('no run with a summary', 'name a folder of run folders, or a store: dir:PATH, s3://BUCKET/PREFIX');
+  const tagged = all.filter(({ summary }) => Object.entries(tag).every(([name, value]) => summary.run.tags[name] === value));
+  if (tagged.length === 0) return refuse('no run with these tags', 'a run gets them by quilt-swarm run --tag NAME=VALUE');
+  const byName = Map.groupBy(tagged, ({ summary }) => summary.run.scenario);
+  const hint = `name one with --scenario: ${[...byName.keys()].slice(0, 20).join(', ')}`;
+  if (scenario === undefined) return byName.size === 1 ? ok(tagged) : refuse(`runs of ${byName.size} scenarios`, hint);
+  const named = byName.get(scenario);
+  return named === undefined ? refuse(`no run of ${scenario}`, hint) : ok(named);
+}
+
+function openFile(text: string): Result<(trend: Trend) => void> {
+  const [, name, path = ''] = /^(html|json)=(.*)$/s.exec(text) ?? [];
+  if (name === undefined)
+    return fail({ code: 'QUILT_OUT', message: `--out ${text}: trend has no such output`, hint: 'html=FILE or json=FILE' });
+  const opened = openSummaryFile(name, path);
+  return opened.ok ? ok((trend) => opened.value(name === 'html' ? trendPage(trend) : `${JSON.stringify(trend)}\n`)) : opened;
+}
+
+async function showTrend(where: string, flags: Flags): Promise<void> {
+  const history = await readHistory(where, flags);
+  if (!history.ok) return finishWithProblems(history.problems);
+  const readable = history.value.filter((each) => 'summary' in each);
+  const found = chosenRuns(where, readable, flags);
+  if (!found.ok) return finishWithProblems(found.problems);
+  const files = flags.out.map(openFile);
+  const problems = files.flatMap((file) => (file.ok ? [] : file.problems));
+  if (problems.length > 0) return finishWithProblems(problems);
+  const trend = trendOf({
+    found: found.value,
+    unreadable: history.value.filter((each) => 'why' in each),
+    isSamePlan: (one, other) => planWarning(one, other) === null,
+    stepMin: flags.minStep / 100,
+    runsMax: flags.last,
+    keepsTainted: flags.withTainted === true,
+  });
+  if (flags.json) out(JSON.stringify(trend));
+  else for (const line of flags.line ? [headline(trend)] : trendLines(trend)) out(clean(line));
+  if (flags.failWithin !== undefined && regressionsOf(trend, flags.failWithin).length > 0) finish('thresholdFailed');
+  for (const file of files) if (file.ok) file.value(trend);
+}
+
+export function command(): Command {
+  const trends = new Command('trend')
+    .description('find the builds at which the runs of a scenario got worse or better')
+    .argument('[folder]', 'folder of runs or of summaries, or artifact store: dir:PATH, s3://BUCKET/PREFIX', 'runs')
+    .option('--scenario <name>', 'which one, where there are runs of several')
+    .option('--tag <name=value>', 'only runs with this tag; repeatable', nameValue, {})
+    .option('--last <runs>', 'only so many of the newest', wholeNumber(1, RUNS_MAX), 200)
+    .option('--min-step <percent>', 'smaller steps are not told', (text) => wholeNumber(0, 1000)(text.replace(/%$/, '')), 5)
+    .option('--with-tainted', 'count tainted runs too')
+    .option(
+      '--fail-within <runs>',
+      'exit 99 when one of so many last runs brought a step for the worse that stands',
+      wholeNumber(1, RUNS_MAX),
+    )
+    .option('--out <name=file>', 'also write it there: html=FILE, json=FILE; repeatable', (text, all: string[]) => [...all, text], [])
+    .option('--line', 'one line, for CI')
+    .option('--json', 'runs, figures and steps as JSON')
+    .action(showTrend);
+  for (const option of s3Options()) trends.addOption(option);
+  return trends;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -1,0 +1,124 @@
+// Where a figure stepped over a row of runs. As in Apache Otava (Fleming and others, "Hunter", ICPE 2023), E-divisive means
+// (Matteson, James 2014) proposes more cuts than there are, and Student's t-test takes the weakest back until all hold.
+// Beyond that, a p-value is multiplied by the number of places and figures that were looked at, and a lone run unlike both
+// its neighbours is an outlier, not two steps. Runs are taken as independent.
+
+import { mean, roughness } from '../analysis/changes-steps.ts';
+
+export interface RunStep {
+  /** Index of the first value of the new level. */
+  readonly at: number;
+  readonly before: number;
+  readonly after: number;
+  /** Half the 95 % interval of their difference. */
+  readonly margin: number;
+  /** Corrected. */
+  readonly p: number;
+}
+
+export interface StepTest {
+  readonly figures: number;
+  readonly matters: (before: number, after: number) => boolean;
+}
+
+const P_MAX = 0.05;
+/** Fewer say nothing of their own noise. */
+export const RUNS_MIN = 5;
+const CUTS_MAX = 12;
+/** Values are logarithms: runs that agree more closely than this do so by rounding. */
+const NOISE_MIN = 0.002;
+
+/** Both tails, for whole degrees of freedom (Abramowitz, Stegun 26.7.3 and 26.7.4). */
+export function studentTails(t: number, freedom: number): number {
+  const angle = Math.atan(Math.abs(t) / Math.sqrt(freedom));
+  const cosine = Math.cos(angle);
+  let sum = 0;
+  for (let power = freedom % 2, term = cosine ** power; power <= freedom - 2; power += 2) {
+    sum += term;
+    term *= (cosine * cosine * (power + 1)) / (power + 2);
+  }
+  const series = Math.sin(angle) * sum;
+  return Math.max(0, 1 - (freedom % 2 === 0 ? series : (2 / Math.PI) * (angle + series)));
+}
+
+function student95(freedom: number): number {
+  let t = 8;
+  for (let stride = 4; stride > 1e-4; stride /= 2) t += studentTails(t, freedom) > 0.05 ? stride : -stride;
+  return t;
+}
+
+/** The cut of [from, to) with the greatest energy distance between its sides; a side may be one run. */
+function bestCut(values: readonly number[], from: number, to: number): { at: number; energy: number } {
+  const distances = (index: number, first: number, end: number): number => {
+    let sum = 0;
+    for (let other = first; other < end; other++) sum += Math.abs(values[index]! - values[other]!);
+    return sum;
+  };
+  const onward = Array.from({ length: to - from }, (_, index) => distances(from + index, from + index, to));
+  const all = mean(onward) * onward.length;
+  let best = { at: from, energy: -1 };
+  for (let at = from + 1, left = 0, right = all; at < to; at++) {
+    left += distances(at - 1, from, at);
+    right -= onward[at - 1 - from]!;
+    const m = at - from;
+    const n = to - at;
+    const energy = ((2 * m * n) / (m + n)) * ((all - left - right) / (m * n) - left / (m * m) - right / (n * n));
+    if (energy > best.energy) best = { at, energy };
+  }
+  return best;
+}
+
+/** With both ends of the row. */
+function proposedCuts(values: readonly number[]): number[] {
+  const cuts = [0, values.length];
+  const next = [bestCut(values, 0, values.length)];
+  while (cuts.length - 2 < Math.min(CUTS_MAX, values.length / 3)) {
+    const energies = next.map(({ energy }) => energy);
+    const index = energies.indexOf(Math.max(...energies));
+    const { at } = next[index]!;
+    next.splice(index, 1, bestCut(values, cuts[index]!, at), bestCut(values, at, cuts[index + 1]!));
+    cuts.splice(index + 1, 0, at);
+  }
+  return cuts;
+}
+
+function testedSteps(values: readonly number[], { figures, matters }: StepTest): RunStep[] {
+  // Cuts are chosen to make levels look calm, so their scatter alone would be too small.
+  const noiseMin = Math.max(NOISE_MIN, roughness(values));
+  for (const cuts = proposedCuts(values); ; ) {
+    const levels = cuts.slice(1).map((to, index) => values.slice(cuts[index], to));
+    const means = levels.map(mean);
+    const freedom = values.length - levels.length;
+    const squares = levels.flatMap((level, index) => level.map((value) => (value - means[index]!) ** 2));
+    const noise = Math.max(noiseMin, Math.sqrt((mean(squares) * values.length) / freedom));
+    const steps = means.slice(1).map((after, index) => {
+      const before = means[index]!;
+      const error = noise * Math.sqrt(1 / levels[index]!.length + 1 / levels[index + 1]!.length);
+      return {
+        at: cuts[index + 1]!,
+        before,
+        after,
+        error,
+        p: studentTails((after - before) / error, freedom) * (values.length - 1) * figures,
+      };
+    });
+    const [weakest] = steps.filter(({ p, before, after }) => p > P_MAX || !matters(before, after)).sort((left, right) => right.p - left.p);
+    if (weakest === undefined) return steps.map(({ error, ...step }) => ({ ...step, margin: error * student95(freedom) }));
+    cuts.splice(cuts.indexOf(weakest.at), 1);
+  }
+}
+
+/** In order. The last run alone can be a step: whether it stays is not known yet. */
+export function stepsOverRuns(values: readonly number[], test: StepTest): RunStep[] {
+  const reach = 4 * Math.max(NOISE_MIN, roughness(values));
+  const isOutlier = (index: number): boolean => {
+    if (index === values.length - 1) return false;
+    const around = [values[index - 1] ?? values[2]!, values[index + 1]!];
+    const beyond = Math.max(values[index]! - Math.max(...around), Math.min(...around) - values[index]!);
+    return beyond > Math.max(reach, Math.max(...around) - Math.min(...around));
+  };
+  const kept = [...values.keys()].filter((index) => !isOutlier(index));
+  if (kept.length < RUNS_MIN) return [];
+  const usual = kept.map((index) => values[index]!);
+  return testedSteps(usual, test).map((step) => ({ ...step, at: kept[step.at]! }));
+}

@@ -1,0 +1,151 @@
+// From the summaries of a scenario's runs to its trend: which runs can stand in one row, which figures they have, and where
+// those stepped (steps.ts). The newest sound run says what the plan is. A run that missed its thresholds stays in: it is the
+// one that is looked for.
+
+import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/changes-figures.ts';
+import type { Summary } from '../summary-types.ts';
+import { formatDuration } from '../units.ts';
+import { stepsOverRuns } from './steps.ts';
+import type { LeftOut, Trend, TrendFigure, TrendRun, TrendStep } from './types.ts';
+
+export interface FoundRun {
+  readonly where: string;
+  readonly summary: Summary;
+}
+
+export interface TrendInit {
+  /** Of one scenario, in any order. */
+  readonly found: readonly FoundRun[];
+  readonly unreadable: readonly LeftOut[];
+  readonly isSamePlan: (one: Summary, other: Summary) => boolean;
+  /** As a share. */
+  readonly stepMin: number;
+  readonly runsMax: number;
+  readonly keepsTainted: boolean;
+}
+
+const METHOD =
+  "E-divisive means proposes steps and Student's t-test keeps them, as in Apache Otava, here on logarithms. A p-value is " +
+  'multiplied by the number of places and figures looked at, and has to stay below 0.05. A lone outlier is no step.';
+/** Of a percentile: fewer, and it is one slow answer. */
+const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
+
+function flawOf({ run, verdict }: Summary, keepsTainted: boolean): string | null {
+  if (run.startedWallMs === null) return 'it never started';
+  if (run.end !== 'completed') return `shortened: ${run.end} after ${formatDuration(run.durationMs)}`;
+  const taint = verdict.reasons.find(({ level }) => level === 'taint');
+  return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
+}
+
+type Reading = Omit<TrendFigure, 'values'> & { readonly value: number | null };
+
+function* metricReadings(summary: Summary): Generator<Reading> {
+  const of = 'metric';
+  for (const { metric, unit, better, values: whole, groups } of watchedMetrics(summary)) {
+    for (const { group, values } of [{ group: null, values: whole }, ...groups]) {
+      const whose = group === null ? '' : ` of ${group}`;
+      if (values.kind === 'rate') yield { what: `${metric}${whose}`, of, unit: 'percent', better, value: values.pass / values.total };
+      if (values.kind !== 'trend') continue;
+      if (values.count >= SAMPLES_MIN.p50) yield { what: `${metric} p50${whose}`, of, unit, better, value: values.p50 };
+      const [tail, value = null] = better === 'less' ? ['p95', values.p95] : ['p5', values.low?.p5];
+      if (values.count >= SAMPLES_MIN.p95) yield { what: `${metric} ${tail}${whose}`, of, unit, better, value };
+    }
+  }
+  for (const { metric, tags, values } of summary.categories.flatMap(({ metrics }) => metrics))
+    if (isThroughput(metric) && Object.keys(tags).length === 0 && 'ratePerS' in values)
+      yield { what: throughputName(metric), of, unit: 'count', better: 'more', value: values.ratePerS };
+  yield { what: 'errors/s', of, unit: 'count', better: 'less', value: (1000 * summary.errors.targetTotal) / summary.run.durationMs };
+}
+
+function* requestReadings({ requests }: Summary): Generator<Reading> {
+  const rows = (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
+  for (const row of rows) {
+    const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
+    for (const key of ['p50', 'p95'] as const)
+      if (row.count >= SAMPLES_MIN[key]) yield { what: `${name} ${key}`, of: 'request', unit: 'ms', better: 'less', value: row[key] };
+    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / (row.judged ?? row.count) };
+  }
+}
+
+/** Throws on what is no whole summary. */
+export const readingsOf = (summary: Summary): Reading[] =>
+  [...metricReadings(summary), ...requestReadings(summary)].filter(({ value }) => Number.isFinite(value));
+
+/** Those of the newest run: what it does not do any more is nobody's question. */
+function figuresOf(runs: readonly FoundRun[]): TrendFigure[] {
+  const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
+  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, ...figure }) => ({
+    ...figure,
+    values: all.map((readings) => readings.get(figure.what)?.value ?? null),
+  }));
+}
+
+function stepsIn({ what, unit, better, values }: TrendFigure, figures: number, stepMin: number): (TrendStep & { size: number })[] {
+  const least = DIFFERENCE_MIN[unit];
+  // A share counts by its bad part: checks that go from 100 % to 97 % have not changed by a mere 3 %.
+  const flip = (value: number): number =>
+    unit === 'percent' && better === 'more' && Math.max(...values.map(Number)) <= 1 ? 1 - value : value;
+  const plain = (logarithm: number): number => Number((Math.exp(logarithm) - least).toFixed(9));
+  const matters = (before: number, after: number): boolean =>
+    Math.abs(plain(after) - plain(before)) >= Math.max(least, stepMin * plain(before));
+  const runs = [...values.keys()].filter((run) => values[run] !== null);
+  const logarithms = runs.map((run) => Math.log(flip(values[run]!) + least));
+  return stepsOverRuns(logarithms, { figures, matters }).map((step, index, all) => {
+    const before = flip(plain(step.before));
+    const after = flip(plain(step.after));
+    const ends = [-step.margin, step.margin].map((margin) => flip(plain(step.after + margin)) - before);
+    const isBack = (level: number): boolean => (level - step.before) * (step.after - step.before) < 0 || !matters(step.before, level);
+    const isUndone = all.slice(index + 1).some((later) => isBack(later.after));
+    return {
+      what,
+      unit,
+      run: runs[step.at]!,
+      runBefore: runs[step.at - 1]!,
+      before,
+      after,
+      interval: [Math.min(...ends), Math.max(...ends)],
+      p: step.p,
+      isWorse: after > before === (better === 'less'),
+      state: isUndone ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
+      size: Math.abs(step.after - step.before),
+    };
+  });
+}
+
+const labelled = (runs: readonly FoundRun[]): TrendRun[] =>
+  runs.map(({ where, summary }) => {
+    const { runId, startedWallMs, tags } = summary.run;
+    const own = Object.entries(tags).filter(([name, value]) => runs.some((other) => other.summary.run.tags[name] !== value));
+    return { where, runId, startedWallMs: startedWallMs ?? 0, tags, label: own.map((tag) => tag.join('=')).join(' ') || `run ${runId}` };
+  });
+
+export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keepsTainted }: TrendInit): Trend {
+  const startOf = ({ summary }: FoundRun): number => summary.run.startedWallMs ?? 0;
+  const once = new Map(found.map((run) => [run.summary.run.runId, run]));
+  const ordered = [...once.values()].sort((left, right) => startOf(left) - startOf(right)).slice(-runsMax);
+  const newest = ordered.findLast(({ summary }) => flawOf(summary, keepsTainted) === null);
+  const leftOut = [...unreadable];
+  const runs: FoundRun[] = [];
+  for (const run of ordered) {
+    const flaw = flawOf(run.summary, keepsTainted);
+    if (flaw === null && isSamePlan(newest!.summary, run.summary)) runs.push(run);
+    else leftOut.push({ where: run.where, why: flaw ?? 'planned differently from the newest run' });
+  }
+  const figures = figuresOf(runs);
+  const moving = figures.filter(({ values }) => new Set(values).size > 1);
+  const steps = moving.flatMap((figure) => stepsIn(figure, moving.length, stepMin));
+  return {
+    trendVersion: 1,
+    scenario: found[0]?.summary.run.scenario ?? '',
+    method: METHOD,
+    runs: labelled(runs),
+    leftOut,
+    isNewestLeftOut: newest !== ordered.at(-1),
+    figures,
+    steps: steps.sort((left, right) => right.run - left.run || right.size - left.size).map(({ size: _, ...step }) => step),
+  };
+}
+
+/** Steps for the worse that are still there, and came with one of the last `withinRuns`. */
+export const regressionsOf = ({ steps, runs }: Trend, withinRuns = runs.length): TrendStep[] =>
+  steps.filter(({ isWorse, state, run }) => isWorse && state !== 'undone' && run >= runs.length - withinRuns);

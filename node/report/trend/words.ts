@@ -1,0 +1,52 @@
+// A trend in words, the same for the terminal and the page. The headline stands alone, as the one line that CI shows.
+
+import { formatNumber, formatValue, plural } from '../units.ts';
+import { RUNS_MIN } from './steps.ts';
+import { regressionsOf } from './trend.ts';
+import type { Trend, TrendStep } from './types.ts';
+
+const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since undone' } as const;
+const LINES_MAX = 10;
+
+/** Shares differ in points, and what was nothing in its unit. */
+function difference({ unit, before }: TrendStep, amount: number): string {
+  const sign = amount < 0 ? '-' : '+';
+  if (unit === 'percent') return `${sign}${formatNumber(Math.abs(100 * amount))} points`;
+  return sign + (before === 0 ? formatValue(Math.abs(amount), unit) : `${formatNumber(Math.abs((100 * amount) / before))} %`);
+}
+
+export const sizeWords = (step: TrendStep): string => difference(step, step.after - step.before);
+export const intervalWords = (step: TrendStep): string => step.interval.map((end) => difference(step, end)).join(' to ');
+export const stateWords = ({ isWorse, state }: TrendStep): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
+export const levelWords = ({ before, after, unit }: TrendStep): string => `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
+
+function finding(trend: Trend): string {
+  if (trend.runs.length < RUNS_MIN) return `cannot tell before there are ${RUNS_MIN} comparable runs`;
+  const [step, ...others] = regressionsOf(trend);
+  if (step === undefined) return trend.steps.length === 0 ? 'no step found' : 'no step for the worse stands';
+  const more = others.length === 0 ? '' : `, and ${plural(others.length, 'more step')} for the worse`;
+  return `worse since ${trend.runs[step.run]!.label}: ${step.what} ${sizeWords(step)} (${levelWords(step)}${STATES[step.state]})${more}`;
+}
+
+export function headline(trend: Trend): string {
+  const { scenario, runs, leftOut, isNewestLeftOut } = trend;
+  const without = leftOut.length === 0 ? '' : ` (${leftOut.length} left out${isNewestLeftOut ? ', the newest among them' : ''})`;
+  return `${scenario}, ${plural(runs.length, 'run')}${without}: ${finding(trend)}`;
+}
+
+function block(title: string, lines: readonly string[]): string[] {
+  const rest = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more: --json has all`] : [];
+  return lines.length === 0 ? [] : ['', title, ...[...lines.slice(0, LINES_MAX), ...rest].map((line) => `  ${line}`)];
+}
+
+export function trendLines(trend: Trend): string[] {
+  const { runs } = trend;
+  const builds = [...Map.groupBy(trend.steps, ({ run }) => run)].flatMap(([run, steps]) =>
+    block(
+      `${runs[run]!.label}, after ${runs[steps[0]!.runBefore]!.label} (${runs[run]!.where})`,
+      steps.map((step) => `${stateWords(step)}: ${step.what} ${levelWords(step)}, ${sizeWords(step)} (${intervalWords(step)})`),
+    ),
+  );
+  const leftOut = trend.leftOut.map(({ where, why }) => `${where}: ${why}`).reverse();
+  return [headline(trend), ...builds, ...block('left out', leftOut)];
+}

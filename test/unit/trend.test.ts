@@ -1,0 +1,93 @@
+// The verb trend over folders of summaries: which build it names, what it leaves out, and when it fails.
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { run } from '../../node/commands/trend.ts';
+import { summarize } from '../../node/report/summary.ts';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { studentTails } from '../../node/report/trend/steps.ts';
+import type { Trend } from '../../node/report/trend/types.ts';
+import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
+
+const said = vi.hoisted((): string[] => []);
+vi.mock('../../node/adapters/terminal.ts', async (original) => {
+  const say = (text: string) => said.push(text);
+  return { ...(await original<object>()), out: say, errLines: say };
+});
+
+const SAMPLE = summarize(sampleAggregate(), sampleFacts());
+const CALM = [100, 102, 99, 101, 98, 100, 101, 99];
+const SLOW = [130, 132, 128];
+
+function history(p95s: readonly number[], changes: Record<number, (summary: Summary) => unknown> = {}): string {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const [build, p95] of p95s.entries()) {
+    const row = { name: 'GET /<cart>', type: 'http', group: null, count: 900, ratePerS: 9, failed: 0, p50: 40, p95, p99: 500, max: 900 };
+    const summary: Summary = {
+      ...SAMPLE,
+      run: { ...SAMPLE.run, scenario: 'shop', runId: `r${build}`, startedWallMs: build, tags: { build: `${build}`, branch: 'main' } },
+      verdict: { ...SAMPLE.verdict, reasons: [] },
+      requests: { rows: [row], leftOut: 0 },
+    };
+    mkdirSync(join(folder, `${build}`));
+    writeFileSync(join(folder, `${build}`, 'summary.json'), JSON.stringify(changes[build]?.(summary) ?? summary));
+  }
+  return folder;
+}
+
+async function trend(...argv: string[]) {
+  const code = await run(argv);
+  process.exitCode = undefined;
+  return { code, text: said.splice(0).join('\n') };
+}
+
+it.each([
+  [12.706, 1],
+  [4.303, 2],
+  [2.571, 5],
+  [2.042, 30],
+])('t = %f at %i degrees is the 5 per cent of the tables', (t, freedom) => {
+  expect(studentTails(t, freedom)).toBeCloseTo(0.05, 3);
+});
+
+it.each([
+  [[...CALM, ...SLOW], 99, 'shop, 11 runs: worse since build=8: GET /<cart> p95 +30'],
+  [[...CALM, ...SLOW, 130], 0, 'worse since build=8'],
+  [[...CALM, 130], 99, 'one run so far'],
+  [[...CALM, 300, 100], 0, 'no step found'],
+  [[...CALM, 130, 131, 100], 0, 'no step for the worse stands'],
+  [[...SLOW, ...CALM], 0, 'no step for the worse stands'],
+  [[100, 100, 900], 0, 'cannot tell'],
+])('%j exits %i: %s', async (p95s, code, words) => {
+  expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
+});
+
+it('fails only when asked, and keeps names as text in its page', async () => {
+  const folder = history([...CALM, ...SLOW]);
+  const page = join(folder, 'trend.html');
+  expect(await trend(folder, '--out', `html=${page}`)).toEqual({ code: 0, text: expect.stringContaining('build=8, after build=7') });
+  expect(readFileSync(page, 'utf8')).toMatch(/GET \/&[#\w]+;cart/);
+  expect(readFileSync(page, 'utf8')).not.toMatch(/<cart>|NaN/);
+});
+
+it('leaves out and names what cannot be compared', async () => {
+  const folder = history([900, ...CALM, 900, 900, 900], {
+    0: (summary) => ({ ...summary, load: { ...summary.load, groups: [] } }),
+    9: (summary) => ({ ...summary, categories: [{}] }),
+    10: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }),
+    11: (summary) => ({ ...summary, verdict: { reasons: [{ level: 'taint', message: 'overloaded' }] } }),
+  });
+  const found: Trend = JSON.parse((await trend(folder, '--json')).text);
+  expect(found).toMatchObject({ steps: [], isNewestLeftOut: true });
+  expect(found.leftOut.map(({ why }) => why).join()).toMatch(/^no readable.*,planned differently.*,shortened.*,tainted: overloaded$/);
+  expect((await trend(folder, '--with-tainted')).text).toContain('worse since build=11');
+});
+
+it('asks which scenario is meant', async () => {
+  const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
+  expect(await trend(folder)).toEqual({ code: 104, text: expect.stringContaining('--scenario: shop, chat') });
+  expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toBe('shop, 7 runs: no step found');
+});

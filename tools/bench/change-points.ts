@@ -1,0 +1,71 @@
+// Within a run: five minutes of p50, p95 and throughput in AR(1) noise, one of which steps by 20 %, up or down, at a random
+// second. Found means: the first change told is of that aspect and within 5 s. A false alarm is a run without a step of
+// which anything is told. The figure is that of the first noise. Over runs: 30 runs of 20 figures that scatter by 3 %.
+
+import { out } from '../../node/adapters/terminal.ts';
+import { createRng, type Rng } from '../../node/base/rng.ts';
+import { stepsOverRuns } from '../../node/report/trend/steps.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+import { changesIn, type GroupColumns, noiseOf } from './kit/planted-steps.ts';
+
+export const about = 'planted steps of 20 % that are found within 5 s in autocorrelated noise, and false alarms';
+
+type Noise = readonly [deviation: number, correlation: number];
+const NOISES: readonly Noise[] = [
+  [0.05, 0.6],
+  [0.05, 0.8],
+  [0.1, 0],
+  [0.1, 0.6],
+];
+const SECONDS = 300;
+const RUNS = 30;
+const FIGURES = 20;
+
+function calm(rng: Rng, length: number, noise: Noise): GroupColumns {
+  const around = (level: number): number[] => noiseOf(rng, length, ...noise).map((factor) => level * factor);
+  return { planned: Array(length).fill(100), errors: Array(length).fill(0), perS: around(500), p50: around(40), p95: around(120) };
+}
+
+const stepped = (values: readonly number[], at: number, factor: number): number[] =>
+  values.map((value, index) => (index < at ? value : value * factor));
+
+function isFound(rng: Rng, noise: Noise): boolean {
+  const columns = calm(rng, SECONDS, noise);
+  const name = (['perS', 'p50', 'p95'] as const)[rng.below(3)]!;
+  const at = 30 + rng.below(SECONDS - 60);
+  const [first] = changesIn([{ ...columns, [name]: stepped(columns[name], at, rng.below(2) === 0 ? 1.2 : 0.8) }]);
+  return first?.aspect === (name === 'perS' ? 'throughput' : 'latency') && Math.abs(first.atMs - at * 1000) <= 5000;
+}
+
+function buildsFound(rng: Rng, at: number, factor: number): number[] {
+  const values = stepped(noiseOf(rng, RUNS, 0.03, 0), at, factor).map(Math.log);
+  return stepsOverRuns(values, { figures: FIGURES, matters: (before, after) => Math.abs(after - before) >= 0.05 }).map((step) => step.at);
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const rng = createRng(1);
+  const trials = quick ? 100 : 500;
+  const percent = (trial: () => boolean): number => (100 * Array.from({ length: trials }, trial).filter(Boolean).length) / trials;
+  const [figure = 0] = NOISES.map((noise) => {
+    const found = percent(() => isFound(rng, noise));
+    const alarms = percent(() => changesIn([calm(rng, SECONDS, noise)]).length > 0);
+    out(`noise ${100 * noise[0]} %, correlation ${noise[1]}: found ${found} %, false alarms in ${alarms} % of ${trials} runs`);
+    return found;
+  });
+  const wide = Array.from({ length: 400 }, () => calm(rng, 3600, NOISES[0]!));
+  const before = process.cpuUsage();
+  const told = changesIn(wide).length;
+  out(`3,600 points of 400 metrics: ${(process.cpuUsage(before).user / 1e6).toFixed(1)} core-seconds, ${told} false alarms`);
+  for (const [at, factor] of [
+    [20, 1.1],
+    [20, 1.2],
+    [RUNS - 1, 1.2],
+  ] as const)
+    out(
+      `trend: times ${factor} from run ${at + 1} of ${RUNS}: that run named in ${percent(() => buildsFound(rng, at, factor).includes(at))} %`,
+    );
+  out(
+    `trend: false alarms in ${percent(() => Array.from({ length: FIGURES }, () => buildsFound(rng, 0, 1)).flat().length > 0)} % of histories`,
+  );
+  return { figure, unit: '% found', baseline: null, reach: 90, better: 'higher' };
+}
