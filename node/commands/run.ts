@@ -9,7 +9,7 @@ import { isAddress } from '../../scenarios/quick.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { isRefused } from '../adapters/first-knock.ts';
 import { err, errLines } from '../adapters/terminal.ts';
-import { EXIT, fail, type Problem } from '../base/errors.ts';
+import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
 import { hostOf, targetsOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
@@ -18,7 +18,7 @@ import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
 import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
 import { composeSeed, type Seed, saveTicket } from './parts/compose-seed.ts';
-import { conductRun, type MadeNodes } from './parts/conduct-run.ts';
+import { type ConductInit, conductRun, type MadeNodes } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
@@ -35,7 +35,7 @@ import { scenarioArgument } from './parts/scenario-argument.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
 
-interface WrittenFlags extends RunFlags {
+export interface WrittenFlags extends RunFlags {
   readonly nodes?: number;
   readonly workers?: number;
   readonly runFolder: string;
@@ -46,12 +46,16 @@ interface Flags extends WrittenFlags {
   readonly nodes: number;
 }
 
-interface CheckedRun {
+interface LocalRun {
   readonly file: string;
   readonly words: readonly string[];
-  readonly flags: Flags;
   readonly extras: Extras;
   readonly prepared: PreparedRun;
+  readonly conduct: (init: ConductInit & { readonly made: MadeNodes }) => Promise<ExitName>;
+}
+
+interface CheckedRun extends LocalRun {
+  readonly flags: Flags;
   readonly hosts: readonly KnownHost[];
 }
 
@@ -67,28 +71,34 @@ const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 async function runScenario(file: string, written: WrittenFlags, extras: Extras, words: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, written, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
-  const refused = isAddress(file) ? await refusalOf(prepared.value) : null;
+  return runPrepared({ file, words, extras, prepared: prepared.value, conduct: conductRun }, written);
+}
+
+/** Makes the swarm on this machine, and hands it to `conduct`. */
+export async function runPrepared(local: LocalRun, written: WrittenFlags): Promise<void> {
+  const { file, prepared } = local;
+  const refused = isAddress(file) ? await refusalOf(prepared) : null;
   if (refused !== null) return finishWithProblems([refused]);
   const flags: Flags = {
     ...written,
-    nodes: written.nodes ?? Math.max(nodesFor(prepared.value.plan), losesCoordinator(prepared.value) ? 2 : 1),
+    nodes: written.nodes ?? Math.max(nodesFor(prepared.plan), losesCoordinator(prepared) ? 2 : 1),
   };
-  const hosts = await castOf(prepared.value, flags, file);
+  const hosts = await castOf(prepared, flags, file);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
-  const tooSmall = tooSmallProblem(prepared.value, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
+  const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
   if (tooSmall !== null) {
     // Whoever reads JSON has an object of every run that ended with this code.
     if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
     return finishWithProblems([tooSmall], 'capacityNeverReached');
   }
-  return runSwarm({ file, words, flags, extras, prepared: prepared.value, hosts: hosts.value });
+  return runSwarm({ ...local, flags, hosts: hosts.value });
 }
 
 /** Then the nodes must be able to elect another. */
 const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
-async function runSwarm({ file, words, flags, extras, prepared, hosts }: CheckedRun): Promise<void> {
+async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }: CheckedRun): Promise<void> {
   const artifacts = await openWorkingStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
@@ -138,7 +148,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts }: Checked
   const children = startNodes(seed.value, folder, flags, extras);
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
   const made = madeNodes(children, scouts, join(folder, RUN_FILES.nodes, 'seed'), flags);
-  finish(await conductRun({ seed: seed.value, prepared, folder, flags, made }));
+  finish(await conduct({ seed: seed.value, prepared, folder, flags, made }));
   if (isAddress(file)) err(`the same as a file, to go on with: ${join(folder, RUN_FILES.scenario)}`);
 }
 

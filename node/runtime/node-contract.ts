@@ -6,7 +6,7 @@ import type { NodeConfig } from '../core/config.ts';
 import type { Departure, Restored, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedOrder } from '../core/messages.ts';
 import type { Hands } from '../goblin/hands.ts';
-import type { Series } from '../report/stats-types.ts';
+import type { Series, Window } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
 import type { RunReport } from './collector.ts';
@@ -64,6 +64,8 @@ export interface NodeProcess {
   order(order: SignedOrder): void;
   signal(mode: SignalMode, why?: Departure): void;
   control(request: ControlRequest): Promise<ControlAnswer>;
+  /** For one listener: every window that this node merges as coordinator. A window may come again. */
+  onWindow(listener: (node: NodeId, window: Window) => void): void;
   status(): StatusView;
   report(): RunReport | null;
 }

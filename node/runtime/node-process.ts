@@ -70,6 +70,7 @@ class Running {
   readonly #blobs;
   readonly #artifacts: NodeArtifacts | null;
   readonly #outputs: NodeOutputs | null;
+  #windowListener: Parameters<NodeProcess['onWindow']>[0] | null = null;
   readonly #notes: NoteList;
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
@@ -141,6 +142,7 @@ class Running {
       onMerged: (node, window) => {
         this.#outputs?.merged(node, window);
         this.#goblin.window(node, window);
+        this.#windowListener?.(node, window);
       },
       notes: this.#notes.notes,
       lostAtMs: this.#lostAtMs,
@@ -193,6 +195,9 @@ class Running {
       order: (order) => this.#push({ type: 'order', order }),
       signal: (mode, why) => this.#onSignal(mode, why),
       control: (request) => this.#onControl(request),
+      onWindow: (listener) => {
+        this.#windowListener = listener;
+      },
       status: () => this.#status(),
       report: () => this.#collector.report(),
     };

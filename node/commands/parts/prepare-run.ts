@@ -35,8 +35,17 @@ export interface ScenarioFlags {
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
   const { variable, tag: tags, users: endpoints, rate, for: forMs } = flags;
   const read = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
-  if (!read.ok) return read;
-  const { scenario, text, name, variables } = read.value;
+  return read.ok ? prepareRead(file, read.value, tags, extras) : read;
+}
+
+interface ReadFile extends Pick<PreparedRun, 'scenario' | 'text'> {
+  readonly name: string;
+  readonly variables: Texts;
+}
+
+/** Of a scenario that is read already. */
+export async function prepareRead(file: string, read: ReadFile, tags: Texts, extras: Extras | null): Promise<Result<PreparedRun>> {
+  const { scenario, text, name, variables } = read;
   const problems: Problem[] = [];
   for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
     problems.push({

@@ -1,0 +1,110 @@
+// Everything that can be wrong with a search for capacity, found before anything starts; and the level scenario, the
+// thresholds and the rules that it runs by.
+
+import { dirname } from 'node:path';
+import { writeLevel } from '../../../scenarios/level.ts';
+import { isAddress } from '../../../scenarios/quick.ts';
+import { formatDuration } from '../../base/duration.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { meanOf } from '../../plan/arrivals.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { peakOf } from '../../plan/shape.ts';
+import { BUILTIN_METRICS } from '../../report/builtin-metrics.ts';
+import { type RequestRules, requestRules } from '../../report/request-tally.ts';
+import { roundLoad, type SearchRules } from '../../report/size/search.ts';
+import { type Criteria, isAboutCapacity } from '../../report/size/seconds.ts';
+import { sum } from '../../report/size/settling.ts';
+import type { Sizing } from '../../report/size/types.ts';
+import type { Extras } from './extras.ts';
+import { type PreparedRun, prepareRead, type ScenarioFlags } from './prepare-run.ts';
+import { readScenario, readScenarioFile } from './read-scenario.ts';
+
+export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
+  readonly upTo: number;
+  readonly from?: number;
+  readonly precision: number;
+  readonly hold: number;
+  readonly for: number;
+}
+
+export interface PreparedSearch {
+  /** Planned at the first load. */
+  readonly run: PreparedRun;
+  readonly unit: Sizing['unit'];
+  readonly rules: SearchRules;
+  readonly criteria: Criteria;
+  readonly requests: RequestRules;
+  readonly lengthMs: number;
+  readonly notes: readonly string[];
+}
+
+/** Over which endpoints are added. */
+export const RAMP_MS = 3000;
+/** Four doublings make the five points of a fit. */
+const FROM_SHARE = 1 / 16;
+/** Of a scale order. */
+const FACTOR_MAX = 100;
+/** Fewer seconds show no drift; the windows of a whole step are kept in memory. */
+const HOLD_S_MIN = 4;
+const HOLD_S_MAX = 300;
+const PATIENCE_HOLDS = 6;
+
+function problemsOf({ from, upTo, holdS, isWhole }: SearchRules, { thresholds }: Criteria, lengthMs: number): Problem[] {
+  const problems: Problem[] = [];
+  const complain = (message: string, hint: string): number => problems.push({ code: 'QUILT_SIZE', message, hint });
+  if (thresholds.length === 0)
+    complain('no threshold says when the load is too much', 'add one under thresholds:, for example http_req_duration: p(95)<500');
+  if (from > upTo || from * FACTOR_MAX < upTo)
+    complain(`--from ${from} does not go with --up-to ${upTo}`, `give ${upTo / FACTOR_MAX} to ${upTo}`);
+  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) complain('this load is counted in users', 'give whole numbers');
+  if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) complain(`--hold is ${holdS}s`, `give ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
+  if (lengthMs < 2000 * holdS) complain('--for leaves no time for a step', 'a search takes some thirty times --hold');
+  return problems;
+}
+
+function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, criteria: Criteria): string[] {
+  const notes = thresholds
+    .filter((each) => !criteria.thresholds.includes(each))
+    .map(({ selectorText, expressionText }) => `Not judged, as it is about a whole run: ${selectorText} ${expressionText}.`);
+  if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is off: a threshold that breaks lowers the load.');
+  if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are left out.");
+  if (meetings !== null) notes.push(`The number of meetings stays ${meetings.count}: more load makes them larger.`);
+  if (new Set(groups.map(({ load }) => load.unit)).size > 1)
+    notes.push('Groups with a rate are not counted as users; they grow in proportion.');
+  return notes;
+}
+
+/** Problems: QUILT_SIZE, and those of the scenario, as it is and at the bound. */
+export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras): Promise<Result<PreparedSearch>> {
+  const read = await readScenarioFile(file, flags.variable, extras.folder);
+  if (!read.ok) return read;
+  const { scenario, types, variables } = read.value;
+  const { groups } = scenario;
+  const isWhole = groups.some(({ load }) => load.unit === 'endpoints');
+  const unit = isWhole ? 'endpoints' : 'rate';
+  const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
+  const criteria = { metrics, thresholds: scenario.thresholds.filter((each) => isAboutCapacity(each, metrics)) };
+  const { upTo, from = isWhole ? Math.ceil(upTo * FROM_SHARE) : roundLoad(upTo * FROM_SHARE, false), for: lengthMs } = flags;
+  const holdS = Math.round(flags.hold / 1000);
+  // Arrivals pile up for as long as they stay.
+  const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanOf(stay) / 1000 : 0)));
+  const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: PATIENCE_HOLDS * holdS + 2 * stayS };
+  const problems = problemsOf(rules, criteria, lengthMs);
+  if (problems.length > 0) return fail(...problems);
+
+  const peak = sum(groups.map(({ load }) => (load.unit === unit ? peakOf(load.segments) : 0)));
+  const readAt = async (load: number) => {
+    const text = writeLevel(read.value.text, scenario, { factor: load / peak, rampMs: RAMP_MS, holdMs: lengthMs });
+    const level = await readScenario({ text, file, folder: isAddress(file) ? '.' : dirname(file), variables, extrasFolder: extras.folder });
+    if (level.ok) return ok({ ...read.value, ...level.value, text });
+    // Without lines: they are of a text that the person has not written.
+    const at = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
+    return fail(...level.problems.map(({ code, message, hint }): Problem => ({ code, file, message: `${at}: ${message}`, hint })));
+  };
+  const highest = await readAt(upTo);
+  const first = highest.ok ? await readAt(from) : highest;
+  if (!first.ok) return first;
+  const run = await prepareRead(file, first.value, flags.tag, extras);
+  if (!run.ok) return run;
+  return ok({ run: run.value, unit, rules, criteria, requests: requestRules(types), lengthMs, notes: notesOf(scenario, criteria) });
+}

@@ -1,0 +1,88 @@
+// The windows of one step of a search, read as seconds of the whole swarm and judged by the code that judges a run.
+// Windows of different nodes need not begin together: each counts for a second by the part of it that lies there.
+
+import type { NodeId } from '../../core/messages.ts';
+import { absorb, createAggregate } from '../aggregate.ts';
+import { METRIC } from '../builtin-metrics.ts';
+import { FAULT_METRICS } from '../fault-metrics.ts';
+import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../request-tally.ts';
+import type { MetricDeclaration, RequestRows, Window } from '../stats-types.ts';
+import type { ThresholdResult } from '../summary-types.ts';
+import { evaluateThresholds } from '../threshold-eval.ts';
+import { holds, type Threshold } from '../threshold-syntax.ts';
+import { sum } from './settling.ts';
+import type { Second } from './types.ts';
+
+export interface NodeWindow {
+  readonly node: NodeId;
+  readonly window: Window;
+}
+
+/** Of one node's second. */
+const MISSING_SHARE_MAX = 0.25;
+const OF_THE_PLAN = new Set([METRIC.active, METRIC.planned, METRIC.cost, METRIC.costPerHour, ...FAULT_METRICS.map(({ name }) => name)]);
+
+/** Not those on faults, cost or the size of the load, nor a least amount: it fails for too little load. */
+export function isAboutCapacity({ metric, aggregation, operator, limit }: Threshold, metrics: readonly MetricDeclaration[]): boolean {
+  const isAmount = aggregation.name === 'count' || metrics.some(({ name, kind }) => name === metric && kind === 'counter');
+  return !OF_THE_PLAN.has(metric) && (!isAmount || holds(operator, 0, limit));
+}
+
+function requestsIn({ series }: Window, rules: RequestRules): { good: number; answered: number; sumMs: number } {
+  const kinds = new Map<RequestRows, RequestSums & { answered: number }>();
+  let sumMs = 0;
+  for (const { metric, tags, data } of series) {
+    for (const rule of rules.get(metric) ?? []) {
+      if (data.kind === 'gauge' || requestName(rule, tags) === null) continue;
+      const sums = kinds.get(rule.rows) ?? { answered: 0, counted: 0, judged: 0, failed: 0 };
+      kinds.set(rule.rows, sums);
+      if (data.kind === 'trend') {
+        sums.answered += data.count;
+        sumMs += data.sum;
+      } else addSums(sums, rule.part, data);
+    }
+  }
+  const all = [...kinds.values()];
+  const good = sum(all.map((sums) => requestCount(sums.answered, sums) - sums.failed));
+  return { good, answered: sum(all.map(({ answered }) => answered)), sumMs };
+}
+
+/** The second from `fromMs` of swarm time on, of the nodes that carry load. */
+export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<NodeId>, fromMs: number, rules: RequestRules): Second {
+  const parts = windows.flatMap(({ node, window }) => {
+    const insideMs = Math.min(fromMs + 1000, window.startMs + window.durationMs) - Math.max(fromMs, window.startMs);
+    return insideMs > 0 && nodes.has(node) ? [{ ...window, ...requestsIn(window, rules), insideMs }] : [];
+  });
+  type Read = (part: (typeof parts)[number]) => number;
+  const amount = (read: Read): number => sum(parts.map((part) => (read(part) * part.insideMs) / part.durationMs));
+  const level = (read: Read): number => sum(parts.map((part) => (read(part) * part.insideMs) / 1000));
+  const answered = amount((part) => part.answered);
+  const tainted = parts.flatMap(({ health, errors }) => [
+    ...health.tainted,
+    ...errors.filter(({ side }) => side === 'generator').map(({ cause }) => cause),
+  ]);
+  if (level(() => 1) < nodes.size - MISSING_SHARE_MAX) tainted.push('measurements are missing');
+  return {
+    throughputPerS: amount(({ good }) => good),
+    latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
+    active: level(({ load }) => sum(load.map(({ active }) => active))),
+    started: amount(({ load }) => sum(load.map(({ started }) => started))),
+    cpuCores: level(({ health }) => health.cpuCores),
+    tainted,
+  };
+}
+
+export interface Criteria {
+  readonly thresholds: readonly Threshold[];
+  readonly metrics: readonly MetricDeclaration[];
+}
+
+/** On the windows whose middle lies in this stretch of swarm time. */
+export function judgeStretch(windows: readonly NodeWindow[], criteria: Criteria, fromMs: number, untilMs: number): ThresholdResult[] {
+  const aggregate = createAggregate({ isWinner: () => true });
+  for (const { node, window } of windows) {
+    const middleMs = window.startMs + window.durationMs / 2;
+    if (middleMs >= fromMs && middleMs < untilMs) absorb(aggregate, node, window);
+  }
+  return evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
+}

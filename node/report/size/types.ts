@@ -1,0 +1,89 @@
+// A search for capacity as data: what was tried, and what follows from it. `Sizing` is size.json. A load is a number of
+// endpoints at once, or of arrivals a second where all groups have a rate; throughput is requests a second that did not fail.
+
+import type { ThresholdResult } from '../summary-types.ts';
+
+/** One second of all nodes. */
+export interface Second {
+  readonly throughputPerS: number;
+  /** Mean over all requests; null = none was answered. */
+  readonly latencyMs: number | null;
+  readonly active: number;
+  readonly started: number;
+  readonly cpuCores: number;
+  /** Why the generator, and not the target, may have shaped it. */
+  readonly tainted: readonly string[];
+}
+
+/** Only `broke` is held against the target. `unjudged`: a threshold had no samples. */
+export type Outcome = 'held' | 'broke' | 'generator' | 'unsettled' | 'unjudged';
+
+export interface Step {
+  readonly load: number;
+  readonly outcome: Outcome;
+  /** Empty when it held. */
+  readonly why: string;
+  /** The stretch that was judged, seconds from T0. */
+  readonly fromS: number;
+  readonly untilS: number;
+  readonly throughputPerS: number;
+  readonly latencyMs: number | null;
+  readonly cpuCores: number;
+  readonly thresholds: readonly ThresholdResult[];
+}
+
+export type Ending = 'done' | 'not-recovered' | 'out-of-time' | 'interrupted' | 'swarm-failed';
+
+/** With its 95 % interval. */
+export interface Estimate {
+  readonly value: number;
+  readonly low: number;
+  readonly high: number;
+}
+
+export interface Fit {
+  /** Throughput of a load of one; contention; coherency. */
+  readonly lambda: Estimate;
+  readonly sigma: Estimate;
+  readonly kappa: Estimate;
+  /** The load of the highest throughput; null unless the steps show a peak near them. */
+  readonly peakLoad: Estimate | null;
+  /** Standard deviation of the steps from the curve, as a share. */
+  readonly misfit: number;
+  readonly curve: readonly (Estimate & { readonly load: number })[];
+}
+
+export interface Need {
+  readonly load: number;
+  /** How many times today's capacity that is; `low` is null where the target's limit was not found. */
+  readonly times: { readonly low: number | null; readonly high: number };
+  /** With the target as it is, by the law; null where the law has nothing to stand on. */
+  readonly throughputPerS: Estimate | null;
+  readonly isExtrapolated: boolean;
+}
+
+export interface GeneratorSize {
+  readonly load: number;
+  /** Busy cores like those that were measured. */
+  readonly cores: number;
+  /** The sum is measured; several types share it as their declared costs do. */
+  readonly types: readonly { readonly type: string; readonly cores: number }[];
+  /** `on`: the words for `launch`; null with the `problem`. */
+  readonly machines: readonly { readonly place: string; readonly on: string | null; readonly problem?: string }[];
+}
+
+export interface Sizing {
+  readonly sizingVersion: 1;
+  readonly scenario: string;
+  readonly unit: 'endpoints' | 'rate';
+  readonly upTo: number;
+  readonly ending: Ending;
+  /** The highest load that held, and the lowest that did not. */
+  readonly carries: Step | null;
+  readonly limit: Step | null;
+  readonly steps: readonly Step[];
+  readonly fit: Fit | null;
+  readonly need: Need | null;
+  readonly generator: GeneratorSize | null;
+  readonly notes: readonly string[];
+}

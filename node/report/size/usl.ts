@@ -1,0 +1,83 @@
+// The Universal Scalability Law (Gunther, Guerrilla Capacity Planning, 2007): X(N) = λN / (1 + σ(N - 1) + κN(N - 1)).
+// N / X is linear in 1/λ, σ/λ and κ/λ, so that least squares of the relative errors need no iteration; σ and κ stay at 0
+// or above by trying the law without each. Intervals are of a parametric bootstrap whose noise is itself drawn (Student's
+// t), because a few steps say little of their own scatter.
+
+import { createRng } from '../../base/rng.ts';
+import { sum } from './settling.ts';
+import type { Estimate, Fit, Step } from './types.ts';
+
+type Point = Pick<Step, 'load' | 'throughputPerS'>;
+type Law = Readonly<Record<'lambda' | 'sigma' | 'kappa', number>>;
+
+const PARAMETERS = 3;
+export const FIT_POINTS_MIN = PARAMETERS + 2;
+const DRAWS = 400;
+const TAIL = 0.025;
+const CURVE_POINTS = 48;
+/** How far beyond the highest step the curve goes. */
+const CURVE_REACH = 1.25;
+const TERM_SETS = [[0], [0, 1], [0, 2], [0, 1, 2]];
+
+const throughputOf = ({ lambda, sigma, kappa }: Law, load: number): number => (lambda * load) / (1 + (sigma + kappa * load) * (load - 1));
+const squaresOf = (law: Law, points: readonly Point[]): number =>
+  sum(points.map(({ load, throughputPerS }) => (throughputPerS / throughputOf(law, load) - 1) ** 2));
+
+/** The weights with which the columns come nearest to all ones: Gauss-Jordan on the normal equations. */
+function weightsOf(columns: readonly (readonly number[])[]): number[] {
+  let rows = columns.map((one) => [...columns.map((other) => sum(one.map((value, at) => value * other[at]!))), sum(one)]);
+  for (const pivot of columns.keys()) {
+    const unit = rows[pivot]!.map((value, _, row) => value / row[pivot]!);
+    rows = rows.map((row, index) => (index === pivot ? unit : row.map((value, at) => value - row[pivot]! * unit[at]!)));
+  }
+  return rows.map((row) => row.at(-1)!);
+}
+
+function bestLaw(points: readonly Point[]): Law {
+  const rows = points.map(({ load, throughputPerS }) => [1, load - 1, load * (load - 1)].map((term) => (term * throughputPerS) / load));
+  const laws = TERM_SETS.map((terms): Law => {
+    const weights = weightsOf(terms.map((term) => rows.map((row) => row[term]!)));
+    const weight = (term: number): number => weights[terms.indexOf(term)] ?? 0;
+    return { lambda: 1 / weight(0), sigma: weight(1) / weight(0), kappa: weight(2) / weight(0) };
+  });
+  const isBetter = (law: Law, best: Law): boolean =>
+    law.lambda > 0 && law.sigma >= 0 && law.kappa >= 0 && squaresOf(law, points) < squaresOf(best, points);
+  return laws.reduce((best, law) => (isBetter(law, best) ? law : best));
+}
+
+export interface Fitted {
+  readonly fit: Fit;
+  throughputAt(load: number): Estimate;
+}
+
+/** Null: too few points. The law begins at a load of one. The same points give the same intervals. */
+export function fitUsl(all: readonly Point[]): Fitted | null {
+  const points = all.filter(({ load, throughputPerS }) => load >= 1 && throughputPerS > 0);
+  if (points.length < FIT_POINTS_MIN) return null;
+  const law = bestLaw(points);
+  const freedom = points.length - PARAMETERS;
+  const misfit = Math.sqrt(squaresOf(law, points) / freedom);
+  const rng = createRng(1);
+  const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
+  const draws = Array.from({ length: DRAWS }, () => {
+    const noise = misfit * Math.sqrt(freedom / sum(Array.from({ length: freedom }, () => normal() ** 2)));
+    return bestLaw(points.map(({ load }) => ({ load, throughputPerS: throughputOf(law, load) * Math.exp(noise * normal()) })));
+  });
+  const estimate = (read: (law: Law) => number): Estimate => {
+    const sorted = Float64Array.from(draws, read).sort();
+    return { value: read(law), low: sorted[DRAWS * TAIL]!, high: sorted.at(-1 - DRAWS * TAIL)! };
+  };
+  const throughputAt = (load: number): Estimate => estimate((each) => throughputOf(each, load));
+  const peak = estimate(({ sigma, kappa }) => Math.sqrt(Math.max(0, 1 - sigma) / kappa));
+  const reach = CURVE_REACH * Math.max(...points.map(({ load }) => load));
+  const loads = Array.from({ length: CURVE_POINTS + 1 }, (_, at) => 1 + ((reach - 1) * at) / CURVE_POINTS);
+  const fit: Fit = {
+    lambda: estimate(({ lambda }) => lambda),
+    sigma: estimate(({ sigma }) => sigma),
+    kappa: estimate(({ kappa }) => kappa),
+    peakLoad: Number.isFinite(peak.high + peak.value) && peak.value <= reach ? peak : null,
+    misfit,
+    curve: loads.map((load) => ({ load, ...throughputAt(load) })),
+  };
+  return { fit, throughputAt };
+}

@@ -1,0 +1,99 @@
+// A sizing in sentences, the same for the terminal and the page. Each says whether it was measured or worked out.
+
+import { formatMs, formatNumber, formatPercent } from '../units.ts';
+import { MISFIT_MAX } from './answers.ts';
+import type { Ending, Estimate, Outcome, Sizing, Step } from './types.ts';
+import { FIT_POINTS_MIN } from './usl.ts';
+
+export const UNIT_WORDS = { endpoints: 'users', rate: 'arrivals/s' } as const;
+export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
+  held: 'held',
+  broke: 'broke',
+  generator: 'generator',
+  unsettled: 'not settled',
+  unjudged: 'not judged',
+};
+const ENDING_WORDS: Readonly<Record<Exclude<Ending, 'done'>, string>> = {
+  'not-recovered': 'The target did not recover from the overload, at half of a load that had held before: the search ended there.',
+  'out-of-time': 'The time was up before the search was done: give a longer --for.',
+  interrupted: 'The search was stopped: this is what was known by then.',
+  'swarm-failed': 'The generator failed before the search was done: this is what was known by then.',
+};
+
+export const loadText = (load: number, unit: Sizing['unit']): string => `${formatNumber(load)} ${UNIT_WORDS[unit]}`;
+const short = (value: number): string => (value > 0 && value < 0.001 ? value.toExponential(1) : String(Number(value.toPrecision(3))));
+const estimateText = ({ value, low, high }: Estimate): string => `${short(value)} (${short(low)} to ${short(high)})`;
+
+export function stepLine({ load, outcome, why, throughputPerS, latencyMs }: Step, unit: Sizing['unit']): string {
+  const figures = latencyMs === null ? '' : `${short(throughputPerS).padStart(7)} good requests/s  mean ${formatMs(latencyMs).padEnd(8)}`;
+  return `${loadText(load, unit).padStart(18)}  ${OUTCOME_WORDS[outcome].padEnd(11)}${figures}  ${why}`.trimEnd();
+}
+
+export function headline({ carries, limit, unit }: Sizing): string {
+  if (carries === null) return limit?.outcome === 'broke' ? 'The thresholds held at no load that was tried' : 'The capacity is not known';
+  if (limit?.outcome === 'broke') return `It carries ${loadText(carries.load, unit)}, and not ${formatNumber(limit.load)}`;
+  return `It carries at least ${loadText(carries.load, unit)}`;
+}
+
+function limitText({ load, outcome, why }: Step, unit: Sizing['unit']): string {
+  const at = `At ${loadText(load, unit)}`;
+  if (outcome === 'generator') return `${at} the generator was the limit (${why}). That says nothing of the target: use a larger machine.`;
+  if (outcome === 'unsettled') return `${at} the thresholds held, but there was no steady state: ${why}. A longer --hold waits longer.`;
+  if (outcome === 'unjudged') return `${at} a threshold could not be judged: ${why}. Give a longer --hold, or leave it out.`;
+  return `${at}: ${why}.`;
+}
+
+export function limitLines({ limit, ending, unit }: Sizing): string[] {
+  const lines = limit === null ? [] : [limitText(limit, unit)];
+  if (ending !== 'done') return [...lines, ENDING_WORDS[ending]];
+  return limit === null ? ["That is the bound of --up-to: the target's limit was not reached."] : lines;
+}
+
+export function needLines({ need, unit }: Sizing): string[] {
+  if (need === null) return [];
+  const { times, throughputPerS, isExtrapolated } = need;
+  const wanted = loadText(need.load, unit);
+  if (times.high <= 1) return [`For ${wanted} it needs nothing more: that is ${formatPercent(times.high)} of what held.`];
+  const lines =
+    times.low === null || times.low < 1
+      ? [`Whether it carries ${wanted} was not measured: that is ${short(times.high)} times what held.`]
+      : [
+          `For ${wanted} it needs ${short(times.low)} to ${short(times.high)} times today's capacity.`,
+          `That is ${Math.ceil(times.high)} of what was tested, if they share nothing. This is arithmetic: measure again when they are there.`,
+        ];
+  if (throughputPerS === null) return lines;
+  const caveat = isExtrapolated ? ' This is extrapolated: a limit beyond the steps is not in it.' : '';
+  return [...lines, `As it is, the law expects ${estimateText(throughputPerS)} good requests/s there.${caveat}`];
+}
+
+export function fitLines({ fit, unit }: Sizing): string[] {
+  if (fit === null) return [`No fit: it takes ${FIT_POINTS_MIN} steps with requests that succeed.`];
+  const off = `The steps lie ${formatPercent(fit.misfit)} off the curve`;
+  const terms = `λ ${estimateText(fit.lambda)}, contention σ ${estimateText(fit.sigma)}, coherency κ ${estimateText(fit.kappa)}; 95 % intervals.`;
+  if (fit.misfit > MISFIT_MAX)
+    return [terms, `${off}: too far to predict from. A hard limit, such as a pool or a rate limit, looks like this.`];
+  const peak = fit.peakLoad === null ? 'They show no peak' : `It peaks at ${estimateText(fit.peakLoad)} ${UNIT_WORDS[unit]}`;
+  return [terms, `${off}. ${peak}.`];
+}
+
+export function generatorLines({ generator, carries, unit }: Sizing): string[] {
+  if (generator === null || carries === null) return [];
+  const { load, cores, types, machines } = generator;
+  const shares = types.map((each) => `${each.type} ${short(each.cores)}`).join(', ');
+  const parts = types.length > 1 ? `by their declared costs: ${shares}` : types[0]?.type;
+  const basis = `${load > carries.load ? 'extrapolated from' : 'measured'} ${short(carries.cpuCores)} at ${formatNumber(carries.load)}`;
+  return [
+    `${loadText(load, unit)} keep ${short(cores)} cores like this machine's busy (${parts}); ${basis}.`,
+    ...machines.map(({ place, on, problem }) => (on === null ? `${place}: ${problem}` : `launch ${on}`)),
+  ];
+}
+
+export function sizingText(sizing: Sizing): string {
+  const parts = [
+    [headline(sizing), [...limitLines(sizing), ...needLines(sizing)]],
+    ['Universal Scalability Law', fitLines(sizing)],
+    ['The generator', generatorLines(sizing)],
+    ['Notes', sizing.notes],
+  ] as const;
+  return parts.flatMap(([title, lines]) => (lines.length === 0 ? [] : [[title, ...lines].join('\n  ')])).join('\n\n');
+}

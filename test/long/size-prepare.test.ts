@@ -1,0 +1,34 @@
+// What a search for capacity makes of real scenarios before anything starts, and the machines that it names after.
+
+import { expect, it } from 'vitest';
+import type { Extras } from '../../node/commands/parts/extras.ts';
+import { generatorSize } from '../../node/commands/parts/size-machines.ts';
+import { prepareSearch, type SearchFlags } from '../../node/commands/parts/size-prepare.ts';
+import { levelAt } from '../../node/plan/shape.ts';
+import { sum } from '../../node/report/size/settling.ts';
+import type { Step } from '../../node/report/size/types.ts';
+
+const extras: Extras = { folder: null, parts: [], close() {} };
+const prepare = (name: string, flags: Partial<SearchFlags> = {}) =>
+  prepareSearch(`scenarios/${name}.yaml`, { variable: {}, tag: {}, upTo: 320, precision: 5, hold: 10_000, for: 60_000, ...flags }, extras);
+
+it.each(['demo', 'churn', 'spike', 'webinar', 'rush-hour', 'outage-day', 'soak'])(
+  'holds %s level, and finds machines for it',
+  async (name) => {
+    const search = await prepare(name);
+    if (!search.ok) throw new Error(JSON.stringify(search.problems));
+    const { groups, thresholds, timetable } = search.value.run.scenario;
+    const counted = groups.filter(({ load }) => load.unit === search.value.unit);
+    for (const atMs of [3000, 60_000]) expect(sum(counted.map(({ load }) => levelAt(load.segments, atMs)))).toBeCloseTo(20);
+    expect(thresholds.filter(({ abortOnFail }) => abortOnFail)).toEqual([]);
+    expect(timetable?.faults ?? []).toEqual([]);
+    const size = await generatorSize(search.value, [{ load: 100, outcome: 'held', cpuCores: 0.5 } as Step], 2000, ['aws:us-east-1']);
+    expect(sum(size?.types.map(({ cores }) => cores) ?? [])).toBeCloseTo(10);
+    expect(size?.machines[0]?.on).toMatch(/^--on aws:us-east-1:/);
+  },
+);
+
+it('names all that is wrong with the flags at once', async () => {
+  const problems = ['--from 500.5 does not go with --up-to 320', 'this load is counted in users', '--hold is 1s'];
+  expect(await prepare('demo', { from: 500.5, hold: 1000 })).toMatchObject({ problems: problems.map((message) => ({ message })) });
+});

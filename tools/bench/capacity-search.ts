@@ -1,0 +1,35 @@
+// capacity-search: how far the answer of `size` is from a capacity that is known. The embedded target serves so many
+// requests a second by waiting, not by computing, so that the figure does not depend on this machine. Each arrival makes
+// one request. Neither the doublings nor their halves meet the capacity.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { out } from '../../node/adapters/terminal.ts';
+import type { Sizing } from '../../node/report/size/types.ts';
+import { quickScenario } from '../../scenarios/quick.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+import { startTarget } from '../target/target.ts';
+import { withSwarmKit } from './kit/swarm-kit.ts';
+
+export const about = 'distance of the capacity that `size` finds from the known one of the embedded target';
+
+const CAPACITY_RPS = 73;
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const target = await startTarget({ port: 0, sip: 'off', capacityRps: CAPACITY_RPS, serviceTimeMs: 20 });
+  try {
+    const { carries, limit } = await withSwarmKit(async (kit): Promise<Sizing> => {
+      const runs = join(kit.folder, 'runs');
+      const scenario = kit.writeScenario(quickScenario(`${target.url}/api/meetings`, { rate: 1 }));
+      const search = kit.start(['size', scenario, '--up-to', '320', '--hold', quick ? '5s' : '10s', '--nodes', '1', '--run-folder', runs]);
+      await search.ended;
+      for (const line of search.text().split('\n')) out(line);
+      return JSON.parse(readFileSync(join(runs, 'latest/size.json'), 'utf8'));
+    });
+    if (carries === null || limit?.outcome !== 'broke') throw new Error("the search did not find the target's limit");
+    out(`found ${carries.load} a second, of ${CAPACITY_RPS}`);
+    return { figure: 100 * Math.abs(carries.load / CAPACITY_RPS - 1), unit: '%', baseline: null, reach: 10, better: 'lower' };
+  } finally {
+    await target.stop();
+  }
+}
