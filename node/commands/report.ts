@@ -1,20 +1,36 @@
 // `quilt-swarm report [FOLDER|STORE]`: the summary of a run, made again from the windows of its run folder
-// (rebuild-report.ts) or of its artifact store (stored-report.ts), and shown as the run itself showed it.
+// (rebuild-report.ts) or of its artifact store (stored-report.ts), and shown as the run itself showed it. Its
+// analysis is written as a page, and as files for other tools (report-files.ts).
 
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
+import { analyze } from '../report/analysis/analyze.ts';
+import { addDetails, createDetails } from '../report/analysis/details.ts';
+import { flawsOf } from '../report/analysis/missing.ts';
 import { timelineReport } from '../report/timeline-report.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
-import { type ArtifactFlags, s3Options } from './parts/artifact-store.ts';
+import { s3Options } from './parts/artifact-store.ts';
 import { latestRun, localTarget } from './parts/control-client.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { wantsColor } from './parts/live-board.ts';
-import { rebuildReport } from './parts/rebuild-report.ts';
+import { type OpenFlags, openRun } from './parts/open-run.ts';
+import {
+  fileArgument,
+  type Mark,
+  markArgument,
+  placeMarks,
+  type ReportFile,
+  writeReportFile,
+  writeUsualPage,
+} from './parts/report-files.ts';
 import { showSummary } from './parts/run-report.ts';
-import { isStoreAddress, reportFromStore } from './parts/stored-report.ts';
+import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
+import { openSources } from './parts/sources.ts';
+import { isStoreAddress } from './parts/stored-report.ts';
 
-interface Flags extends Pick<ArtifactFlags, 'artifactsEndpoint' | 'artifactsRegion'> {
-  readonly of?: string;
+interface Flags extends OpenFlags, SourceFlags {
+  readonly out?: readonly ReportFile[];
+  readonly mark?: readonly Mark[];
   readonly json?: boolean;
   readonly timeline?: boolean;
   readonly color: boolean;
@@ -30,31 +46,49 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
       { code: 'QUILT_NO_RUN', message: 'there is no run here', hint: 'name a run folder, or start one: quilt-swarm run' },
     ]);
   }
-  const rebuilt = await (isStoreAddress(chosen)
-    ? reportFromStore({ ...flags, artifacts: chosen, artifactsEvery: 0 }, flags.of)
-    : rebuildReport(chosen));
+  const sources = await openSources(flags);
+  if (!sources.ok) return finishWithProblems(sources.problems);
+  const details = createDetails();
+  const rebuilt = await openRun(chosen, flags, {
+    onWindow(node, window) {
+      addDetails(details, node, window);
+      sources.value.onWindow(node, window);
+    },
+  });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
-  const { summary, aggregate, isWhole, unreadableWindows, t0SwarmMs, plannedAt } = rebuilt.value;
+  const { summary, aggregate, isWhole, t0SwarmMs, plannedAt } = rebuilt.value;
   if (!isWhole && !flags.timeline && (await isGoing(chosen))) {
     const hint = 'quilt-swarm status shows it; --timeline what it has measured so far';
     return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run of ${chosen} is still going`, hint }]);
   }
   if (!isWhole) err(`${chosen} has no ${RUN_FILES.facts}: this report is made from its windows alone`);
-  if (unreadableWindows > 0) err(`${unreadableWindows} windows could not be read`);
+  for (const { text } of flawsOf(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
   else showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color) });
+
+  const { out: files = [], mark: marks = [] } = flags;
+  const wantsUsualPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
+  if (!wantsUsualPage && files.length === 0) return;
+  const runFolder = isStoreAddress(chosen) ? null : chosen;
+  const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs });
+  const analysis = analyze(rebuilt.value, details, readings, placeMarks(marks, summary.run));
+  if (wantsUsualPage) writeUsualPage(runFolder, analysis, rebuilt.value);
+  const problems = files.flatMap((file) => writeReportFile(file, analysis, rebuilt.value) ?? []);
+  if (problems.length > 0) finishWithProblems(problems);
 }
 
 export function command(): Command {
   const reports = new Command('report')
-    .description("show a run's summary, made again from its stored windows")
+    .description("show a run's summary, made again from its stored windows, and write report.html")
     .argument('[folder]', 'run folder, or artifact store: dir:PATH, s3://BUCKET/PREFIX (default: the latest run here)')
     .option('--of <run>', 'which run of an artifact store that holds several')
     .option('--json', 'the summary as JSON')
     .option('--timeline', 'the run by the second, as JSON columns')
+    .option('--out <format=file>', 'write the analysis as html, json, csv or hlog; may be repeated', fileArgument)
+    .option('--mark <time=text>', 'mark a deployment: 1m30s=v2, 2026-03-01T14:05:00Z=v2; may be repeated', markArgument)
     .option('--no-color', 'no colour')
     .action(report);
-  for (const option of s3Options()) reports.addOption(option);
+  for (const option of [...s3Options(), ...sourceOptions()]) reports.addOption(option);
   return reports;
 }
 

@@ -107,7 +107,9 @@ const isTexts = (value: unknown): value is readonly string[] => isRows(value) &&
 function readTags(flat: readonly string[]): Tags | null {
   if (flat.length % 2 !== 0 || flat.length > 2 * BOUNDS.tagsMax) return null;
   // Not assigned key by key to {}: a tag may be called __proto__.
-  return Object.fromEntries(Array.from({ length: flat.length / 2 }, (_, index) => [flat[2 * index]!, flat[2 * index + 1]!]));
+  const pairs: [string, string][] = [];
+  for (let at = 0; at < flat.length; at += 2) pairs.push([flat[at]!, flat[at + 1]!]);
+  return Object.fromEntries(pairs);
 }
 
 function readData(kind: unknown, values: readonly unknown[]): SeriesData | null {

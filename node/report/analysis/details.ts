@@ -94,6 +94,7 @@ export function rowsOf<T>(items: readonly T[], placeOf: (item: T) => number, apa
 }
 
 export function taintedOf(summary: Summary, { tainted, timeline }: Aggregate, t0SwarmMs: number): TaintedStretch[] {
+  if (summary.run.durationMs === 0) return [];
   const sinceStart = tainted.filter(({ startMs }) => startMs + 1000 > t0SwarmMs);
   return rowsOf(sinceStart, ({ startMs }) => Math.round(startMs - t0SwarmMs), 1500 * timeline.stepS).map(({ from, to, items }) => ({
     fromMs: from,

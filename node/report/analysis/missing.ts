@@ -57,11 +57,14 @@ export interface ReadRun {
 
 const timeless = (text: string): Missing => ({ text, fromMs: null, toMs: null });
 
-function gapOf({ aggregate, flaws, t0SwarmMs }: ReadRun, { node, name, from, seconds, isPart }: IntegritySummary['gaps'][number]): Missing {
+function gapOf(
+  { summary, aggregate, flaws, t0SwarmMs }: ReadRun,
+  { node, name, from, seconds, isPart }: IntegritySummary['gaps'][number],
+): Missing {
   const length = seconds === null ? 'from its last window on' : `for ${formatDuration(seconds * 1000)}`;
   const text = `${isPart ? 'some' : 'the'} measurements of ${name} are missing ${length}`;
   const fold = aggregate.nodes.get(node);
-  if (fold === undefined) return timeless(text);
+  if (fold === undefined || summary.run.durationMs === 0) return timeless(text);
   const startMs = flaws.ends.get(node)?.get(from - 1) ?? fold.newestStartMs + (from - highestNumber(fold.numbers)) * 1000;
   const fromMs = Math.round(startMs - t0SwarmMs);
   return { text, fromMs, toMs: seconds === null ? null : fromMs + seconds * 1000 };

@@ -1,0 +1,94 @@
+// The files that `report` writes, and the flags that say which and what to mark in them. A file that was asked for and
+// cannot be written is a problem; the page that is written unasked tries another place, and never changes the exit code.
+
+import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { deflateSync } from 'node:zlib';
+import { InvalidArgumentError } from 'commander';
+import { err } from '../../adapters/terminal.ts';
+import { parseDuration } from '../../base/duration.ts';
+import type { Problem } from '../../base/errors.ts';
+import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
+import { csvLines, hlogLines } from '../../report/analysis/formats.ts';
+import type { Analysis, Marker } from '../../report/analysis/types.ts';
+import { reportPage } from '../../report/page/report-page.ts';
+import type { RunSummary } from '../../report/summary-types.ts';
+
+const PAGE = 'report.html';
+
+const FORMATS = {
+  html: (analysis) => [reportPage(analysis)],
+  json: (analysis) => [JSON.stringify(analysis)],
+  csv: csvLines,
+  hlog: (_analysis, run) => hlogLines(run, deflateSync),
+} satisfies Record<string, (analysis: Analysis, run: AnalyzedRun) => Iterable<string>>;
+
+export interface ReportFile {
+  readonly format: keyof typeof FORMATS;
+  readonly path: string;
+}
+
+const isFormat = (name: string): name is ReportFile['format'] => Object.hasOwn(FORMATS, name);
+
+export function fileArgument(text: string, previous: readonly ReportFile[] = []): ReportFile[] {
+  const [, format = '', path = ''] = /^(\w+)=(.+)$/s.exec(text) ?? [];
+  if (!isFormat(format)) throw new InvalidArgumentError('html=FILE, json=FILE, csv=FILE or hlog=FILE is expected.');
+  if (!existsSync(dirname(path))) throw new InvalidArgumentError('its folder does not exist: make it first.');
+  if (previous.some((file) => resolve(file.path) === resolve(path))) throw new InvalidArgumentError('each format needs a file of its own.');
+  return [...previous, { format, path }];
+}
+
+export interface Mark {
+  readonly since: 'start' | 'epoch';
+  readonly ms: number;
+  readonly text: string;
+}
+
+export function markArgument(argument: string, previous: readonly Mark[] = []): Mark[] {
+  const [, time = '', text = ''] = /^([^=]+)=(.+)$/s.exec(argument) ?? [];
+  const isDate = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:?\d\d)$/.test(time);
+  const ms = isDate ? Date.parse(time) : parseDuration(time);
+  if (ms === null || Number.isNaN(ms))
+    throw new InvalidArgumentError(
+      'TIME=TEXT is expected: 1m30s from the start of the load, or a date with its zone, 2026-03-01T14:05:00Z.',
+    );
+  return [...previous, { since: isDate ? 'epoch' : 'start', ms, text }];
+}
+
+/** Says which of them lie outside the run. */
+export function placeMarks(marks: readonly Mark[], { startedWallMs, durationMs }: RunSummary): Marker[] {
+  return marks.flatMap(({ since, ms, text }) => {
+    const atMs = since === 'start' ? ms : ms - (startedWallMs ?? 0);
+    if (atMs >= 0 && atMs <= durationMs) return { atMs, kind: 'deployment', text };
+    err(`the mark "${text}" lies outside the run, and is left out`);
+    return [];
+  });
+}
+
+/** Says where it is; null = it is written. */
+export function writeReportFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun): Problem | null {
+  const lines = FORMATS[format](analysis, run);
+  let fd: number | undefined;
+  try {
+    fd = openSync(path, 'w');
+    for (const line of lines) writeFileSync(fd, `${line}\n`);
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    return {
+      code: 'QUILT_REPORT_FILE',
+      message: `cannot write ${path}: ${error.message}`,
+      hint: `name another place: --out ${format}=FILE`,
+    };
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
+  err(`written: ${path}`);
+  return null;
+}
+
+/** Into the run's folder; where there is none or it takes nothing, here. */
+export function writeUsualPage(folder: string | null, analysis: Analysis, run: AnalyzedRun): void {
+  if (folder !== null && writeReportFile({ format: 'html', path: join(folder, PAGE) }, analysis, run) === null) return;
+  const problem = writeReportFile({ format: 'html', path: PAGE }, analysis, run);
+  if (problem !== null) err(`${problem.message}; ${problem.hint}`);
+}
