@@ -1,164 +1,129 @@
-// `quilt-swarm compare FIRST SECOND`: what changed between two runs, from their summaries. Either may be a run folder
-// or a summary.json. Without a budget the exit code says whether they could be compared, not which was better; with one
-// (--max-worse, --budget) it is a gate: how much worse the second may be, judged by report/compare-judge.ts.
+// `quilt-swarm compare FIRST SECOND...`: what changed from the first run, or a named baseline, to each of the others, and
+// whether that is more than chance (report/compare-runs.ts). Without a budget the exit code says whether they could be
+// compared, not which was better; with one (--max-worse, --budget) it is a gate, judged by report/compare-judge.ts.
 
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 import { renderComparison } from '../../tools/scoreboard/comparison.ts';
-import { planWarning, requestPairs } from '../../tools/scoreboard/two-runs.ts';
+import { requestPairs } from '../../tools/scoreboard/two-runs.ts';
 import { columns, isTty, out, write } from '../adapters/terminal.ts';
-import { EXIT, fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { EXIT, fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
 import { junitComparison } from '../outputs/junit.ts';
 import { markdownComparison } from '../outputs/markdown.ts';
 import { openSummaryFile } from '../outputs/summary-file.ts';
-import { type Budget, parseBudget, parseBudgets } from '../report/compare-budget.ts';
-import { type BudgetVerdict, judgeBudgets } from '../report/compare-judge.ts';
-import { SUMMARY_VERSION, type Summary } from '../report/summary-types.ts';
-import { loadEndpointTypes } from '../runtime/registry.ts';
-import { RUN_FILES } from '../runtime/run-folder.ts';
+import type { BudgetVerdict } from '../report/compare-judge.ts';
+import type { ComparedRun } from '../report/compare-runs.ts';
+import { comparePage, type JudgedRun } from '../report/page/compare-page.ts';
+import { s3Options } from './parts/artifact-store.ts';
+import { withShelf } from './parts/baseline-shelf.ts';
+import { LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
+import { allOf, judgeRuns, readAllowance } from './parts/gate.ts';
+import { collect, type GateFlags, gateOptions, hasBudget } from './parts/gate-flags.ts';
 import { wantsColor } from './parts/live-board.ts';
+import { readStarted } from './parts/started.ts';
 
-interface Flags {
-  readonly maxWorse?: number;
-  readonly budget: readonly string[];
+interface Flags extends GateFlags {
   readonly out: readonly string[];
   readonly json?: boolean;
   readonly color: boolean;
 }
 
-/** Without these a file that says it is a summary was made, or cut, by hand. */
-const PARTS = ['run', 'verdict', 'thresholds', 'load', 'categories', 'errors'] as const;
-
-function readSummary(where: string): Result<Summary> {
-  const path = existsSync(where) && statSync(where).isDirectory() ? join(where, RUN_FILES.summary) : where;
-  if (!existsSync(path)) {
-    return fail({
-      code: 'QUILT_NO_SUMMARY',
-      message: `${path} does not exist`,
-      hint: 'name a run folder or a summary.json; quilt-swarm report --json makes one',
-    });
-  }
-  let summary: Partial<Summary> | null = null;
-  try {
-    summary = JSON.parse(readFileSync(path, 'utf8')) as Partial<Summary>;
-  } catch {
-    return fail({ code: 'QUILT_BAD_SUMMARY', message: `${path} is not JSON` });
-  }
-  const isWhole = PARTS.every((part) => typeof summary?.[part] === 'object' && summary[part] !== null);
-  if (summary?.summaryVersion !== SUMMARY_VERSION || !isWhole) {
-    return fail({
-      code: 'QUILT_BAD_SUMMARY',
-      message: `${path} is no summary of version ${SUMMARY_VERSION}`,
-      hint: 'quilt-swarm report --json makes one from a run folder',
-    });
-  }
-  return ok(summary as Summary);
-}
-
-/** A budget itself has a sign of comparison; what has none is a file of them. */
-function readBudgets(given: string): Result<readonly Budget[]> {
-  if (/[<>]/.test(given) || !existsSync(given) || !statSync(given).isFile()) {
-    const budget = parseBudget(given);
-    return budget.ok ? ok([budget.value]) : budget;
-  }
-  return parseBudgets(readFileSync(given, 'utf8'), given);
-}
-
-const allOf = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {
-  const problems: readonly Problem[] = results.flatMap((each) => (each.ok ? [] : each.problems));
-  return problems.length > 0 ? fail(...problems) : ok(results.flatMap((each) => (each.ok ? [each.value] : [])));
-};
-
 interface Compared {
-  readonly first: Summary;
-  readonly second: Summary;
-  readonly budget: BudgetVerdict | null;
+  readonly first: ComparedRun;
+  readonly others: readonly JudgedRun[];
+}
+
+/** As many as a chart has colours. */
+const RUNS_MAX = 6;
+
+/** The budgets of all runs as one; a run that is worse says more than one that cannot be judged. */
+function together(others: readonly JudgedRun[]): BudgetVerdict {
+  const named = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
+  const exits = others.map(({ budget }) => budget?.exit ?? 'pass').filter((exit) => exit !== 'pass');
+  return {
+    exit: exits.includes('thresholdFailed') ? 'thresholdFailed' : (exits[0] ?? 'pass'),
+    obstacles: others.flatMap(({ label, budget }) => budget?.obstacles.map((text) => named(label, text)) ?? []),
+    results: others.flatMap(({ label, budget }) => budget?.results.map((result) => ({ ...result, what: named(label, result.what) })) ?? []),
+  };
 }
 
 const TEXTS: Readonly<Record<string, (compared: Compared) => string>> = {
-  junit: ({ second, budget }) => (budget === null ? '' : junitComparison(second, budget)),
-  md: ({ first, second, budget }) =>
-    markdownComparison({ second, budget, pairs: requestPairs(first, second), warning: planWarning(first, second) }),
+  html: ({ first, others }) => comparePage(first, others),
+  junit: ({ others }) => junitComparison(others[0]!.summary, together(others)),
+  md: ({ first, others }) =>
+    others
+      .map((other) => markdownComparison({ ...other, second: other.summary, pairs: requestPairs(first.summary, other.summary) }))
+      .join('\n'),
 };
 
-function openFile(text: string, hasBudget: boolean): Result<(compared: Compared) => void> {
+function openFile(text: string, isGate: boolean): Result<(compared: Compared) => void> {
   const [, name = text, path = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
   const textOf = Object.hasOwn(TEXTS, name) ? TEXTS[name] : undefined;
   if (textOf === undefined)
     return fail({ code: 'QUILT_OUT', message: `--out ${name}: compare has no such output`, hint: suggestion(name, Object.keys(TEXTS)) });
-  if (name === 'junit' && !hasBudget)
+  if (name === 'junit' && !isGate)
     return fail({ code: 'QUILT_OUT', message: '--out junit: nothing is judged without a budget', hint: 'add --max-worse 10%' });
   const opened = openSummaryFile(name, path);
   return opened.ok ? ok((compared) => opened.value(textOf(compared))) : opened;
 }
 
-async function judged(
-  first: Summary,
-  second: Summary,
-  budgets: readonly Budget[],
-  worseMax: number | null,
-): Promise<Result<BudgetVerdict | null>> {
-  if (budgets.length === 0 && worseMax === null) return ok(null);
-  const types = [...(await loadEndpointTypes()).values()];
-  return judgeBudgets({ first, second, budgets, worseMax, pairs: requestPairs(first, second), types });
+async function readRuns(named: readonly string[], flags: Flags): Promise<Result<readonly ComparedRun[]>> {
+  const { baseline } = flags;
+  const [place = LATEST_RUN, ...more] = named;
+  const runs: Result<ComparedRun>[] = [];
+  if (baseline !== undefined) runs.push(await withShelf(flags, readStarted(place)?.scenario, (shelf) => readBaseline(shelf, baseline)));
+  for (const where of [place, ...more]) runs.push(await readRun(where, flags));
+  return allOf(runs);
 }
 
-async function compare(firstPath: string, secondPath: string, flags: Flags): Promise<void> {
-  const summaries = allOf([firstPath, secondPath].map(readSummary));
-  const budgets = allOf(flags.budget.map(readBudgets));
-  const worseMax = flags.maxWorse ?? null;
-  const files = allOf(flags.out.map((text) => openFile(text, worseMax !== null || flags.budget.length > 0)));
-  const wrong = [summaries, budgets, files].flatMap((read) => (read.ok ? [] : read.problems));
-  if (!summaries.ok || !budgets.ok || !files.ok) return finishWithProblems(wrong);
-  const [first, second] = summaries.value as [Summary, Summary];
-  const budget = await judged(first, second, budgets.value.flat(), worseMax);
-  if (!budget.ok) return finishWithProblems(budget.problems);
-  const compared = { first, second, budget: budget.value };
-  if (flags.json) {
-    const { value } = budget;
-    out(JSON.stringify(value === null ? { first, second } : { first, second, budget: { exitCode: EXIT[value.exit], ...value } }));
-  } else {
+function jsonOf({ first, others }: Compared): string {
+  const [second, ...more] = others.map(({ summary, budget, comparison }) => ({
+    second: summary,
+    ...(budget === null ? {} : { budget: { exitCode: EXIT[budget.exit], ...budget } }),
+    comparison,
+  }));
+  return JSON.stringify({ first: first.summary, ...second, ...(more.length === 0 ? {} : { more }) });
+}
+
+async function compare(verb: Command): Promise<void> {
+  const flags = verb.opts<Flags>();
+  const { length } = verb.args;
+  if (flags.baseline === undefined && length < 2)
+    verb.error(`error: missing required argument '${length === 0 ? 'first' : 'second'}', or --baseline NAME`);
+  if (length + (flags.baseline === undefined ? 0 : 1) > RUNS_MAX)
+    verb.error(`error: at most ${RUNS_MAX} runs; quilt-swarm trend takes more`);
+  const runs = await readRuns(verb.args, flags);
+  const allowance = readAllowance(flags);
+  const files = allOf(flags.out.map((text) => openFile(text, hasBudget(flags))));
+  const wrong = [runs, allowance, files].flatMap((read) => (read.ok ? [] : read.problems));
+  if (!runs.ok || !allowance.ok || !files.ok) return finishWithProblems(wrong);
+  const first = runs.value[0]!;
+  const judged = await judgeRuns(first, runs.value.slice(1), allowance.value);
+  if (!judged.ok) return finishWithProblems(judged.problems);
+  const others = judged.value;
+  if (flags.json) out(jsonOf({ first, others }));
+  else {
     const format = { color: wantsColor(flags.color), columns: columns(), isEndless: !isTty() };
-    write(`${renderComparison(first, second, format, budget.value).join('\n')}\n`);
+    for (const { summary, budget, comparison } of others)
+      write(`${renderComparison(first.summary, summary, format, budget, comparison).join('\n')}\n`);
   }
-  for (const writeTo of files.value) writeTo(compared);
-  if (budget.value !== null) finish(budget.value.exit);
+  for (const writeTo of files.value) writeTo({ first, others });
+  finish(together(others).exit);
 }
-
-/** 10 % as a share. */
-function percentArgument(text: string): number {
-  const [, number = '', sign = ''] = /^\s*\+?(\d+(?:\.\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
-  // 0.1 may be a tenth to who writes it.
-  if (number === '' || (sign === '' && Number(number) > 0 && Number(number) < 1))
-    throw new InvalidArgumentError('per cent are expected, like 10%.');
-  return Number(number) / 100;
-}
-
-const collect = (text: string, all: readonly string[]): readonly string[] => [...all, text];
 
 export function command(): Command {
-  return new Command('compare')
-    .description('show what changed between two runs; with a budget, fail when the second is worse than that')
-    .argument('<first>', 'run folder or summary.json: the baseline')
-    .argument('<second>', 'run folder or summary.json')
-    .option(
-      '--max-worse <percent>',
-      'exit 99 when a request takes longer (p95) or fails more often by more than this, like 10%',
-      percentArgument,
-    )
-    .option(
-      '--budget <budget>',
-      "the same for any metric, in the words of thresholds: 'http_req_duration: p(95)<+10%', or a file of such lines; repeatable",
-      collect,
-      [],
-    )
-    .option('--out <name=file>', 'also write it there: junit=FILE, md=FILE; repeatable', collect, [])
-    .option('--json', 'both summaries as one JSON object, and what the budget says')
-    .option('--no-color', 'no colour')
-    .action(compare);
+  const verb: Command = new Command('compare')
+    .description('show what changed between runs, and whether it is chance; with a budget, fail when one is worse than that')
+    .argument('[first]', 'run folder, STORE#RUN or summary.json: what the others are held against, unless --baseline is')
+    .argument('[second]', `the same (default with --baseline: ${LATEST_RUN})`)
+    .argument('[more...]', 'further runs')
+    .action(() => compare(verb));
+  for (const option of [...gateOptions(), ...s3Options()]) verb.addOption(option);
+  return verb
+    .option('--out <name=file>', 'also write it there: html=FILE, junit=FILE, md=FILE; repeatable', collect, [])
+    .option('--json', 'the summaries as one JSON object, their differences, and what the budget says')
+    .option('--no-color', 'no colour');
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

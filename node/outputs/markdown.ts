@@ -4,6 +4,8 @@
 import { clean } from '../base/clean-text.ts';
 import { EXIT, ok } from '../base/errors.ts';
 import { type BudgetVerdict, budgetChange, budgetSentence } from '../report/compare-judge.ts';
+import type { Comparison } from '../report/compare-runs.ts';
+import { comparisonSentence, DIFFERENCE_HEADS, differenceCells, differenceName, leadingDifferences } from '../report/compare-words.ts';
 import { firstReason } from '../report/first-reason.ts';
 import {
   HOST_TITLES,
@@ -98,9 +100,20 @@ export interface ComparedRuns {
   readonly budget: BudgetVerdict | null;
   /** Why the figures of the two are not the same thing; null = they are. */
   readonly warning: string | null;
+  readonly comparison?: Comparison;
 }
 
-export function markdownComparison({ second, pairs, budget, warning }: ComparedRuns): string {
+const differenceLines = (comparison: Comparison): string[] => [
+  ...[comparisonSentence(comparison), ...comparison.notes].flatMap((text) => ['', escaped(text)]),
+  ...table(
+    ['figure', ...DIFFERENCE_HEADS, ''],
+    leadingDifferences(comparison)
+      .slice(0, ROWS_MAX)
+      .map((each) => [escaped(differenceName(each)), ...differenceCells(each), each.verdict]),
+  ),
+];
+
+export function markdownComparison({ second, pairs, budget, warning, comparison }: ComparedRuns): string {
   const results = budget?.results ?? [];
   const word =
     budget === null ? 'Compared' : budget.exit === 'pass' ? 'PASS' : EXIT[budget.exit] === EXIT.generatorOverloaded ? 'TAINTED' : 'FAIL';
@@ -123,6 +136,7 @@ export function markdownComparison({ second, pairs, budget, warning }: ComparedR
           STATES[result.state],
         ]),
     ),
+    ...(comparison === undefined ? [] : differenceLines(comparison)),
     ...table(
       ['request', 'failed', 'p50', 'p95', 'p99'],
       pairs

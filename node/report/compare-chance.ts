@@ -16,7 +16,7 @@ export interface Figure {
 export type Points = readonly (readonly [percentile: number, value: number])[];
 
 /** Standard errors: one figure in 160 lies farther off on a given side. */
-const ERRORS = 2.5;
+export const ERRORS = 2.5;
 
 const FEW = 10;
 

@@ -1,12 +1,16 @@
 // Whether a run is worse than another by more than a budget allows. What is over it fails, unless chance explains it
-// (compare-chance.ts): then it is told and fails nothing, since a gate that fails by chance is soon switched off. What
-// cannot be judged fails: a metric without samples, and a run that was stopped, tainted, or not answered.
+// (compare-interval.ts, or without windows compare-chance.ts): then it is told and fails nothing, since a gate that
+// fails by chance is soon switched off. What cannot be judged fails: a metric without samples, and a run that was
+// stopped, tainted, or not answered.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
 import type { Budget } from './compare-budget.ts';
 import { countFigure, exactly, type Figure, meanFigure, type Points, percentileFigure, pointsOf, shareFigure } from './compare-chance.ts';
+import type { Interval } from './compare-interval.ts';
+import { figureKey, requestSubject } from './compare-profile.ts';
 import { requestRules } from './request-tally.ts';
+import { seriesLabel } from './series.ts';
 import type { MetricUnit, TypeMetrics } from './stats-types.ts';
 import type { MetricSummary, MetricValues, RequestSummary, Summary } from './summary-types.ts';
 import { type Aggregation, checkExpression } from './threshold-syntax.ts';
@@ -24,6 +28,8 @@ export interface BudgetResult {
   readonly limit: number | null;
   /** chance: over the limit, by so little or of so few samples that a run like it may be under it. */
   readonly state: 'pass' | 'fail' | 'chance' | 'no-samples';
+  /** Of the change, where windows told it. */
+  readonly interval?: Interval;
 }
 
 export interface BudgetVerdict {
@@ -44,12 +50,14 @@ export interface BudgetsInit {
   readonly pairs: readonly (readonly [RequestSummary | undefined, RequestSummary | undefined])[];
   /** Of all endpoint types. */
   readonly types: readonly TypeMetrics[];
+  /** From the windows, by `figureKey`; null = they do not tell. */
+  readonly intervals?: (key: string) => Interval | null;
 }
 
 /** Such a difference is the machine's, whatever share of a quick answer it is. */
-const FREE_MS = 1;
+export const FREE_MS = 1;
 /** And this share of failures is nobody's alarm, however many times none it is. */
-const FREE_SHARE = 0.001;
+export const FREE_SHARE = 0.001;
 
 /** Reasons of a verdict that say nothing against the measurement. */
 const MEASURED: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
@@ -59,14 +67,18 @@ interface Obstacle {
   readonly exit: ExitName;
 }
 
-function obstacleOf({ verdict }: Summary, which: 'first' | 'second'): Obstacle[] {
+/** Why a run is no whole measurement; null = it is one. */
+export function flawOf({ verdict }: Summary): string | null {
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
-  if (decisive === undefined || MEASURED.has(decisive.code)) return [];
+  return decisive === undefined || MEASURED.has(decisive.code) ? null : decisive.message;
+}
+
+function obstacleOf(summary: Summary, which: 'first' | 'second'): Obstacle[] {
+  const flaw = flawOf(summary);
+  if (flaw === null) return [];
   // What the target did to the newer run is the target's failure; all else is a measurement that is missing.
-  const isTargets = which === 'second' && verdict.exit === 'thresholdFailed';
-  return [
-    { text: `the ${which} run is no whole measurement: ${decisive.message}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' },
-  ];
+  const isTargets = which === 'second' && summary.verdict.exit === 'thresholdFailed';
+  return [{ text: `the ${which} run is no whole measurement: ${flaw}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' }];
 }
 
 interface Compared {
@@ -75,14 +87,26 @@ interface Compared {
   readonly unit: MetricUnit;
   readonly isMost: boolean;
   readonly limitOf: (first: number) => number;
+  readonly interval: Interval | null;
 }
 
-function judge({ what, budget, unit, isMost, limitOf }: Compared, first: Figure | null, second: Figure | null): BudgetResult {
-  const told = { what, budget, unit, first: first?.value ?? null, second: second?.value ?? null };
+function judge({ what, budget, unit, isMost, limitOf, interval }: Compared, first: Figure | null, second: Figure | null): BudgetResult {
+  const told = {
+    what,
+    budget,
+    unit,
+    first: first?.value ?? null,
+    second: second?.value ?? null,
+    ...(interval === null ? {} : { interval }),
+  };
   if (first === null || second === null) return { ...told, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
   const limit = limitOf(first.value);
   const over = isMost ? second.value - limit : limit - second.value;
   if (over <= 0) return { ...told, limit, state: 'pass' };
+  if (interval !== null) {
+    const isSure = isMost ? first.value + interval.low > limit : first.value + interval.high < limit;
+    return { ...told, limit, state: isSure ? 'fail' : 'chance' };
+  }
   // Both may have been lucky or unlucky, rarely both at once and as much.
   const ofFirst = isMost ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
   const ofSecond = isMost ? second.below : second.above;
@@ -100,11 +124,11 @@ const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): Points | null =
         [100, max],
       ];
 
-function failures({ failed, count, judged = count }: RequestSummary): Figure | null {
+export function failures({ failed, count, judged = count }: RequestSummary): Figure | null {
   return judged === 0 ? null : shareFigure(Math.min(failed, judged), judged);
 }
 
-const answers = (row: RequestSummary, percentile: number): Figure | null => {
+export const answers = (row: RequestSummary, percentile: number): Figure | null => {
   const points = REQUEST_POINTS(row);
   return points === null ? null : percentileFigure(points, row.count, percentile);
 };
@@ -116,15 +140,16 @@ const GONE_MIN = 10;
  * Every request. One without a single answer has failures to be judged by; a new one may not fail. That the same
  * scenario no longer makes one is worse, too: what leads there fails, or ends early.
  */
-function judgeRequests({ pairs, first: before, second: after }: BudgetsInit, worseMax: number): BudgetResult[] {
+function judgeRequests({ pairs, first: before, second: after, intervals }: BudgetsInit, worseMax: number): BudgetResult[] {
   const budget = `<+${Number((worseMax * 100).toPrecision(6))}%`;
   const isSameScenario = before.run.planHash === after.run.planHash;
-  const compared = ({ name }: RequestSummary, what: string, unit: MetricUnit, free: number): Compared => ({
+  const compared = ({ name, type }: RequestSummary, what: 'failed' | 'p(95)', unit: MetricUnit, free: number): Compared => ({
     what: `${name} ${what}`,
     budget,
     unit,
     isMost: true,
     limitOf: (value) => value + Math.max(value * worseMax, free),
+    interval: intervals?.(figureKey(requestSubject({ name, type }), what === 'failed' ? 'share' : 'p95')) ?? null,
   });
   const failing = (row: RequestSummary): Compared => compared(row, 'failed', 'percent', FREE_SHARE);
   return pairs.flatMap(([first, second]) => {
@@ -145,7 +170,9 @@ function judgeRequests({ pairs, first: before, second: after }: BudgetsInit, wor
 }
 
 /** What a summary has for a selector: a metric's values, or those of one request. */
-type Found = { readonly values: MetricValues } | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
+type Found =
+  | { readonly values: MetricValues; readonly subject: string }
+  | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
 
 function foundIn(summary: Summary, { metric, tags }: Budget, types: readonly TypeMetrics[]): Found | null {
   const names = Object.keys(tags);
@@ -153,14 +180,15 @@ function foundIn(summary: Summary, { metric, tags }: Budget, types: readonly Typ
     one.metric === metric && Object.keys(one.tags).length === names.length && names.every((name) => one.tags[name] === tags[name]);
   for (const { category, metrics } of summary.categories) {
     const exact = metrics.find(isSame);
-    if (exact !== undefined) return { values: exact.values };
+    if (exact !== undefined) return { values: exact.values, subject: seriesLabel(metric, tags) };
     const whole = metrics.find((one) => one.metric === metric && Object.keys(one.tags).length === 0);
     if (whole === undefined || names.length !== 1 || tags.group === undefined) continue;
     const group = whole.groups.find((each) => each.group === tags.group);
-    if (group !== undefined) return { values: group.values };
+    if (group !== undefined) return { values: group.values, subject: seriesLabel(metric, tags) };
     // One group alone is not listed: it is the whole.
     const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
-    if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group) return { values: whole.values };
+    if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
+      return { values: whole.values, subject: metric };
   }
   return requestIn(summary, { metric, tags }, types);
 }
@@ -209,9 +237,18 @@ function figureOf(found: Found, aggregation: Aggregation, seconds: number): Figu
 const countOf = (sum: number, { name }: Aggregation, seconds: number): Figure | undefined =>
   name === 'count' ? countFigure(sum) : name === 'rate' ? countFigure(sum, 1 / Math.max(seconds, 0.001)) : undefined;
 
+/** Under which a profile would have it; null for one group's part of a request. */
+function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
+  if (found === null || ('row' in found && found.row.group !== null)) return null;
+  const subject = 'row' in found ? requestSubject(found.row) : found.subject;
+  if (aggregation.name === 'p') return figureKey(subject, `p${aggregation.percentile}`);
+  if (aggregation.name === 'rate') return figureKey(subject, isShare ? 'share' : 'per s');
+  return figureKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
+}
+
 const HELD = 'avg, p(50), p(90), p(95), p(99) or count; of one request p(50), p(95) or p(99)';
 
-function judgeBudget(budget: Budget, { first, second, types }: BudgetsInit): Result<BudgetResult> {
+function judgeBudget(budget: Budget, { first, second, types, intervals }: BudgetsInit): Result<BudgetResult> {
   const { metric, selectorText, expressionText, aggregation, isMost, change, isPercent } = budget;
   const recorded = [...second.categories, ...first.categories].flatMap(({ metrics }) => metrics);
   const declared = types.flatMap(({ metrics }) => metrics);
@@ -234,10 +271,16 @@ function judgeBudget(budget: Budget, { first, second, types }: BudgetsInit): Res
       hint: HELD,
     });
   const [before = null, after = null] = figures;
+  const [key = null, other] = [first, second].map((summary) => keyOf(foundIn(summary, budget, types), aggregation, kind === 'rate'));
+  const interval = key === null || key !== other ? null : (intervals?.(key) ?? null);
   const isOfFirst = isPercent && kind !== 'rate';
   const limitOf = (value: number): number => (isOfFirst ? value * (1 + change) : value + change);
   return ok(
-    judge({ what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isMost, limitOf }, before, after),
+    judge(
+      { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isMost, limitOf, interval },
+      before,
+      after,
+    ),
   );
 }
 

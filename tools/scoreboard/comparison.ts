@@ -3,11 +3,13 @@
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { BudgetVerdict } from '../../node/report/compare-judge.ts';
+import type { Comparison } from '../../node/report/compare-runs.ts';
 import { betterOf } from '../../node/report/direction.ts';
 import type { MetricSummary, MetricValues, Summary } from '../../node/report/summary-types.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../node/report/units.ts';
 import { budgetHeadline, budgetLines } from './comparison-budget.ts';
 import { requestComparison } from './comparison-requests.ts';
+import { verdictLines } from './comparison-verdicts.ts';
 import { outcomeOf } from './outcome.ts';
 import { createPage, heading, type Page, type PageFormat } from './page.ts';
 import { ratioCell } from './ratio-cell.ts';
@@ -141,7 +143,13 @@ const reasonLines = ({ verdict }: Summary, { edge, style }: Page): string[] =>
   verdict.reasons.slice(0, REASONS_SHOWN).map(({ message }) => `          ${style.dim(truncate(clean(message), edge - 10))}`);
 
 /** Lines that tell what changed from `first` to `second`, and first what of it is more than a budget allows. */
-export function renderComparison(first: Summary, second: Summary, format: PageFormat, budget: BudgetVerdict | null = null): string[] {
+export function renderComparison(
+  first: Summary,
+  second: Summary,
+  format: PageFormat,
+  budget: BudgetVerdict | null = null,
+  comparison: Comparison | null = null,
+): string[] {
   const page = createPage(format, COLUMNS_MAX);
   const { style } = page;
   const names = [...new Set([...first.categories, ...second.categories].map(({ category }) => category))];
@@ -175,8 +183,16 @@ export function renderComparison(first: Summary, second: Summary, format: PageFo
     ...reasonLines(second, page),
     ...notes,
     '',
+    ...(comparison === null ? [] : verdictLines(comparison, page)),
     ...requestComparison(first, second, page),
     ...sections.flatMap((lines) => [...lines, '']),
     ...(budget === null ? [] : [budgetHeadline(budget, page)]),
   ];
+}
+
+/** The short form, below a run's own summary. `first`: what it is held against. */
+export function renderVerdicts(first: string, comparison: Comparison, budget: BudgetVerdict | null, format: PageFormat): string[] {
+  const page = createPage(format, COLUMNS_MAX);
+  const legend = page.style.dim(`  first: ${clean(first)}; second: this run`);
+  return ['', legend, ...verdictLines(comparison, page), ...(budget === null ? [] : budgetLines(budget, page))];
 }

@@ -1,0 +1,95 @@
+// `quilt-swarm baseline save|list|remove`: runs kept under a name, for `--baseline` of compare and run. What is no whole
+// measurement becomes one only with --force, and only so does it take the name from another scenario's.
+
+import { Argument, Command } from 'commander';
+import { out } from '../adapters/terminal.ts';
+import { clean } from '../base/clean-text.ts';
+import { fail, ok, type Result } from '../base/errors.ts';
+import { flawOf } from '../report/compare-judge.ts';
+import type { ComparedRun } from '../report/compare-runs.ts';
+import { seriesLabel } from '../report/series.ts';
+import { formatBytes, formatDuration } from '../report/units.ts';
+import { s3Options } from './parts/artifact-store.ts';
+import { baselineName, noSuchBaseline, type Shelf, type ShelfFlags, shelfOption, withShelf } from './parts/baseline-shelf.ts';
+import { baselineText, LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
+import { finishWithProblems, runCommand } from './parts/finish.ts';
+import { readStarted } from './parts/started.ts';
+
+interface Flags extends ShelfFlags {
+  readonly force?: boolean;
+}
+
+type Said = Result<readonly string[]>;
+
+const ACTIONS = ['save', 'list', 'remove'] as const;
+
+function described({ summary: { run, verdict }, profile }: ComparedRun): string {
+  const day = run.startedWallMs === null ? 'never started' : new Date(run.startedWallMs).toISOString().slice(0, 10);
+  const parts = [seriesLabel(run.scenario, run.tags), `run ${run.runId}`, day, formatDuration(run.durationMs), verdict.verdict];
+  return [...parts, ...(profile === null ? ['without its windows'] : [])].join(', ');
+}
+
+async function objectionTo(shelf: Shelf, name: string, { label, summary }: ComparedRun): Promise<string | null> {
+  const flaw = flawOf(summary) ?? (summary.run.end === 'completed' ? null : `it ended early (${summary.run.end})`);
+  if (flaw !== null) return `${label} is no whole measurement: ${flaw}`;
+  if (!shelf.names.includes(name)) return null;
+  const old = await readBaseline(shelf, name);
+  if (!old.ok) return `what is called ${name} in ${shelf.place} cannot be read as a baseline`;
+  const { scenario } = old.value.summary.run;
+  return scenario === summary.run.scenario ? null : `baseline ${name} is of another scenario: ${scenario}, not ${summary.run.scenario}`;
+}
+
+async function save(shelf: Shelf, name: string, where: string, flags: Flags): Promise<Said> {
+  const read = await readRun(where, flags);
+  if (!read.ok) return read;
+  const message = flags.force ? null : await objectionTo(shelf, name, read.value);
+  if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: '--force saves it all the same' });
+  const text = baselineText(read.value);
+  const written = await shelf.write(name, text);
+  const done = shelf.names.includes(name) ? 'replaced' : 'saved';
+  return written.ok ? ok([`${done} ${name} in ${shelf.place} (${formatBytes(text.length)}): ${described(read.value)}`]) : written;
+}
+
+async function list(shelf: Shelf): Promise<Said> {
+  const width = Math.max(0, ...shelf.names.map(({ length }) => length));
+  const lines: string[] = [];
+  for (const name of shelf.names) {
+    const read = await readBaseline(shelf, name);
+    lines.push(`${name.padEnd(width)}  ${read.ok ? described(read.value) : read.problems[0]?.message}`);
+  }
+  return ok(lines.length > 0 ? lines : [`no baselines in ${shelf.place}`]);
+}
+
+async function remove(shelf: Shelf, name: string, { force }: Flags): Promise<Said> {
+  if (!shelf.names.includes(name)) return noSuchBaseline(shelf, name);
+  // A folder may hold other JSON.
+  const read = await readBaseline(shelf, name);
+  if (!read.ok && !force) return fail(...read.problems.map((problem) => ({ ...problem, hint: '--force removes it all the same' })));
+  const removed = await shelf.remove(name);
+  return removed.ok ? ok([`removed ${name} from ${shelf.place}`]) : removed;
+}
+
+async function baseline(action: (typeof ACTIONS)[number], name: string | undefined, where: string, flags: Flags): Promise<void> {
+  const said = await withShelf(flags, readStarted(where)?.scenario, async (shelf): Promise<Said> => {
+    if (action === 'list') return list(shelf);
+    if (name === undefined)
+      return fail({ code: 'QUILT_BASELINE', message: `${action} needs a name`, hint: `quilt-swarm baseline ${action} main` });
+    return action === 'save' ? save(shelf, name, where, flags) : remove(shelf, name, flags);
+  });
+  if (!said.ok) return finishWithProblems(said.problems);
+  for (const line of said.value) out(clean(line));
+}
+
+export function command(): Command {
+  const made = new Command('baseline')
+    .description('keep a run under a name, for --baseline of compare and run')
+    .addArgument(new Argument('<action>', 'what to do').choices(ACTIONS))
+    .argument('[name]', 'of the baseline, like main', baselineName)
+    .argument('[run]', 'run folder, STORE#RUN or summary.json', LATEST_RUN)
+    .option('--force', "also save a run that was tainted or ended early, or over another scenario's baseline")
+    .action(baseline);
+  for (const option of [shelfOption(), ...s3Options()]) made.addOption(option);
+  return made;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -1,0 +1,111 @@
+// Where named baselines are kept: as NAME.json in a folder, `baselines` beside the scenario unless another is named, or
+// as baseline.NAME.json at the top of an artifact store, where nobody takes it for a run.
+
+import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { InvalidArgumentError, Option } from 'commander';
+import type { ArtifactStore } from '../../artifacts/store.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import { makeFolder } from '../../runtime/make-folder.ts';
+import { openChosenStore } from './artifact-store.ts';
+import type { OpenFlags } from './open-run.ts';
+import { isStoreAddress } from './stored-report.ts';
+
+export interface ShelfFlags extends OpenFlags {
+  readonly baselines?: string;
+}
+
+export interface Shelf {
+  readonly place: string;
+  readonly names: readonly string[];
+  read(name: string): Promise<Result<string>>;
+  write(name: string, text: string): Promise<Result<unknown>>;
+  remove(name: string): Promise<Result<unknown>>;
+}
+
+const KEY_PREFIX = 'baseline.';
+const STORE_MS_MAX = 60_000;
+
+export const shelfOption = (): Option =>
+  new Option('--baselines <place>', 'folder or artifact store of baselines (default: baselines, beside the scenario)').env(
+    'QUILT_BASELINES',
+  );
+
+export function baselineName(text: string): string {
+  if (/^\w[\w.-]{0,79}$/.test(text)) return text;
+  throw new InvalidArgumentError('a name of letters, digits and . _ - is expected, like main or v1.2.');
+}
+
+const namesOf = (files: readonly string[]): string[] => files.flatMap((file) => /^(\w[\w.-]*)\.json$/.exec(file)?.[1] ?? []).sort();
+
+function folderShelf(place: string): Shelf {
+  const pathOf = (name: string): string => join(place, `${name}.json`);
+  return {
+    place,
+    names: existsSync(place) ? namesOf(readdirSync(place)) : [],
+    read: async (name) => ok(readFileSync(pathOf(name), 'utf8')),
+    async write(name, text) {
+      makeFolder(place);
+      writeFileSync(`${pathOf(name)}.part`, text);
+      return ok(renameSync(`${pathOf(name)}.part`, pathOf(name)));
+    },
+    remove: async (name) => ok(rmSync(pathOf(name))),
+  };
+}
+
+async function withStoreShelf<T>(store: ArtifactStore, use: (shelf: Shelf) => Promise<Result<T>>): Promise<Result<T>> {
+  const signal = (): AbortSignal => AbortSignal.timeout(STORE_MS_MAX);
+  const keyOf = (name: string): string => `${KEY_PREFIX}${name}.json`;
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-baseline-'));
+  const path = join(folder, 'baseline.json');
+  try {
+    const listed = await store.list(KEY_PREFIX, '', signal());
+    if (!listed.ok) return listed;
+    return await use({
+      place: store.address,
+      names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
+      async read(name) {
+        const got = await store.getFile(keyOf(name), path, signal());
+        return got.ok ? ok(readFileSync(path, 'utf8')) : got;
+      },
+      write(name, text) {
+        writeFileSync(path, text);
+        return store.putFile(keyOf(name), path, { signal: signal() });
+      },
+      remove: (name) => store.delete(keyOf(name), signal()),
+    });
+  } finally {
+    store.close();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** `scenario`: its file; where that is unknown or not here, the working folder stands for its own. */
+export async function withShelf<T>(
+  flags: ShelfFlags,
+  scenario: string | undefined,
+  use: (shelf: Shelf) => Promise<Result<T>>,
+): Promise<Result<T>> {
+  const place = flags.baselines ?? join(scenario !== undefined && existsSync(scenario) ? dirname(scenario) : '.', 'baselines');
+  const opened = await openChosenStore({ ...flags, artifacts: isStoreAddress(place) ? place : undefined, artifactsEvery: 0 });
+  if (!opened.ok) return opened;
+  try {
+    return await (opened.value === undefined ? use(folderShelf(place)) : withStoreShelf(opened.value.store, use));
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    return fail({
+      code: 'QUILT_BASELINE',
+      message: `baselines in ${place}: ${error.message}`,
+      hint: 'name another place with --baselines',
+    });
+  }
+}
+
+export const noSuchBaseline = ({ place, names }: Shelf, name: string): Result<never> =>
+  fail({
+    code: 'QUILT_BASELINE',
+    message: `there is no baseline ${name} in ${place}`,
+    hint: names.length > 0 ? suggestion(name, names) : `quilt-swarm baseline save ${name} makes one of the latest run`,
+  });

@@ -1,0 +1,93 @@
+// One side of a comparison, from whatever names it: a run folder, a run in a store, a summary.json, or a baseline's file.
+// A baseline is a summary with one more field, the profile, so whatever reads summaries reads baselines.
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { BLOCKS, createProfiler } from '../../report/compare-profile.ts';
+import type { ComparedRun } from '../../report/compare-runs.ts';
+import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
+import { loadEndpointTypes } from '../../runtime/registry.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { noSuchBaseline, type Shelf } from './baseline-shelf.ts';
+import { type OpenFlags, openRun } from './open-run.ts';
+import { isStoreAddress } from './stored-report.ts';
+
+export const LATEST_RUN = join('runs', 'latest');
+
+/** Without these a file that says it is a summary was made, or cut, by hand. */
+const PARTS = ['run', 'verdict', 'thresholds', 'load', 'categories', 'errors'] as const;
+
+const profileShape = z.record(
+  z.string(),
+  z.object({
+    value: z.number(),
+    below: z.number(),
+    above: z.number(),
+    pulls: z.array(z.number()).length(BLOCKS),
+    curve: z.array(z.number().nullable()).length(BLOCKS),
+  }),
+);
+
+export function parseRun(text: string, label: string): Result<ComparedRun> {
+  let read: (Partial<Summary> & { readonly profile?: unknown }) | null = null;
+  try {
+    read = JSON.parse(text);
+  } catch {
+    return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is not JSON` });
+  }
+  const { profile, ...summary } = read ?? {};
+  const isWhole = PARTS.every((part) => typeof summary[part] === 'object' && summary[part] !== null);
+  if (summary.summaryVersion !== SUMMARY_VERSION || !isWhole) {
+    return fail({
+      code: 'QUILT_BAD_SUMMARY',
+      message: `${label} is no summary of version ${SUMMARY_VERSION}`,
+      hint: 'quilt-swarm report --json makes one from a run folder',
+    });
+  }
+  return ok({ label, summary: summary as Summary, profile: profileShape.safeParse(profile).data ?? null });
+}
+
+/** For a repository: a line a part, and without what grows with the swarm or quotes the target. */
+export function baselineText({ summary, profile }: ComparedRun): string {
+  const { summaryVersion, run, verdict, thresholds, load, categories, requests, integrity, spending } = summary;
+  const errors = { ...summary.errors, causes: [] };
+  const kept = { summaryVersion, run, verdict, thresholds, load, categories, requests, errors, integrity, spending };
+  const parts = Object.entries({ ...kept, nodes: [], places: [], events: [], files: [], profile });
+  return `{\n${parts.flatMap(([name, part]) => (part === undefined ? [] : `"${name}": ${JSON.stringify(part)}`)).join(',\n')}\n}\n`;
+}
+
+async function fromWindows(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
+  const profiler = createProfiler([...(await loadEndpointTypes()).values()]);
+  const opened = await openRun(where, flags, { onWindow: (_node, window) => profiler.add(window) });
+  if (!opened.ok) return opened;
+  const { summary, t0SwarmMs } = opened.value;
+  return ok({ label: where, summary, profile: profiler.finish(summary, t0SwarmMs) });
+}
+
+export async function readRun(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
+  if (isStoreAddress(where)) return fromWindows(where, flags);
+  const isFolder = existsSync(where) && statSync(where).isDirectory();
+  const path = isFolder ? join(where, RUN_FILES.summary) : where;
+  if (!existsSync(path)) {
+    return fail({
+      code: 'QUILT_NO_SUMMARY',
+      message: `${path} does not exist`,
+      hint: 'name a run folder or a summary.json; quilt-swarm report --json makes one',
+    });
+  }
+  const read = parseRun(readFileSync(path, 'utf8'), path);
+  if (!read.ok || !isFolder) return read;
+  const { summary } = read.value;
+  const rebuilt = await fromWindows(where, flags);
+  // Windows that were cut, or are another run's, would give intervals of other figures than those shown.
+  const madeOf = ({ run, integrity }: Summary): string => `${run.runId} ${run.durationMs} ${integrity?.windows}`;
+  const isSame = rebuilt.ok && madeOf(rebuilt.value.summary) === madeOf(summary);
+  return ok({ label: where, summary, profile: isSame ? rebuilt.value.profile : null });
+}
+
+export async function readBaseline(shelf: Shelf, name: string): Promise<Result<ComparedRun>> {
+  const text = shelf.names.includes(name) ? await shelf.read(name) : noSuchBaseline(shelf, name);
+  return text.ok ? parseRun(text.value, `baseline ${name}`) : text;
+}

@@ -1,0 +1,37 @@
+// The flags that hold a run against another, the same for `compare` and `run`. What they do is in gate.ts, which a run
+// without them never loads.
+
+import { InvalidArgumentError, Option } from 'commander';
+import { baselineName, type ShelfFlags, shelfOption } from './baseline-shelf.ts';
+
+export interface GateFlags extends ShelfFlags {
+  readonly baseline?: string;
+  readonly maxWorse?: number;
+  readonly budget?: readonly string[];
+}
+
+/** 10 % as a share. */
+function percentArgument(text: string): number {
+  const [, number = '', sign = ''] = /^\s*\+?(\d+(?:\.\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
+  // 0.1 may be a tenth to who writes it.
+  if (number === '' || (sign === '' && Number(number) > 0 && Number(number) < 1))
+    throw new InvalidArgumentError('per cent are expected, like 10%.');
+  return Number(number) / 100;
+}
+
+export const collect = (text: string, all: readonly string[] = []): readonly string[] => [...all, text];
+
+export const hasBudget = ({ maxWorse, budget }: GateFlags): boolean => maxWorse !== undefined || budget !== undefined;
+
+export const gateOptions = (): readonly Option[] => [
+  new Option('--baseline <name>', 'compare with the run that quilt-swarm baseline save has kept under this name').argParser(baselineName),
+  shelfOption(),
+  new Option(
+    '--max-worse <percent>',
+    'exit 99 when a request takes longer (p95) or fails more often by more than this, like 10%',
+  ).argParser(percentArgument),
+  new Option(
+    '--budget <budget>',
+    "the same for any metric, in the words of thresholds: 'http_req_duration: p(95)<+10%', or a file of such lines; repeatable",
+  ).argParser(collect),
+];

@@ -1,0 +1,98 @@
+// Holds runs against a first one, with the budgets that the flags name: for `compare`, and at the end of `run --baseline`.
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { renderVerdicts } from '../../../tools/scoreboard/comparison.ts';
+import { planWarning, requestPairs } from '../../../tools/scoreboard/two-runs.ts';
+import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
+import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { type Budget, parseBudget, parseBudgets } from '../../report/compare-budget.ts';
+import { judgeBudgets } from '../../report/compare-judge.ts';
+import { type ComparedRun, compareRuns, gateIntervals } from '../../report/compare-runs.ts';
+import type { JudgedRun } from '../../report/page/compare-page.ts';
+import { loadEndpointTypes } from '../../runtime/registry.ts';
+import { withShelf } from './baseline-shelf.ts';
+import { readBaseline, readRun } from './compared-run.ts';
+import type { conductRun } from './conduct-run.ts';
+import { finishWithProblems } from './finish.ts';
+import type { GateFlags } from './gate-flags.ts';
+import { wantsColor } from './live-board.ts';
+
+/** A budget itself has a sign of comparison; what has none is a file of them. */
+function readBudgets(given: string): Result<readonly Budget[]> {
+  if (/[<>]/.test(given) || !existsSync(given) || !statSync(given).isFile()) {
+    const budget = parseBudget(given);
+    return budget.ok ? ok([budget.value]) : budget;
+  }
+  return parseBudgets(readFileSync(given, 'utf8'), given);
+}
+
+export const allOf = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {
+  const problems: readonly Problem[] = results.flatMap((each) => (each.ok ? [] : each.problems));
+  return problems.length > 0 ? fail(...problems) : ok(results.flatMap((each) => (each.ok ? [each.value] : [])));
+};
+
+export interface Allowance {
+  readonly budgets: readonly Budget[];
+  readonly worseMax: number | null;
+}
+
+export function readAllowance({ budget = [], maxWorse }: GateFlags): Result<Allowance> {
+  const budgets = allOf(budget.map(readBudgets));
+  return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
+}
+
+export async function judgeRuns(
+  base: ComparedRun,
+  others: readonly ComparedRun[],
+  allowance: Allowance,
+): Promise<Result<readonly JudgedRun[]>> {
+  const isGate = allowance.budgets.length > 0 || allowance.worseMax !== null;
+  const types = isGate ? [...(await loadEndpointTypes()).values()] : [];
+  const judged: JudgedRun[] = [];
+  for (const other of others) {
+    const [first, second] = [base.summary, other.summary];
+    const pairs = requestPairs(first, second);
+    const budget = isGate ? judgeBudgets({ ...allowance, first, second, pairs, types, intervals: gateIntervals(base, other) }) : ok(null);
+    if (!budget.ok) return budget;
+    judged.push({
+      ...other,
+      budget: budget.value,
+      comparison: compareRuns(base, other, others.length),
+      warning: planWarning(first, second),
+    });
+  }
+  return ok(judged);
+}
+
+/** Before the run, so that a wrong name or budget costs none. A run that fails by itself keeps its own exit code. */
+export async function openRunGate(
+  conduct: typeof conductRun,
+  scenario: string,
+  flags: GateFlags & { readonly json?: boolean; readonly color: boolean },
+): Promise<Result<typeof conductRun>> {
+  const { baseline } = flags;
+  if (baseline === undefined)
+    return fail({ code: 'QUILT_BUDGET', message: 'a budget needs a run to compare with', hint: 'add --baseline NAME' });
+  const allowance = readAllowance(flags);
+  if (!allowance.ok) return allowance;
+  const first = await withShelf(flags, scenario, (shelf) => readBaseline(shelf, baseline));
+  if (!first.ok) return first;
+  const tried = await judgeRuns(first.value, [first.value], allowance.value);
+  if (!tried.ok) return tried;
+  return ok(async (init) => {
+    const exit = await conduct(init);
+    const second = await readRun(init.folder, flags);
+    const judged = second.ok ? await judgeRuns(first.value, [{ ...second.value, label: 'this run' }], allowance.value) : second;
+    if (!judged.ok) {
+      finishWithProblems(judged.problems);
+      return exit === 'pass' ? 'badConfiguration' : exit;
+    }
+    const { comparison, budget, warning } = judged.value[0]!;
+    const notes = warning === null ? comparison.notes : [warning, ...comparison.notes];
+    const format = { color: wantsColor(flags.color), columns: columns(), isEndless: !isTty() };
+    const text = renderVerdicts(first.value.label, { ...comparison, notes }, budget, format).join('\n');
+    if (flags.json) errLines(text);
+    else write(`${text}\n`);
+    return exit === 'pass' ? (budget?.exit ?? exit) : exit;
+  });
+}

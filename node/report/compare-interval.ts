@@ -1,0 +1,86 @@
+// The confidence interval of a difference between two runs. Each run is cut into blocks of time, and a figure knows how
+// far each block pulls it (compare-profile.ts). Blocks of the two runs are taken from each other, so that what both
+// have, a ramp or a warm-up, is no noise. Of the rest only the slowest waves tell the error, since seconds that follow
+// each other are alike: the equal-weighted cosine estimator with Student's t (Lazarus, Lewis, Stock and Watson, "HAR
+// Inference: Recommendations for Practice", JBES 36, 2018). Nothing is drawn by lot. What sets a whole run off, as
+// another machine does, cannot be seen from within two runs.
+
+import { ERRORS, type Figure } from './compare-chance.ts';
+
+export interface BlockFigure extends Figure {
+  /** By how much each block raises the figure; absent where only a summary is at hand. */
+  readonly pulls?: readonly number[];
+}
+
+/** Of second minus first, in the figure's unit. */
+export interface Interval {
+  readonly low: number;
+  readonly high: number;
+}
+
+export interface Confidence {
+  readonly waves: number;
+  /** Standard errors to each side: of one that the waves tell, and of one that counts tell. */
+  readonly student: number;
+  readonly normal: number;
+}
+
+/** With so many degrees of freedom, t is the normal distribution to within half a per cent. */
+const NORMAL_DEGREES = 1000;
+/** For a gate: so many times the first run's unrest may be chance. More is the second run's own doing. */
+const UNREST_MAX = 4;
+
+/** The t that is exceeded with this risk, on either side; for even degrees (Abramowitz and Stegun, 26.7.4). */
+export function studentT(risk: number, degrees: number): number {
+  let [low, high] = [0, Math.PI / 2];
+  while (high - low > 1e-12) {
+    const angle = (low + high) / 2;
+    let sum = 0;
+    for (let power = 0, term = 1; power < degrees; power += 2) {
+      sum += term;
+      term *= (Math.cos(angle) ** 2 * (power + 1)) / (power + 2);
+    }
+    if (Math.sin(angle) * sum < 1 - risk) low = angle;
+    else high = angle;
+  }
+  return Math.tan(low) * Math.sqrt(degrees);
+}
+
+/** Waves of 36 s and longer, in an even number; but fewer than 4 tell nothing, and more than 16 need more blocks. */
+export function confidenceOf(risk: number, durationMs: number): Confidence {
+  const waves = Math.min(16, Math.max(4, 2 * Math.floor(durationMs / 36_000)));
+  return { waves, student: studentT(risk, waves), normal: studentT(risk, NORMAL_DEGREES) };
+}
+
+function standardError(pulls: readonly number[], waves: number): number {
+  const weights = Array.from({ length: waves }, (_, wave) =>
+    pulls.reduce((sum, pull, block) => sum + pull * Math.cos((Math.PI * (wave + 1) * (block + 0.5)) / pulls.length), 0),
+  );
+  return Math.hypot(...weights) * Math.sqrt(2 / waves);
+}
+
+/** The error of a difference of two such runs, from each block to the next, where a ramp adds little. */
+const unrestOf = (pulls: readonly number[]): number => Math.hypot(...pulls.slice(1).map((pull, block) => pull - pulls[block]!));
+
+export interface IntervalRule extends Confidence {
+  /** Shares differ by points, all else by a factor. */
+  readonly isShare: boolean;
+  /** A stall or a burst of failures that only the second run has does not widen the interval that judges it. */
+  readonly isGate: boolean;
+}
+
+/** Never narrower than if all samples were independent: few of them may lie close together by luck. */
+export function intervalOf(first: BlockFigure, second: BlockFigure, { waves, student, normal, isShare, isGate }: IntervalRule): Interval {
+  const change = second.value - first.value;
+  const below = (Math.hypot(first.above, second.below) * normal) / ERRORS;
+  const above = (Math.hypot(first.below, second.above) * normal) / ERRORS;
+  if (first.pulls === undefined || second.pulls === undefined) return { low: change - below, high: change + above };
+  const isFactor = !isShare && first.value > 0 && second.value > 0;
+  const expected = first.pulls.map((pull) => (isFactor ? (pull * second.value) / first.value : pull));
+  const unexpected = second.pulls.map((pull, block) => pull - expected[block]!);
+  const error = standardError(unexpected, waves);
+  const up = student * (isGate ? Math.min(error, UNREST_MAX * unrestOf(expected)) : error);
+  // What may be twice as much may be half as much, not nothing.
+  const down = isFactor ? up / (1 + up / second.value) : up;
+  return { low: change - Math.max(below, down), high: change + Math.max(above, up) };
+}

@@ -1,0 +1,190 @@
+// Which differences between two runs are real: for each request and each metric an interval (compare-interval.ts) and a
+// verdict. The risk of 1 in 20 is that of all figures together (Bonferroni), so that a run with many requests is not
+// called different more often than one with few. Without windows the intervals are those of compare-chance.ts.
+
+import { METRIC } from './builtin-metrics.ts';
+import { countFigure, type Figure, percentileFigure, pointsOf, shareFigure } from './compare-chance.ts';
+import { confidenceOf, type Interval, intervalOf } from './compare-interval.ts';
+import { answers, type BudgetsInit, FREE_MS, FREE_SHARE, failures, flawOf } from './compare-judge.ts';
+import { figureKey, type Profile, requestSubject } from './compare-profile.ts';
+import { type Better, betterOf } from './direction.ts';
+import { seriesLabel } from './series.ts';
+import type { MetricUnit } from './stats-types.ts';
+import type { MetricSummary, RequestSummary, Summary } from './summary-types.ts';
+
+export interface ComparedRun {
+  /** As the person named it. */
+  readonly label: string;
+  readonly summary: Summary;
+  /** Null = its windows are not at hand. */
+  readonly profile: Profile | null;
+}
+
+/** In the order in which they are shown. changed: it differs, and neither way is the good one. */
+export const VERDICTS = ['worse', 'better', 'changed', 'cannot tell', 'same'] as const;
+
+interface Subject {
+  readonly key: string;
+  readonly of: 'request' | 'metric';
+  readonly name: string;
+  readonly statistic: string;
+  readonly unit: MetricUnit;
+}
+
+export const isLeading = ({ of, statistic }: Subject): boolean => of === 'request' && statistic === 'p95';
+
+export interface Difference extends Subject {
+  /** Null = that run has no samples of it. */
+  readonly first: number | null;
+  readonly second: number | null;
+  readonly interval: Interval | null;
+  readonly method: 'windows' | 'counts';
+  readonly verdict: (typeof VERDICTS)[number];
+}
+
+export interface Comparison {
+  /** What to know before believing it. */
+  readonly notes: readonly string[];
+  /** The worse ones first. */
+  readonly differences: readonly Difference[];
+}
+
+const RISK = 0.05;
+/** That of compare-chance.ts: 1 in 160 on the side that fails. */
+const GATE_RISK = 1 / 80;
+/** A smaller change is none, however sure. */
+const CHANGE_MIN = 0.02;
+/** The same is what surely differs by less. */
+const SAME_MAX = 0.05;
+/** Fewer windows than this have no slow waves to tell an error by. */
+const DURATION_MS_MIN = 10_000;
+/** Of fewer samples nobody knows how they spread. */
+const SAMPLES_MIN = 10;
+const GENERATORS: readonly string[] = [METRIC.startLateness, METRIC.swarmTimeError];
+
+interface Measured extends Subject {
+  readonly better: Better;
+  readonly figure: Figure;
+  readonly isFew: boolean;
+}
+
+function ofRequest(row: RequestSummary, name: string, seconds: number): Measured[] {
+  const one = (statistic: string, unit: MetricUnit, better: Better, figure: Figure | null): Measured[] =>
+    figure === null
+      ? []
+      : [
+          {
+            key: figureKey(requestSubject(row), statistic),
+            of: 'request',
+            name,
+            statistic,
+            unit,
+            better,
+            figure,
+            isFew: row.count < SAMPLES_MIN,
+          },
+        ];
+  return [
+    ...[50, 95, 99].flatMap((percentile) => one(`p${percentile}`, 'ms', 'less', answers(row, percentile))),
+    ...one('share', 'percent', 'less', failures(row)),
+    ...one('per s', 'count', null, countFigure(row.count, 1 / seconds)),
+  ];
+}
+
+function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number): Measured[] {
+  const name = seriesLabel(metric, tags);
+  const all = { of: 'metric', name, unit: kind === 'rate' ? 'percent' : unit, better: betterOf(metric, { kind, unit }) } as const;
+  const isFew = values.kind === 'trend' && values.count < SAMPLES_MIN;
+  const one = (statistic: string, figure: Figure): Measured => ({ key: figureKey(name, statistic), ...all, statistic, figure, isFew });
+  if (values.kind === 'gauge' || GENERATORS.includes(metric)) return [];
+  if (values.kind === 'counter') return [one('per s', countFigure(values.sum, 1 / seconds))];
+  if (values.kind === 'rate') return [one('share', shareFigure(values.pass, values.total))];
+  const { low, count } = values;
+  const points = low === undefined ? pointsOf(values) : pointsOf(values).toSpliced(1, 0, [1, low.p1], [5, low.p5], [10, low.p10]);
+  return [50, low === undefined ? 95 : 5].map((percentile) => one(`p${percentile}`, percentileFigure(points, count, percentile)));
+}
+
+function measuredIn({ run, requests, categories }: Summary): Map<string, Measured> {
+  const seconds = Math.max(run.durationMs, 1) / 1000;
+  const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
+  const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
+  const metrics = categories.flatMap((category) => category.metrics);
+  const all = [...rows.flatMap((row) => ofRequest(row, nameOf(row), seconds)), ...metrics.flatMap((metric) => ofMetric(metric, seconds))];
+  return new Map(all.map((one) => [one.key, one]));
+}
+
+function verdictOf({ unit, statistic, better, figure }: Measured, first: number, { low, high }: Interval): Difference['verdict'] {
+  const free = unit === 'percent' ? FREE_SHARE : unit === 'ms' ? FREE_MS : 0;
+  // 99 % of checks that pass are 1 % that fail.
+  const size = statistic === 'share' ? Math.min(first, 1 - first) : first;
+  const isReal = (low > 0 || high < 0) && Math.abs(figure.value - first) >= Math.max(free, size * CHANGE_MIN);
+  if (!isReal) return Math.max(-low, high) <= Math.max(free, size * SAME_MAX) ? 'same' : 'cannot tell';
+  if (better === null) return 'changed';
+  return (better === 'less' ? low > 0 : high < 0) ? 'worse' : 'better';
+}
+
+const shorterMs = (...runs: readonly ComparedRun[]): number => Math.min(...runs.map(({ summary }) => summary.run.durationMs));
+
+function windowIntervals(first: ComparedRun, second: ComparedRun, risk: number, isGate: boolean): NonNullable<BudgetsInit['intervals']> {
+  const durationMs = shorterMs(first, second);
+  const confidence = confidenceOf(risk, durationMs);
+  return (key) => {
+    const [before, after] = [first.profile?.[key], second.profile?.[key]];
+    if (before === undefined || after === undefined || durationMs < DURATION_MS_MIN) return null;
+    return intervalOf(before, after, { ...confidence, isGate, isShare: key.endsWith(' share') });
+  };
+}
+
+/** For `judgeBudgets`. */
+export const gateIntervals = (first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> =>
+  windowIntervals(first, second, GATE_RISK, true);
+
+function notesOf(first: ComparedRun, second: ComparedRun): string[] {
+  const notes: string[] = [];
+  const [before, after] = [first, second].map(({ summary }) => summary.run.scenario);
+  if (before !== after) notes.push(`${first.label} is of another scenario: ${before}, not ${after}`);
+  for (const { label, summary } of [first, second]) {
+    const flaw = flawOf(summary);
+    const what = summary.verdict.verdict === 'tainted' ? 'is tainted, so nothing can be told' : 'is no whole measurement';
+    if (flaw !== null) notes.push(`${label} ${what}: ${flaw}`);
+  }
+  const bare = [first, second].find(({ profile }) => profile === null);
+  const byCounts = 'the intervals are from counts alone, take samples as independent, and may be too narrow';
+  if (bare !== undefined) notes.push(`${bare.label} comes without its windows: ${byCounts}`);
+  else if (shorterMs(first, second) < DURATION_MS_MIN)
+    notes.push(`under ${DURATION_MS_MIN / 1000} s there are too few windows: ${byCounts}`);
+  return notes;
+}
+
+/** `comparisons`: how many runs are held against the first, which share the risk. */
+export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons = 1): Comparison {
+  const [before, after] = [measuredIn(first.summary), measuredIn(second.summary)];
+  const all = [...new Map([...after, ...before]).values()];
+  // Half of the risk is the leading figures': a hundred other metrics must not drown what people ask about.
+  const rulesFor = (figures: number) => {
+    const risk = RISK / 2 / Math.max(1, figures * comparisons);
+    return {
+      byWindows: windowIntervals(first, second, risk, false),
+      byCounts: { ...confidenceOf(risk, 0), isShare: false, isGate: false },
+    };
+  };
+  const leading = all.filter(isLeading).length;
+  const [ofLeading, ofOthers] = [rulesFor(leading), rulesFor(all.length - leading)];
+  const isTainted = [first, second].some(({ summary }) => summary.verdict.verdict === 'tainted');
+  const differences = all.map(({ key, of, name, statistic, unit }): Difference => {
+    const [left, right] = [before.get(key), after.get(key)];
+    const told = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
+    const { byWindows, byCounts } = isLeading(told) ? ofLeading : ofOthers;
+    const ofWindows = byWindows(key);
+    // Bytes come in lumps: their number says nothing of chance.
+    const isUncounted = ofWindows === null && statistic === 'per s' && unit !== 'count';
+    if (left === undefined || right === undefined || left.isFew || right.isFew || isUncounted)
+      return { ...told, interval: null, method: 'counts', verdict: 'cannot tell' };
+    const { low, high } = ofWindows ?? intervalOf(left.figure, right.figure, byCounts);
+    const interval = { low: Math.max(low, statistic === 'share' ? -1 : -left.figure.value), high };
+    const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
+    return { ...told, interval, method: ofWindows === null ? 'counts' : 'windows', verdict };
+  });
+  differences.sort((left, right) => VERDICTS.indexOf(left.verdict) - VERDICTS.indexOf(right.verdict));
+  return { notes: notesOf(first, second), differences };
+}

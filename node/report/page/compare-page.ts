@@ -1,0 +1,119 @@
+// Runs beside the first as one page: what each came to, the runs laid over each other, and every figure with its
+// interval. What was found is decided by compare-runs.ts and compare-judge.ts.
+
+import { type BudgetVerdict, budgetChange, budgetSentence } from '../compare-judge.ts';
+import type { ComparedRun, Comparison, Difference } from '../compare-runs.ts';
+import { comparisonSentence, DIFFERENCE_HEADS, differenceCells, differenceName, isDifferent } from '../compare-words.ts';
+import { formatDuration, formatValue } from '../units.ts';
+import { timeAxis, unitAxis } from './axis.ts';
+import { chart } from './chart.ts';
+import { page } from './frame.ts';
+import type { Content } from './html.ts';
+import { badge, banner, grid, list, longTable, note, type Tone, table, titled } from './parts.ts';
+
+/** A run, held against the first. */
+export interface JudgedRun extends ComparedRun {
+  readonly comparison: Comparison;
+  readonly budget: BudgetVerdict | null;
+  /** Why the two had not the same load; null = they had. */
+  readonly warning: string | null;
+}
+
+const CHARTS_MAX = 11;
+const TONES = { worse: 'bad', better: 'good', changed: 'warn', 'cannot tell': 'warn', same: 'calm' } as const;
+const STATES = {
+  pass: badge('good', 'within'),
+  fail: badge('bad', 'over'),
+  chance: badge('warn', 'may be chance'),
+  'no-samples': badge('bad', 'no samples'),
+};
+const METHOD = [
+  'All intervals together hold with 95 % (Bonferroni). Each run is cut into 24 blocks of time; blocks are paired, so that ramps cancel, and the error is told by the slow waves of what is left (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018).',
+  'Worse, better, changed: the interval does not hold zero, and the change is at least 2 %. Same: the whole interval lies within 5 %. A millisecond, and a tenth of a point of a share, are no change.',
+  'A difference is one between these runs. Whether the build made it, or another machine or hour, only more runs can tell.',
+];
+
+function toneOf({ budget, comparison: { differences, notes } }: JudgedRun): Tone {
+  if (budget !== null) return budget.exit === 'pass' ? 'good' : 'bad';
+  if (differences.some(({ verdict }) => verdict === 'worse')) return 'bad';
+  return notes.length > 0 ? 'warn' : 'calm';
+}
+
+function outcome(run: JudgedRun): Content {
+  const { label, comparison, budget, warning } = run;
+  const remarks = [budget && budgetSentence(budget), warning, ...comparison.notes].filter((text) => text !== null);
+  return banner(toneOf(run), `${label}: ${comparisonSentence(comparison)}`, list(remarks));
+}
+
+function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): Content {
+  const x = timeAxis(Math.max(1000, ...runs.map(({ summary }) => summary.run.durationMs)));
+  const line = (index: number, stepMs: number, values: readonly (number | null)[]) => {
+    // Blocks shorter than a window are empty by turns, which is no hole.
+    const drawn = [...values.entries()].filter(([, value]) => value !== null || stepMs >= 1000);
+    const style = index === 0 ? ('dashed' as const) : ('line' as const);
+    return { name: runs[index]!.label, style, x: drawn.map(([at]) => (at + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
+  };
+  const telling = [...differences.filter(isDifferent), ...differences.filter(({ statistic }) => /^p9?5$/.test(statistic))];
+  const charts = [...new Map(telling.map((each) => [each.key, each])).values()]
+    .filter(({ key }) => runs.some(({ profile }) => profile?.[key]?.curve !== undefined))
+    .slice(0, CHARTS_MAX)
+    .map((each) => {
+      const lines = runs.map(({ profile, summary }, index) => {
+        const curve = profile?.[each.key]?.curve ?? [];
+        return line(index, summary.run.durationMs / curve.length, curve);
+      });
+      return chart({ title: differenceName(each), x, y: unitAxis(each.unit), lines });
+    });
+  const loads = runs.map(({ summary: { load } }, index) => line(index, load.curve.stepMs, load.curve.active));
+  return grid([chart({ title: 'active endpoints', x, y: unitAxis('count'), lines: loads }), ...charts]);
+}
+
+const differenceTable = ({ comparison }: JudgedRun, of: Difference['of']): Content =>
+  longTable(
+    [of, 'verdict', ...DIFFERENCE_HEADS.map((head) => `>${head}`), 'from'],
+    comparison.differences
+      .filter((each) => each.of === of)
+      .map((each) => [
+        differenceName(each),
+        badge(TONES[each.verdict], each.verdict),
+        ...differenceCells(each),
+        each.interval && each.method,
+      ]),
+  );
+
+const budgetTable = ({ budget }: JudgedRun): Content =>
+  longTable(
+    ['budget', 'verdict', '>first', '>second', '>limit', '>change'],
+    (budget?.results ?? []).map((result) => [
+      `${result.what} ${result.budget}`,
+      STATES[result.state],
+      ...[result.first, result.second, result.limit].map((value) => (value === null ? '-' : formatValue(value, result.unit))),
+      budgetChange(result),
+    ]),
+  );
+
+export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): string {
+  const runs = [first, ...others];
+  const each = (body: (run: JudgedRun) => Content): Content =>
+    others.map((run) => (others.length === 1 ? body(run) : titled(run.label, body(run))));
+  const rows = runs.map(({ label, summary: { run, verdict } }) => [
+    label,
+    run.scenario,
+    run.runId,
+    verdict.verdict,
+    formatDuration(run.durationMs),
+  ]);
+  const differences = others.flatMap(({ comparison }) => comparison.differences);
+  return page({
+    title: `${runs.at(-1)!.summary.run.scenario} compared`,
+    subtitle: `against ${first.label}`,
+    sections: [
+      { title: 'Verdict', body: [others.map(outcome), table(['run', 'scenario', 'id', 'its own verdict', '>length'], rows)] },
+      { title: 'Budgets', body: each(budgetTable) },
+      { title: 'Requests', body: each((run) => differenceTable(run, 'request')) },
+      { title: 'Over time', body: overlays(runs, differences) },
+      { title: 'Metrics', body: each((run) => differenceTable(run, 'metric')) },
+      { title: 'Method', body: METHOD.map(note) },
+    ],
+  });
+}

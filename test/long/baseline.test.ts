@@ -1,0 +1,71 @@
+// Baselines through the real command line: kept in a folder and in a store, refused, compared with, and as a run's gate.
+
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { baselineText } from '../../node/commands/parts/compared-run.ts';
+import { madeRun } from '../../tools/bench/regression-power/made-run.ts';
+
+const MAIN = join(import.meta.dirname, '../../node/main.ts');
+const SLOW = { timeout: 180_000 };
+const cwd = mkdtempSync(join(tmpdir(), 'quilt-baselines-'));
+afterAll(() => rmSync(cwd, { recursive: true }));
+
+const quilt = (words: string): Promise<{ code: unknown; text: string }> =>
+  new Promise((resolve) => {
+    execFile(process.execPath, [MAIN, ...words.split(' ')], { cwd }, (error, out, err) =>
+      resolve({ code: error?.code ?? 0, text: out + err }),
+    );
+  });
+const said = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
+
+const good = madeRun({ seed: 1, seconds: 60 });
+const withRun = (run: object): string => JSON.stringify({ ...good.summary, run: { ...good.summary.run, ...run } });
+writeFileSync(join(cwd, 'good.json'), baselineText(good));
+writeFileSync(join(cwd, 'slow.json'), baselineText(madeRun({ seed: 2, seconds: 60, slowerAt: () => 1.5 })));
+writeFileSync(join(cwd, 'short.json'), withRun({ end: 'stopped' }));
+writeFileSync(join(cwd, 'other.json'), withRun({ scenario: 'other' }));
+
+it.each(['kept', 'dir:store'])('saves, lists, compares with and removes one in %s', SLOW, async (place) => {
+  const there = (words: string) => quilt(`${words} --baselines ${place}`);
+  expect(await there('baseline save main good.json')).toEqual(said(0, 'saved main'));
+  expect(await there('baseline list')).toEqual(said(0, 'main  shop, run 1'));
+  const { code, text } = await there('compare --baseline main good.json slow.json --max-worse 10% --json --out junit=j.xml');
+  const { budget, more } = JSON.parse(text);
+  expect([code, budget.exitCode, more[0].budget.exitCode]).toEqual([99, 0, 99]);
+  expect(more[0].comparison.differences[0]).toMatchObject({ name: 'buy', verdict: 'worse', method: 'windows' });
+  expect(readFileSync(join(cwd, 'j.xml'), 'utf8')).toContain('slow.json: buy p(95)');
+  expect(await there('baseline remove main')).toEqual(said(0, 'removed'));
+  expect(await there('compare --baseline main good.json')).toEqual(said(104, 'no baseline main'));
+});
+
+it("takes neither a shortened run nor another scenario's name unasked", SLOW, async () => {
+  expect(await quilt('baseline save main short.json')).toEqual(said(104, 'ended early'));
+  expect(await quilt('baseline save main short.json --force')).toEqual(said(0, 'without its windows'));
+  expect(await quilt('baseline save main other.json')).toEqual(said(104, 'another scenario'));
+  expect(await quilt('baseline save ../main good.json')).toEqual(said(104, 'a name of letters'));
+});
+
+it('holds a run against the baseline beside its scenario', SLOW, async () => {
+  let delayMs = 20;
+  const server = createServer((_request, response) => setTimeout(() => response.end(), delayMs));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  mkdirSync(join(cwd, 'load'));
+  await quilt(`run http://127.0.0.1:${(server.address() as AddressInfo).port}/ --rate 20 --for 11s --quiet`);
+  writeFileSync(join(cwd, 'load/s.yaml'), readFileSync(join(cwd, 'runs/latest/scenario.yaml')));
+  expect(await quilt('run load/s.yaml --baseline quick')).toEqual(said(104, 'no baseline quick in load/baselines'));
+  await quilt('baseline save quick --force --baselines load/baselines');
+  delayMs = 300;
+  const { code, text } = await quilt('run load/s.yaml --quiet --baseline quick --max-worse 10%');
+  expect(text).toContain('first: baseline quick');
+  expect(text).not.toContain('from counts alone');
+  // On a busy machine either run may be tainted.
+  expect(code).toBe(text.includes('is tainted') ? 116 : 99);
+  await quilt('baseline save slow --force');
+  expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);
+});

@@ -1,0 +1,81 @@
+// Whether a difference between runs is real: the arithmetic against tables, and verdicts on simulated runs whose truth
+// is known. How often they are right is measured by the benchmark regression-power.
+
+import { expect, it } from 'vitest';
+import { parseBudget } from '../../node/report/compare-budget.ts';
+import { confidenceOf, intervalOf, studentT } from '../../node/report/compare-interval.ts';
+import { judgeBudgets } from '../../node/report/compare-judge.ts';
+import { type ComparedRun, compareRuns, gateIntervals } from '../../node/report/compare-runs.ts';
+import { isDifferent } from '../../node/report/compare-words.ts';
+import { comparePage } from '../../node/report/page/compare-page.ts';
+import { madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
+
+const base = madeRun({ seed: 1, seconds: 48, wander: 0 });
+const slower = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 1.3 });
+const found = (first: ComparedRun, second: ComparedRun, key: string) =>
+  compareRuns(first, second).differences.find((each) => each.key === key);
+
+function gate(first: ComparedRun, second: ComparedRun, text: string) {
+  const budget = parseBudget(text);
+  const runs = { first: first.summary, second: second.summary, intervals: gateIntervals(first, second) };
+  const judged = judgeBudgets({ ...runs, budgets: budget.ok ? [budget.value] : [], worseMax: null, pairs: [], types: TYPES });
+  return judged.ok ? judged.value.results[0] : undefined;
+}
+
+it.each([
+  [0.05, 4, 2.776],
+  [0.01, 10, 3.169],
+  [0.001, 16, 4.015],
+  [0.05, 1000, 1.962],
+])('knows t at a risk of %f with %i degrees', (risk, degrees, t) => {
+  expect(studentT(risk, degrees)).toBeCloseTo(t, 3);
+});
+
+it('takes a ramp for noise only where the other run has none', () => {
+  const ramp = (value: number, slope: number) => ({
+    value,
+    below: 0,
+    above: 0,
+    pulls: Array.from({ length: 24 }, (_, at) => (at - 11.5) * slope),
+  });
+  const rule = { ...confidenceOf(0.05, 60_000), isShare: false, isGate: false };
+  expect(intervalOf(ramp(100, 1), ramp(110, 1.1), rule).low).toBeCloseTo(10);
+  expect(intervalOf(ramp(100, 0), ramp(110, 1.1), rule).low).toBeLessThan(0);
+});
+
+it('finds the request that got slower, with the truth inside the interval', () => {
+  const { verdict, method, first, interval } = found(base, slower, 'http:buy p95')!;
+  expect([verdict, method]).toEqual(['worse', 'windows']);
+  expect(interval!.low).toBeLessThan(0.3 * first!);
+  expect(interval!.high).toBeGreaterThan(0.3 * first!);
+  expect(found(slower, base, 'http:buy p95')?.verdict).toBe('better');
+  expect(isDifferent(found(base, slower, 'http:list p95')!)).toBe(false);
+  expect(found(base, base, 'http:list p50')?.verdict).toBe('same');
+});
+
+it('is not misled by a target that wanders, as counts alone are', () => {
+  const first = madeRun({ seed: 3, seconds: 48, wander: 0, slowerAt: (second) => 1 + 0.2 * Math.sin(second / 5) });
+  const second = madeRun({ seed: 4, seconds: 48, wander: 0, slowerAt: (at) => 1.25 - 0.2 * Math.sin(at / 5) });
+  const budget = 'http_req_duration{name:buy}: med<+2%';
+  expect([found(first, second, 'http:buy p50')?.verdict, gate(first, second, budget)?.state]).toEqual(['cannot tell', 'chance']);
+  const bare = { ...first, profile: null };
+  expect([found(bare, second, 'http:buy p50')?.verdict, gate(bare, second, budget)?.state]).toEqual(['worse', 'fail']);
+  expect(compareRuns(bare, second).notes.join()).toContain('run 3 comes without its windows');
+});
+
+it('lets no stall pass a budget as chance', () => {
+  const stalled = madeRun({ seed: 5, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 34 ? 10 : 1) });
+  expect(gate(base, stalled, 'http_req_duration{name:buy}: p(95)<+10%')).toMatchObject({ state: 'fail', interval: {} });
+});
+
+it('tells nothing by a tainted run', () => {
+  const verdict = { ...slower.summary.verdict, verdict: 'tainted' } as const;
+  expect(found(base, { ...slower, summary: { ...slower.summary, verdict } }, 'http:buy p95')?.verdict).toBe('cannot tell');
+});
+
+it('names another scenario on the page, as text', () => {
+  const other = { ...slower, label: '<img>', summary: { ...slower.summary, run: { ...slower.summary.run, scenario: '<img>' } } };
+  const text = comparePage(base, [{ ...other, comparison: compareRuns(base, other), budget: null, warning: null }]);
+  expect(text).toContain('run 1 is of another scenario: shop');
+  expect(text).not.toMatch(/<img|NaN/);
+});

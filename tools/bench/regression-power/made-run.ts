@@ -1,0 +1,95 @@
+// A simulated run whose truth is known, through the real histograms, summary and profile. Two requests with log-normal
+// times (sigma 0.3); the load ramps up over the first fifth, and times grow by half with it; the target's speed wanders
+// by 2 %, each second keeping 0.8 of the one before (AR(1)); one request in 500 fails.
+
+import { createRng } from '../../../node/base/rng.ts';
+import { absorb, createAggregate } from '../../../node/report/aggregate.ts';
+import { createProfiler } from '../../../node/report/compare-profile.ts';
+import type { ComparedRun } from '../../../node/report/compare-runs.ts';
+import { createHistogram, encode, extremesOf, record } from '../../../node/report/histogram.ts';
+import type { Series, TypeMetrics } from '../../../node/report/stats-types.ts';
+import { summarize } from '../../../node/report/summary.ts';
+import type { SummaryFacts } from '../../../node/report/summary-facts.ts';
+
+export const TYPES: readonly TypeMetrics[] = [
+  {
+    type: 'http',
+    metrics: [
+      { name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '', requests: { by: 'name', failed: 'http_req_failed' } },
+      { name: 'http_req_failed', kind: 'rate', unit: 'percent', help: '' },
+    ],
+  },
+];
+
+const MEDIANS_MS = { list: 40, buy: 120 };
+const RATE_PER_S = 100;
+const MEMORY = 0.8;
+const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+
+export interface MadeRunInit {
+  readonly seed: number;
+  readonly seconds: number;
+  /** How many times as long `buy` takes in this second. */
+  readonly slowerAt?: (second: number) => number;
+  readonly wander?: number;
+}
+
+const factsOf = ({ seed, seconds }: MadeRunInit): SummaryFacts => ({
+  runId: String(seed),
+  scenario: 'shop',
+  version: '',
+  planHash: '',
+  tags: {},
+  startedWallMs: 0,
+  t0SwarmMs: 0,
+  endSwarmMs: seconds * 1000,
+  plannedDurationMs: seconds * 1000,
+  end: 'completed',
+  endMessage: '',
+  onNodeLoss: { kind: 'reassign' },
+  groups: [],
+  meetingsPlanned: 0,
+  meetingsProvisioned: 0,
+  plannedCurve: { stepMs: 0, total: [] },
+  types: TYPES,
+  thresholds: [],
+  nodes: [],
+  missing: [],
+  events: [],
+  contractBreaks: 0,
+  teardownFailures: 0,
+  faultsNotReverted: 0,
+  startSkewMsP99: null,
+  files: [],
+});
+
+export function madeRun(init: MadeRunInit): ComparedRun {
+  const { seed, seconds, slowerAt = () => 1, wander = 0.02 } = init;
+  const rng = createRng(seed);
+  const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
+  const aggregate = createAggregate({ isWinner: () => true });
+  const profiler = createProfiler(TYPES);
+  let mood = normal();
+  for (let second = 0; second < seconds; second++) {
+    mood = MEMORY * mood + Math.sqrt(1 - MEMORY ** 2) * normal();
+    const load = Math.min(1, (5 * (second + 1)) / seconds);
+    const series = Object.entries(MEDIANS_MS).flatMap(([name, medianMs]): Series[] => {
+      const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * mood) * (name === 'buy' ? slowerAt(second) : 1);
+      const histogram = createHistogram();
+      let failed = 0;
+      while (histogram.count < RATE_PER_S * load) {
+        record(histogram, nowMs * Math.exp(0.3 * normal()));
+        if (rng.below(500) === 0) failed += 1;
+      }
+      return [
+        { metric: 'http_req_duration', tags: { name }, data: { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) } },
+        { metric: 'http_req_failed', tags: { name }, data: { kind: 'rate', pass: failed, total: histogram.count } },
+      ];
+    });
+    const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health: HEALTH, load: [] };
+    absorb(aggregate, 'node', window);
+    profiler.add(window);
+  }
+  const summary = summarize(aggregate, factsOf(init));
+  return { label: `run ${seed}`, summary, profile: profiler.finish(summary, 0) };
+}
