@@ -127,9 +127,9 @@ const files = {
     /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || path === './my-call.xml',
   commandExists: () => true,
 };
-/** Pages of `bootstrap/` show files of other tools in YAML. */
+/** Pages of `bootstrap/` show files of other tools in YAML; the file of metric sources is read by metric-kit.test.ts. */
 const yamlBlocks = pages
-  .filter((page) => !page.startsWith('bootstrap/'))
+  .filter((page) => !page.startsWith('bootstrap/') && page !== 'node/metrics/README.md')
   .flatMap((page) =>
     blocksOf(read(page))
       .filter((block) => block.language === 'yaml' && !isWithMistakes(block))

@@ -4,7 +4,7 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { type Need, needFor, needs } from './parts.ts';
+import { type Need, needFor, needs, type SystemPart } from './parts.ts';
 
 export const OWN_ADDRESS = '10.77.0.1';
 
@@ -18,9 +18,11 @@ const SET_UP = [
 ].join(' && ');
 const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
 
-export function needsChromiumInOwnNetwork(): Need {
-  return spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? needs('chromium') : needFor('no network namespace can be made here');
+export function needsOwnNetwork(...parts: SystemPart[]): Need {
+  return spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? needs(...parts) : needFor('no network namespace can be made here');
 }
+
+export const needsChromiumInOwnNetwork = (): Need => needsOwnNetwork('chromium');
 
 /** What the script printed, as JSON. */
 export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): Promise<Result> {

@@ -3,8 +3,9 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
-import { out, tell } from '../../adapters/terminal.ts';
+import { err, out, tell } from '../../adapters/terminal.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
+import { clean } from '../../base/clean-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../metrics/kit/choose.ts';
 import { type Pulled, questionOf, withKept } from '../../metrics/kit/kept.ts';
@@ -20,6 +21,8 @@ import { UNJUDGED } from './rebuild-report.ts';
 import type { SourceFlags } from './source-flags.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;
+/** Of a source, on the terminal. The report has all. */
+const GAPS_TOLD_MAX = 3;
 
 const components: PullComponents = {
   // A key that was read from a file often ends in a line feed.
@@ -64,6 +67,10 @@ async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, ch
   return { ...reading, missing: [...reading.missing, doubt] };
 }
 
+function tellGaps({ source, missing }: SourceReading): void {
+  for (const { text } of missing.slice(0, GAPS_TOLD_MAX)) err(clean(`${source}: ${text}`));
+}
+
 export async function openSources(flags: SourceFlags): Promise<Result<Sources>> {
   const chosen = await choose(flags);
   if (!chosen.ok) return chosen;
@@ -84,6 +91,7 @@ export async function openSources(flags: SourceFlags): Promise<Result<Sources>> 
         chosen.value.map(async (each) => ({ question: questionOf(each), reading: await pullFor(summary.run, each) })),
       );
       const pulled = folder === null ? fresh.map(({ reading }) => reading) : withKept(folder, summary.run.runId, fresh);
+      if (fresh.length > 0) for (const reading of pulled) tellGaps(reading);
       return [...pulled, ...own.filter(({ series }) => series.length > 0)];
     },
   });

@@ -1,7 +1,7 @@
 // One question to a source's HTTP API. A busy server is asked again, after the time that it names; an answer has a
 // greatest size; a redirect is not followed, because the key would travel with it. Failures are sentences for people.
 
-import { lookUp, parseJson } from '../../base/json-path.ts';
+import { lookUp } from '../../base/json-path.ts';
 import { networkDetail } from '../../base/network-cause.ts';
 import { retryWaits } from '../../base/retry.ts';
 import type { Answer, Question } from '../metric.ts';
@@ -36,10 +36,19 @@ async function textOf({ body }: Response): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
+/** Undefined for what is none. Great numbers, such as times in nanoseconds, are rounded and stay numbers. */
+function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
 async function askOnce({ url, headers, body }: Question, signal: AbortSignal): Promise<Answer & { status: number }> {
   try {
     const response = await fetch(url, { headers, signal, redirect: 'manual', ...(body === undefined ? {} : { method: 'POST', body }) });
-    return { status: response.status, headers: response.headers, json: parseJson(await textOf(response)) };
+    return { status: response.status, headers: response.headers, json: jsonOf(await textOf(response)) };
   } catch (error) {
     const { cause } = error as Error;
     throw cause instanceof Error ? new Error(`no answer: ${networkDetail(cause, new URL(url).host)}`) : error;

@@ -1,9 +1,10 @@
 // Sensu Go, by `core/v2/events`. Sensu holds one event for each entity and check: the statuses of its last 21
-// executions, and at most the metric points of the last one. Statuses become lines, and their changes markers.
+// executions, and the metrics of the last one. Statuses become lines, and their changes markers.
 
 import { z } from 'zod';
-import { addressComplaints, below, timeOf } from './kit/ask.ts';
-import type { Answer, PullContext, PulledSource, SourceContext } from './metric.ts';
+import { addressComplaints, below, timeOf } from '../kit/ask.ts';
+import type { Answer, PullContext, PulledSource, SourceContext } from '../metric.ts';
+import { metricsIn, type Printed } from './check-output.ts';
 
 const PAGE_EVENTS = 200;
 const PAGES_MAX = 50;
@@ -17,9 +18,16 @@ const POINT = z.object({
   timestamp: z.number(),
   tags: z.array(z.object({ name: z.string(), value: z.string() })).nullish(),
 });
+const CHECK = z.object({
+  metadata: NAME,
+  history: z.array(z.object({ status: z.number(), executed: z.number() })).nullish(),
+  executed: z.number().default(0),
+  output: z.string().default(''),
+  output_metric_format: z.string().default(''),
+});
 const EVENT = z.object({
   entity: z.object({ metadata: NAME }),
-  check: z.object({ metadata: NAME, history: z.array(z.object({ status: z.number(), executed: z.number() })).nullish() }).nullish(),
+  check: CHECK.nullish(),
   metrics: z.object({ points: z.array(POINT).nullish() }).nullish(),
 });
 const EVENTS = z.array(EVENT);
@@ -59,14 +67,24 @@ function readHistory({ entity, check }: SensuEvent, { findings, span }: PullCont
     });
 }
 
-/** Tells whether there were points from after the run. */
-function readPoints({ entity, metrics }: SensuEvent, { findings, span }: PullContext): boolean {
+function pointsOf({ check, metrics }: SensuEvent): (Printed & { atMs: number })[] {
   const points = metrics?.points ?? [];
-  for (const { name, value, timestamp, tags } of points) {
-    const own = Object.fromEntries((tags ?? []).map((tag) => [tag.name, tag.value]));
-    findings.line({ name, unit: 'count', tags: { host: entity.metadata.name, ...own } })(stampMs(timestamp), value);
-  }
-  return points.some(({ timestamp }) => stampMs(timestamp) > span.toMs);
+  if (points.length === 0 && check)
+    return metricsIn(check.output_metric_format, check.output).map((one) => ({ ...one, atMs: check.executed * 1000 }));
+  return points.map(({ name, value, timestamp, tags }) => ({
+    name,
+    value,
+    atMs: stampMs(timestamp),
+    tags: Object.fromEntries((tags ?? []).map((tag) => [tag.name, tag.value])),
+  }));
+}
+
+/** Tells whether there were points from after the run. */
+function readPoints(event: SensuEvent, { findings, span }: PullContext): boolean {
+  const points = pointsOf(event);
+  for (const { name, value, atMs, tags } of points)
+    findings.line({ name, unit: 'count', tags: { host: event.entity.metadata.name, ...tags } })(atMs, value);
+  return points.some(({ atMs }) => atMs > span.toMs);
 }
 
 export const metricSource: PulledSource = {

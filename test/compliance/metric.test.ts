@@ -1,0 +1,174 @@
+// What every metric source of the registry must do, on its stand-in (test/support/source-lab.ts); then what the
+// vendors' APIs have of their own. Real atop and Prometheus are in test/long/metric-sources.test.ts.
+
+import { describe, expect, it } from 'vitest';
+import { ANSWER_MIB_MAX } from '../../node/metrics/kit/ask.ts';
+import { beginReading } from '../../node/metrics/kit/reading.ts';
+import type { SourceReading } from '../../node/report/analysis/types.ts';
+import type { Window } from '../../node/report/stats-types.ts';
+import type { NodeSummary } from '../../node/report/summary-types.ts';
+import { loadMetricSources } from '../../node/runtime/metric-registry.ts';
+import {
+  APIS,
+  KEY,
+  type LabInit,
+  nerdGraphRows,
+  openSourceLab,
+  pulledSources,
+  RUN,
+  SAMPLE_MS,
+  sensuEvent,
+  T0_MS,
+} from '../support/source-lab.ts';
+import { makeWindow } from '../support/windows.ts';
+
+const T0_S = T0_MS / 1000;
+const gapsOf = ({ missing }: SourceReading): string => missing.map(({ text }) => text).join('\n');
+const timesOf = ({ series }: SourceReading): number[] => [...new Set(series.flatMap(({ atMs }) => atMs))];
+
+describe.each(pulledSources)('the source $name', ({ name }) => {
+  it("tells of the host in the run's time, also by a clock that is said to be off", async () => {
+    const reading = await (await openSourceLab(name, { aheadMs: -90_000 })).pull({ clockAhead: -90_000 });
+    expect(reading.missing).toEqual([]);
+    expect(timesOf(reading)).toEqual([SAMPLE_MS]);
+    for (const { tags } of reading.series) expect(Object.values(tags)).toContain('web-1');
+  });
+
+  it('says that it has nothing for another day', async () => {
+    const reading = await (await openSourceLab(name)).pull({ clockAhead: 86_400_000 });
+    expect(reading).toMatchObject({ series: [], markers: [], missing: [{ text: 'it has nothing for the time of the run' }] });
+  });
+});
+
+describe.each(Object.keys(APIS))('the server of %s', (name) => {
+  it('has its clock measured', async () => {
+    const reading = await (await openSourceLab(name, { aheadMs: 300_000 })).pull();
+    expect(timesOf(reading)).toEqual([SAMPLE_MS]);
+    expect(gapsOf(reading)).toContain('its clock is 5m ahead');
+  });
+
+  it.each<[string, Required<LabInit>['instead'], number]>([
+    ['no answer', (response) => response.destroy(), 1],
+    ['refused (HTTP 401): bad [secret]', (response) => response.writeHead(401).end(`{"message":"bad ${KEY}"}`), 1],
+    ['rate-limited', (response) => response.writeHead(429).end(), 3],
+    ['HTTP 429', (response) => response.writeHead(429, { 'retry-after': '3600' }).end(), 1],
+    ['redirects', (response) => response.writeHead(307, { location: '/login' }).end(), 1],
+    ['the answer is not one of', (response) => response.end('<html>'), 1],
+  ])('is the gap "%s"', async (words, instead, questions) => {
+    const lab = await openSourceLab(name, { instead });
+    expect(gapsOf(await lab.pull())).toContain(words);
+    expect(lab.asked).toHaveLength(questions);
+  });
+
+  it('is asked again when it says', async () => {
+    const lab = await openSourceLab(name, {
+      instead: (response, count) => count === 2 && response.writeHead(429, { 'retry-after': '7' }).end(),
+    });
+    expect((await lab.pull()).missing).toEqual([]);
+    expect(lab.waitsMs).toEqual([7000]);
+  });
+
+  it('is left at the deadline', async () => {
+    const lab = await openSourceLab(name, {
+      instead: (response, count): unknown => count === 2 && response.write('[', () => lab.endTime()),
+    });
+    expect(gapsOf(await lab.pull())).toMatch(/^too slow: not done within 1m.*$/);
+  });
+});
+
+const windowSources = (await loadMetricSources()).filter((source) => source.kind === 'windows');
+
+it.each(windowSources)('the source $name tells the same of windows in any order', (source) => {
+  const windows = [4, 5, 6, 7].flatMap((number): [string, Window][] => {
+    const window = makeWindow({ number, startMs: number * 1000, load: [{}] });
+    const drops = { metric: 'host_udp_drops', tags: { host: 'web-1' }, data: { kind: 'counter', sum: number } } as const;
+    return [
+      ['a', window],
+      ['scout', { ...window, load: [], series: [drops] }],
+    ];
+  });
+  const [forth, back] = [windows, windows.toReversed()].map((all) => {
+    const watcher = source.watch();
+    for (const [node, window] of all) watcher.onWindow(node, window);
+    const findings = beginReading(source.name, { fromMs: 5000, toMs: 8000 });
+    watcher.tell(findings, { nodes: [{ node: 'a', name: 'first' } as NodeSummary] });
+    return findings.end();
+  });
+  expect(timesOf(forth!)).toEqual([0, 1000, 2000]);
+  expect(back).toEqual(forth);
+});
+
+it('a huge answer costs its query and no other', async () => {
+  const lab = await openSourceLab('prometheus', {
+    instead: (response, count) => count === 2 && response.end(Buffer.alloc(ANSWER_MIB_MAX * 2 ** 20 + 1)),
+  });
+  const reading = await lab.pull();
+  expect(gapsOf(reading)).toBe('the answer is larger than 16 MiB: ask for less; missing: host_cpu');
+  expect(reading.series).toHaveLength(7);
+});
+
+it("atop's fields become shares and rates", async () => {
+  const lab = await openSourceLab('atop');
+  expect(Object.fromEntries((await lab.pull()).series.map(({ name, values }) => [name, values[0]]))).toEqual({
+    host_cpu: 0.5,
+    host_cpu_steal: 0.1,
+    host_load: 6.29,
+    host_memory: 0.6,
+    host_disk_busy: 0.25,
+    host_net_in: 4000,
+    host_net_out: 8000,
+  });
+  expect(gapsOf(await lab.pull({ from: `${lab.from}.gone` }))).toBe('there is no such file');
+  expect(gapsOf(await lab.pull({ from: import.meta.filename }))).toContain('neither a raw log');
+});
+
+it('Sensu is read page by page: changes of status, points in any unit of time, and what it forgot', async () => {
+  const history = Array.from({ length: 21 }, (_, index) => ({ status: index < 10 ? 0 : 2, executed: T0_S + 40 + index }));
+  const points = [1, 1e3, 1e6, 1e9].map((scale, value) => ({ name: 'queue', value, timestamp: (T0_S + 1 + value) * scale, tags: null }));
+  const lab = await openSourceLab('sensu', {
+    instead: (response, _count, { url }) =>
+      url.searchParams.get('continue') === 'a+b'
+        ? response.end(JSON.stringify([sensuEvent('web-2', [], points)]))
+        : response.setHeader('Sensu-Continue', 'a+b').end(JSON.stringify([sensuEvent('web-1', history)])),
+  });
+  const { series, markers, missing } = await lab.pull({ from: `${lab.from}#shop`, where: 'a == b && c == d' });
+  expect(lab.asked[2]?.url.pathname).toBe('/api/core/v2/namespaces/shop/events');
+  expect(lab.asked[2]?.url.searchParams.get('fieldSelector')).toBe('a == b && c == d');
+  expect(markers).toEqual([{ atMs: 50_000, kind: 'alert', text: 'check-cpu on web-1 is critical' }]);
+  expect(series[1]?.atMs.slice(0, 4)).toEqual([1000, 2000, 3000, 4000]);
+  expect(missing[0]).toEqual({ text: expect.stringContaining('last 21 results'), fromMs: 0, toMs: 40_000 });
+});
+
+it.each([
+  ['graphite_plaintext', 'disk.used 7.5 1769860801', 'disk.used', {}],
+  ['opentsdb_line', 'disk.used 1769860801 7.5 mount=/', 'disk.used', { mount: '/' }],
+  ['influxdb_line', 'disk,mount=/ used=7.5,kind="ssd" 1769860801', 'disk.used', { mount: '/' }],
+  ['nagios_perfdata', "OK - free=3 | 'disk used'=7.5MB;80;90", 'disk used', {}],
+  ['prometheus_text', '# TYPE disk_used gauge\ndisk_used{mount="/a b"} 7.5\n', 'disk_used', { mount: '/a b' }],
+])('an event that Sensu stored has its metrics as %s', async (format, output, name, tags) => {
+  const check = { metadata: { name: 'disk' }, executed: T0_S + 1, output, output_metric_format: format };
+  const lab = await openSourceLab('sensu', {
+    instead: (response) => response.end(JSON.stringify([{ entity: { metadata: { name: 'db' } }, check }])),
+  });
+  expect((await lab.pull()).series).toEqual([{ name, unit: 'count', tags: { host: 'db', ...tags }, atMs: [1000], values: [7.5] }]);
+});
+
+it('New Relic gives deployments, percentiles and facets in at most 366 buckets, and refuses with status 200', async () => {
+  const row = {
+    beginTimeSeconds: T0_S,
+    endTimeSeconds: T0_S + 120,
+    facet: ['shop', 'eu'],
+    'percentile.duration': { 50: 1, 99: 3 },
+    max: null,
+  };
+  const lab = await openSourceLab('newrelic', {
+    instead: (response, count) => count === 3 && response.end(JSON.stringify(nerdGraphRows([row]))),
+  });
+  const query = `SELECT percentile(duration, 50, 99) FROM Transaction WHERE name = '" since' FACET appName, region`;
+  const toMs = T0_MS + 12 * 3_600_000;
+  const { series, markers } = await lab.pull({ defaults: false, queries: [{ name: 'own', query, unit: 'ms' }] }, { ...RUN, toMs });
+  expect(JSON.parse(lab.asked[2]!.body).variables.nrql).toBe(`${query}\nSINCE ${T0_MS} UNTIL ${toMs} TIMESERIES 120 seconds`);
+  expect(markers).toEqual([{ atMs: SAMPLE_MS, kind: 'deployment', text: 'deployment shop 1.2' }]);
+  expect(series).toMatchObject([{ values: [1] }, { tags: { facet: 'shop, eu', column: 'percentile.duration 99' }, values: [3] }]);
+  expect(gapsOf(await lab.pull({ from: '43' }))).toBe('it refuses: Access denied');
+});

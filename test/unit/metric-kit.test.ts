@@ -1,0 +1,77 @@
+// What all metric sources share: the choice of them, the bounds of a reading, and what a run folder keeps.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { chooseSources, entriesOfFile, entryOfFlag } from '../../node/metrics/kit/choose.ts';
+import { KEPT_FILE, type Pulled, withKept } from '../../node/metrics/kit/kept.ts';
+import { beginReading } from '../../node/metrics/kit/reading.ts';
+import { pulledSources, scratchFolder } from '../support/source-lab.ts';
+
+it.each([
+  ['promethus=x', 'did you mean prometheus?'],
+  ['prometheus', 'not said where'],
+  ['prometheus=prom.example:9090', 'must begin with http'],
+  ['prometheus=http://me:hush@prom.example', 'secrets come from the environment'],
+  ['http://me:hush@prom.example', 'write NAME=FROM'],
+  ['sensu=http://sensu.example', 'SENSU_API_KEY is not set'],
+  ['newrelic=hush', 'must be a number'],
+])('--source %s is refused without being repeated', (flag, words) => {
+  const said = JSON.stringify(chooseSources([entryOfFlag(flag)], pulledSources, () => undefined));
+  expect(said).toContain(words);
+  expect(said).not.toContain('hush');
+});
+
+it.each([
+  ['', 'its top'],
+  ['sources: [hush', 'no YAML at line 1'],
+  ['sources: *hush', 'aliases'],
+  ['sources: [{source: sensu, key: hush}]', 'Unrecognized key'],
+  ['sources: [{source: sensu, timeout: soon}]', 'timeout: must be a duration'],
+])('the file "%s" is refused', (text, words) => {
+  const said = JSON.stringify(entriesOfFile(text, 'sources.yaml'));
+  expect(said).toContain(words);
+  expect(said).not.toContain('hush');
+});
+
+it("the manual's file is taken", () => {
+  const manual = readFileSync(new URL('../../node/metrics/README.md', import.meta.url), 'utf8');
+  const entries = entriesOfFile(/```yaml\n(.*?)```/s.exec(manual)![1]!, 'sources.yaml');
+  const chosen = entries.ok ? chooseSources(entries.value, pulledSources, (name) => (name.endsWith('KEY') ? 'set' : undefined)) : entries;
+  expect(chosen).toMatchObject({ value: [{ timeoutMs: 120_000 }, { settings: { from: '1234567' } }, { clockAheadMs: -90_000 }] });
+});
+
+it('a long line keeps its spike, its dip and its hole', () => {
+  const findings = beginReading('any', { fromMs: 0, toMs: 10_000_000 });
+  const add = findings.line({ name: 'load', tags: {}, unit: 'count' });
+  for (let second = 0; second < 10_000; second++)
+    if (second <= 5000 || second >= 6000) add(second * 1000, { 777: 99, 8888: -1 }[second] ?? 5);
+  const { series, missing } = findings.end();
+  const { atMs, values } = series[0]!;
+  expect(values.length).toBeLessThan(400);
+  expect([99, null, -1].map((value) => atMs[values.indexOf(value)])).toEqual([777_000, 5_500_000, 8_888_000]);
+  expect(missing).toEqual([{ text: 'no samples of load', fromMs: 5_000_000, toMs: 6_000_000 }]);
+});
+
+it('of many lines the highest stay, and no secret in their tags', () => {
+  const findings = beginReading('any', { fromMs: 0, toMs: 1000 }, ['hush']);
+  for (let host = 1; host <= 50; host++) findings.line({ name: 'load', tags: { url: `${host}?hush` }, unit: 'count' })(0, host);
+  const { series, missing } = findings.end();
+  expect(series.at(-1)?.tags).toEqual({ url: '39?[secret]' });
+  expect(missing[0]?.text).toContain('12 of 50 lines');
+});
+
+it('a run folder remembers what the source has forgotten', () => {
+  const folder = scratchFolder();
+  const pulled = (question: string, ...values: number[]): Pulled => ({
+    question,
+    reading: { source: 'any', series: [{ name: 'load', tags: {}, unit: 'count', atMs: values, values }], markers: [], missing: [] },
+  });
+  const shown = (...fresh: Pulled[]) => withKept(folder, 'run', fresh)[0]?.series[0]?.values;
+  expect([shown(pulled('a', 1, 2)), shown(), shown(pulled('a', 2)), shown(pulled('b'))]).toEqual(Array(4).fill([1, 2]));
+  expect([shown(pulled('b', 3)), shown()]).toEqual([[3], [3]]);
+  expect(withKept(folder, 'another', [])).toMatchObject([{ source: KEPT_FILE, series: [] }]);
+  writeFileSync(join(folder, KEPT_FILE), '{"sourcesVersion":1');
+  expect(withKept(folder, 'run', [])[0]?.missing[0]?.text).toContain('damaged');
+  expect(withKept(join(folder, 'gone'), 'run', [pulled('a', 1)])[1]?.missing[0]?.text).toContain('could not be kept');
+});
