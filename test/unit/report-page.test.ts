@@ -67,6 +67,7 @@ describe('a chart', () => {
   it.each([
     [timeAxis(43_200_000), [], '00:00|3:00:00|6:00:00|9:00:00|12:00:00'],
     [unitAxis('ms'), [0, 1400], '0 ms|500 ms|1 s|1.5 s'],
+    [{ ...unitAxis('ms'), mayBeLogarithmic: true }, [0, 2, 3, 900], '1 ms|10 ms|100 ms|1 s'],
     [unitAxis('percent'), [0, 0.003], '0 %|0.1 %|0.2 %|0.3 %'],
     [unitAxis('count'), [-900, null, 2000], '-1,000|0|1,000|2,000'],
   ])('has round ticks (%#)', (axis, values, ticks) => {

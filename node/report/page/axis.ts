@@ -10,6 +10,8 @@ export interface Axis {
   readonly min?: number;
   readonly max?: number;
   readonly ticks?: readonly number[];
+  /** Logarithmic where a few high values would press all others flat. */
+  readonly mayBeLogarithmic?: boolean;
 }
 
 export interface Scale {
@@ -22,6 +24,8 @@ export interface Scale {
 const STEPS_MAX = 5;
 const CLOCK_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800];
 const HOUR_S = 3600;
+/** Of the greatest value to the median: beyond it half of the values lie within a few pixels. */
+const LINEAR_RATIO_MAX = 20;
 
 function multiples(step: number, min: number, max: number): number[] {
   const first = Math.ceil(min / step - 1e-9);
@@ -47,9 +51,23 @@ export const unitAxis = (unit: MetricUnit): Axis => ({
   format: (value) => formatValue(value, unit).replace(/\.0+\b|(?<=\.\d*[1-9])0+\b/, ''),
 });
 
+/** Whole powers of ten, with zero on the floor. Null = a linear axis shows these values well. */
+function logScale({ label, format }: Axis, values: readonly number[]): Scale | null {
+  const sorted = Float64Array.from(values.filter((value) => value > 0)).sort();
+  const greatest = sorted.at(-1) ?? 1;
+  if (greatest <= (sorted[sorted.length >> 1] ?? 1) * LINEAR_RATIO_MAX || values.some((value) => value < 0)) return null;
+  const min = Math.floor(Math.log10(sorted[0] ?? 1));
+  const max = Math.ceil(Math.log10(greatest));
+  const shareOf = (value: number): number => Math.max(0, (Math.log10(value) - min) / (max - min));
+  const ticks = multiples(1, min, max).map((power) => ({ share: shareOf(10 ** power), text: format(10 ** power) }));
+  return { label: label ? `${label}, logarithmic` : 'logarithmic', shareOf, ticks };
+}
+
 /** The axis with room for these values. */
 export function scaleOf(axis: Axis, values: readonly (number | null)[]): Scale {
   const known = values.filter((value): value is number => Number.isFinite(value));
+  const logarithmic = axis.mayBeLogarithmic ? logScale(axis, known) : null;
+  if (logarithmic !== null) return logarithmic;
   const least = axis.min ?? known.reduce((left, right) => Math.min(left, right), known[0] ?? 0);
   const greatest = axis.max ?? known.reduce((left, right) => Math.max(left, right), least);
   const span = greatest > least ? greatest - least : 1;

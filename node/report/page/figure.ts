@@ -50,7 +50,7 @@ function namesOf(all: readonly { readonly text: string }[]): string {
   return texts.length > NAMED_MAX ? `${texts[0]} and ${texts.length - 1} more` : texts.join(', ');
 }
 
-/** Bands that touch are one, which bounds their number. */
+/** Bands that touch are one, which bounds their number. Many would dye the whole chart: they are a strip at its top. */
 function bandsPath(bands: readonly Band[], x: Scale): string {
   const spans: { left: number; right: number }[] = [];
   for (const { from, to } of bands.toSorted((one, other) => one.from - other.from)) {
@@ -60,7 +60,8 @@ function bandsPath(bands: readonly Band[], x: Scale): string {
     if (last !== undefined && left <= last.right + BAND_WIDTH_MIN) last.right = Math.max(last.right, right);
     else spans.push({ left, right });
   }
-  return spans.map(({ left, right }) => `M${left} 0H${right}V${SIDE}H${left}z`).join('');
+  const height = bands.length > MARKS_MAX ? SIDE / 25 : SIDE;
+  return spans.map(({ left, right }) => `M${left} 0H${right}V${height}H${left}z`).join('');
 }
 
 export function figure({ title, x, y, drawing, legend, bands = [], marks = [] }: FigureInit): Html {
@@ -75,7 +76,7 @@ export function figure({ title, x, y, drawing, legend, bands = [], marks = [] }:
 <path class="rule" d="${y.ticks.map(({ share }) => `M0 ${down(share)}H${SIDE}`)}"/>
 ${byTone.map(([tone, all]) => html`<path class="band ${tone}" d="${bandsPath(all, x)}"/>`)}${drawing}
 ${drawn.map(({ at, text }) => html`<path class="mark" d="M${across(x.shareOf(at))} 0V${SIDE}"><title>${short(text)}</title></path>`)}
-</svg></div>${x.label !== undefined && html`<p class="axis">${x.label}</p>`}
+</svg></div><div>${x.label !== undefined && html`<p class="axis">${x.label}</p>`}
 <p class="legend">${legend}${byTone.map(([tone, all]) => legendKey(`band ${tone}`, namesOf(all)))}
-${marks.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${marks.length} events, too many to draw`)}</p></figure>`;
+${marks.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${marks.length} events, too many to draw`)}</p></div></figure>`;
 }

@@ -52,11 +52,14 @@ export function table(heads: readonly string[], rows: Rows): Content {
   ];
 }
 
-/** The first rows, and the others folded below them. */
-export const longTable = (heads: readonly string[], rows: Rows, openCount = 12): Content => [
-  table(heads, rows.slice(0, openCount)),
-  fold(`${formatCount(rows.length - openCount)} more`, table(heads, rows.slice(openCount))),
-];
+/** The first rows, and the others folded below them unless they are few. */
+export function longTable(heads: readonly string[], rows: Rows, openCount = 12): Content {
+  if (rows.length <= openCount * 1.5) return table(heads, rows);
+  return [
+    table(heads, rows.slice(0, openCount)),
+    fold(`${formatCount(rows.length - openCount)} more`, table(heads, rows.slice(openCount))),
+  ];
+}
 
 /** Sentences in a table, which a narrow screen must not squeeze to a word a line. */
 export const prose = (text: Content): Html => html`<span class="prose">${text}</span>`;

@@ -13,7 +13,7 @@ import { fold, grid, leftOut, longTable, note, table, titled } from './parts.ts'
 import { groupsChart, isMedia, metricTables } from './run-metrics.ts';
 import { gallery, type RunView, timeChart } from './run-view.ts';
 
-const OPEN_MAX = 2;
+const OPEN_MAX = 1;
 /** Each takes up to 150 kB. */
 const DETAILED_MAX = 12;
 
@@ -72,7 +72,7 @@ export function latencySection(view: RunView): Content {
   const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricTables(metrics)));
   return [
     metricTables(main),
-    main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(one.metric, inDetail(view, one))),
+    main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(`${one.metric} in detail`, inDetail(view, one))),
     leftOut(main.length - DETAILED_MAX, 'Heat maps'),
     titled('By request', longTable(heads, requests.filter(({ group }) => group === null).map(requestRow))),
     fold('Requests by group', table(heads, requests.filter(({ group }) => group !== null).map(requestRow))),

@@ -1,22 +1,21 @@
 // The machines on both sides: whether the generator was fit to measure, what scouts and metric sources saw of the
 // target's hosts on the same time axis, and what it cost.
 
-import type { OutsideSeries } from '../analysis/types.ts';
+import type { OutsideSeries, SourceReading } from '../analysis/types.ts';
 import { HOST_METRICS } from '../host-metrics.ts';
 import { HOST_TITLES, hostRows, listOf } from '../impact/words.ts';
 import type { NodeSummary } from '../summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatUsd, plural } from '../units.ts';
 import type { Line } from './chart.ts';
 import type { Content, Html } from './html.ts';
-import { badge, grid, leftOut, longTable, note, tiles, titled } from './parts.ts';
+import { badge, fold, grid, leftOut, longTable, note, tiles, titled } from './parts.ts';
 import { missingList } from './run-outcome.ts';
-import { during, gallery, type RunView, timeChart } from './run-view.ts';
+import { during, gallery, isOutside, type RunView, timeChart } from './run-view.ts';
 
 /** Over all sources, shared evenly: each has up to 80 kB. */
 const SOURCE_CHARTS_MAX = 48;
+const NODE_CHARTS_MAX = 12;
 const NODE_HEADS = ['node', 'role', 'state', '>tainted windows', '>cores used', '>memory', '>loop delay', '>lateness p99', '>socket drops'];
-
-const byName = (series: readonly OutsideSeries[]): [string, OutsideSeries[]][] => [...Map.groupBy(series, ({ name }) => name)];
 
 function seriesChart(view: RunView, title: string, series: readonly OutsideSeries[]): Html | null {
   const lines = series.map(({ tags, atMs, values }): Line => {
@@ -26,10 +25,20 @@ function seriesChart(view: RunView, title: string, series: readonly OutsideSerie
   return timeChart(view, title, series[0]?.unit ?? 'count', lines);
 }
 
+function readingCharts(view: RunView, { series, missing }: SourceReading, chartsMax: number): Content {
+  const named = [...Map.groupBy(series, ({ name }) => name)];
+  const charts = gallery(named.slice(0, chartsMax), ([name, all]) => seriesChart(view, name, all));
+  return [missingList(missing), charts, leftOut(named.length - chartsMax, 'Charts')];
+}
+
 const nodeRow = (node: NodeSummary): Content[] => [
   node.name,
   `${node.isScout ? 'scout' : node.role}${node.isCoordinator ? ', coordinator' : ''}`,
   node.state === 'lost' ? badge('bad', 'lost') : node.state,
+  ...nodeFigures(node).map((text) => (node.windows === 0 ? '–' : text)),
+];
+
+const nodeFigures = (node: NodeSummary): string[] => [
   `${formatCount(node.windowsTainted)} of ${formatCount(node.windows)}`,
   `${node.cpuCoresMax.toFixed(2)} of ${node.cores}`,
   `${formatCount(node.memoryMbMax)} MB`,
@@ -43,6 +52,7 @@ const worstFirst = (left: NodeSummary, right: NodeSummary): number =>
 
 export function generatorSection(view: RunView): Content {
   const { nodes, integrity } = view.summary;
+  const machines = view.sources.find(({ source }) => source === 'nodes');
   const stretches = view.tainted.map((one) => [
     during(one.fromMs, one.toMs),
     listOf(one.nodes),
@@ -56,6 +66,7 @@ export function generatorSection(view: RunView): Content {
         `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.`,
     ),
     grid(charts),
+    machines !== undefined && fold('Node by node', readingCharts(view, machines, NODE_CHARTS_MAX)),
     titled('Tainted stretches', longTable(['when', 'nodes', 'why', '>windows'], stretches, 6)),
     titled('Nodes, each at its highest', longTable(NODE_HEADS, nodes.toSorted(worstFirst).map(nodeRow))),
   ];
@@ -72,20 +83,17 @@ function scoutCharts(view: RunView): Content {
   const stirred = [...byTitle].filter(([, all]) => all.some(({ values }) => values.some(Boolean)));
   return gallery(stirred, ([title, all]) => {
     const lines = all.map(({ host, service, values }) => view.line(`${host} ${service}`, values));
-    return timeChart(view, title, all[0]?.unit ?? 'count', lines);
+    return timeChart(view, title, all[0]?.unit ?? 'count', lines, HOST_METRICS.find(({ name }) => name === all[0]?.metric)?.help);
   });
 }
 
 export function hostsSection(view: RunView): Content {
   const heads = HOST_TITLES.map((title) => (title === 'host' || title === 'counted' ? title : `>${title}`));
-  const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, view.sources.length));
+  const outside = view.sources.filter(isOutside);
+  const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, outside.length));
   return [
     titled('Seen by scouts', [longTable(heads, (view.summary.hosts ?? []).flatMap(hostRows)), scoutCharts(view)]),
-    view.sources.map(({ source, series, missing }) => {
-      const named = byName(series);
-      const charts = gallery(named.slice(0, chartsMax), ([name, all]) => seriesChart(view, name, all));
-      return titled(`Source: ${source}`, [missingList(missing), charts, leftOut(named.length - chartsMax, 'Charts')]);
-    }),
+    outside.map((reading) => titled(`Source: ${reading.source}`, readingCharts(view, reading, chartsMax))),
   ];
 }
 

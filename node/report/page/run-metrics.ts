@@ -42,7 +42,7 @@ export function groupsChart(view: RunView, one: MetricSummary): Html | null {
   const figure = one.kind === 'rate' ? 'share' : betterOf(one.metric, one) === 'more' ? 'p50' : 'p95';
   const columns = view.timeline.metrics.filter(({ metric }) => metric === one.metric);
   const lines = columns.map((column) => view.line(column.group, column[figure] ?? []));
-  return timeChart(view, `${one.metric}, ${figure}`, figure === 'share' ? 'percent' : one.unit, lines);
+  return timeChart(view, `${one.metric}, ${figure}`, figure === 'share' ? 'percent' : one.unit, lines, one.help);
 }
 
 export function mediaSection(view: RunView): Content {

@@ -10,7 +10,7 @@ import type { Line } from './chart.ts';
 import { type Content, html } from './html.ts';
 import { badge, banner, code, facts, fold, grid, list, longTable, note, table, tiles, titled } from './parts.ts';
 import { mainLatencies } from './run-latency.ts';
-import { clock, during, gallery, type RunView, sumOf, timeChart } from './run-view.ts';
+import { clock, during, gallery, isOutside, type RunView, sumOf, timeChart } from './run-view.ts';
 
 const LOOKS = {
   pass: { tone: 'good', word: 'Passed' },
@@ -19,6 +19,8 @@ const LOOKS = {
   'no-samples': { tone: 'warn', word: 'No samples' },
 } as const;
 const MISSING_OPEN = 5;
+/** What goes on while endpoints stay, unlike joins, which end with the ramp. */
+const ANSWERS = /^([a-z0-9]+_req(uest)?_duration|ws_rtt)$/;
 
 const outOf = (part: number, whole: number, format = formatCount): Content => html`${format(part)} <small>of ${format(whole)}</small>`;
 
@@ -35,13 +37,18 @@ export function verdictSection({ summary, missing, sources }: RunView): Content 
   const { tone, word } = LOOKS[verdict.verdict];
   const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
   const held = thresholds.filter(({ state }) => state === 'pass');
-  const ofSources = sources.flatMap((reading) => reading.missing.map((one) => ({ ...one, text: `${reading.source}: ${one.text}` })));
+  const ofSources = sources
+    .filter(isOutside)
+    .flatMap((reading) => reading.missing.map((one) => ({ ...one, text: `${reading.source}: ${one.text}` })));
   return [
-    banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode} (${verdict.exit}). End of the run: ${run.endMessage}`)]),
+    banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`)]),
     stuckOf(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
     run.startedWallMs !== null &&
       tiles([
-        ['Duration', outOf(run.durationMs, run.plannedDurationMs, formatDuration)],
+        [
+          'Duration',
+          run.end === 'completed' ? formatDuration(run.durationMs) : outOf(run.durationMs, run.plannedDurationMs, formatDuration),
+        ],
         ['Endpoints at peak', outOf(load.total.activePeak, load.total.activePeakPlanned)],
         ['Thresholds held', thresholds.length === 0 ? 'none set' : outOf(held.length, thresholds.length)],
         ['Errors of the target', formatCount(errors.targetTotal)],
@@ -65,7 +72,8 @@ export function loadSection(view: RunView): Content {
     one.type,
     ...[one.activePeakPlanned, one.activePeak, one.livesDue, one.started, one.finished, one.failed].map(formatCount),
   ];
-  const rates = mainLatencies(view).map(({ metric }) =>
+  const answers = view.metrics.filter(({ metric }) => ANSWERS.test(metric));
+  const rates = (answers.length > 0 ? answers : mainLatencies(view)).map(({ metric }) =>
     view.line(metric, sumOf(view.timeline.metrics.filter((column) => column.metric === metric).map(({ perS }) => perS))),
   );
   const byGroup = groups.length > 1 ? view.timeline.groups : [];
@@ -73,7 +81,7 @@ export function loadSection(view: RunView): Content {
   return [
     grid([
       timeChart(view, 'Active endpoints', 'count', loadLines(view, view.timeline.groups)),
-      timeChart(view, 'Throughput: answers a second', 'count', rates),
+      timeChart(view, 'Throughput: answers a second', 'count', rates, 'by the metric that times them'),
     ]),
     table(
       ['group', 'type', '>peak asked', '>peak delivered', '>starts due', '>started', '>finished', '>failed'],
@@ -95,7 +103,8 @@ export function thresholdsSection({ summary: { thresholds } }: RunView): Content
 
 function changeCard({ atMs, untilMs, aspect, what, unit, before, after, isWorse, nearest }: Change): Content {
   // Throughput follows the load, so that more or less of it is not good or bad by itself.
-  const sign = badge(aspect === 'throughput' ? 'calm' : isWorse ? 'bad' : 'good', `${aspect} ${after > before ? 'up' : 'down'}`);
+  const judged = badge(isWorse ? 'bad' : 'good', `${aspect} ${isWorse ? 'worse' : 'better'}`);
+  const sign = aspect === 'throughput' ? badge('calm', `throughput ${after > before ? 'up' : 'down'}`) : judged;
   return html`<div>${sign} <small>at ${clock(atMs)}${untilMs !== undefined && `, back at ${clock(untilMs)}`}</small><p>${what}</p>
 <strong>${formatValue(before, unit)} → ${formatValue(after, unit)}</strong>
 ${note(nearest === null ? 'No event near it.' : `Nearest event, at ${clock(nearest.atMs)}: ${nearest.text}`)}</div>`;
@@ -106,11 +115,14 @@ export function changesSection({ changes, summary }: RunView): Content {
   return summary.run.durationMs > 0 && note('No step was found in latency, errors, throughput or quality.');
 }
 
+/** The terminal's last column matters most, and a phone shows only the first ones. */
+const recoveryFirst = ([name = '', ...others]: readonly string[]): string[] => [name, ...others.slice(-1), ...others.slice(0, -1)];
+
 export function faultsSection({ summary: { faults } }: RunView): Content {
   if (faults === undefined) return null;
-  const heads = IMPACT_TITLES.map((title, column) => (column === 0 ? title : `>${title}`));
+  const heads = recoveryFirst(IMPACT_TITLES).map((title, column) => (column === 0 ? title : `>${title}`));
   const rows = faults.plays.map((play) =>
-    impactCells(play).map((cell) => (play.impact?.outcome === 'not-recovered' ? html`<b class="bad">${cell}</b>` : cell)),
+    recoveryFirst(impactCells(play)).map((cell) => (play.impact?.outcome === 'not-recovered' ? html`<b class="bad">${cell}</b>` : cell)),
   );
   const details = faults.plays.map((play) => {
     const told = facts(playDetails(play).map(([label, texts]) => [label, texts.map((text) => html`<div>${text}</div>`)]));

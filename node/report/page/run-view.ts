@@ -2,7 +2,7 @@
 // eye can go straight down from a fault to what it did. The timeline has no point for a second of which no window came;
 // here such a jump becomes a gap. Lines a chart and charts a kind are bounded, and with them the size of the page.
 
-import type { Analysis } from '../analysis/types.ts';
+import type { Analysis, SourceReading } from '../analysis/types.ts';
 import { bandsOf } from '../notes.ts';
 import type { MetricUnit } from '../stats-types.ts';
 import type { MetricSummary } from '../summary-types.ts';
@@ -22,11 +22,14 @@ export interface RunView extends Analysis {
   readonly line: (name: string, column: Column) => Line;
 }
 
-/** A chart has up to 80 kB, and a page has six kinds of them. */
+/** Of a kind. A chart has up to 80 kB, and a page must stay under 15 MB. */
 const CHARTS_MAX = 24;
 
 export const clock = (atMs: number): string => `${atMs <= -500 ? '−' : ''}${formatClock(Math.abs(atMs) + 500)}`;
 export const during = (fromMs: number, toMs: number): string => `${clock(fromMs)} to ${clock(toMs)}`;
+
+/** Not the swarm's own: the nodes are the generator's, and what scouts saw is in the timeline too. */
+export const isOutside = ({ source }: SourceReading): boolean => source !== 'nodes' && source !== 'scouts';
 
 function backdropOf({ summary, tainted, missing, markers }: Analysis, endMs: number): Backdrop {
   const faults = bandsOf(summary.events, new Set(['fault']));
@@ -39,7 +42,8 @@ function backdropOf({ summary, tainted, missing, markers }: Analysis, endMs: num
   const marks = [
     ...bandsOf(summary.events, new Set(['loss'])).map(({ fromMs }) => ({ at: fromMs, text: 'node lost' })),
     ...bandsOf(summary.events, new Set(['scale'])).map(({ fromMs }) => ({ at: fromMs, text: 'load steered' })),
-    ...markers.map(({ atMs, kind }) => ({ at: atMs, text: kind })),
+    // The chart of the load shows its ramps better than a line in every chart would.
+    ...markers.filter(({ kind }) => kind !== 'ramp').map(({ atMs, text }) => ({ at: atMs, text })),
   ];
   return { bands: bands.filter(({ from, to }) => to >= 0 && from < endMs), marks: marks.filter(({ at }) => at > 0 && at < endMs) };
 }
@@ -73,10 +77,10 @@ function swingOf({ y }: Line): number {
 }
 
 /** Of more lines than can be told apart, those that moved most: a host that fell silent matters like one that ran hot. */
-export function timeChart(view: RunView, title: string, unit: MetricUnit, all: readonly Line[]): Html | null {
+export function timeChart(view: RunView, title: string, unit: MetricUnit, all: readonly Line[], label = ''): Html | null {
   const known = all.filter(({ y }) => y.some((value) => value !== null));
   if (known.length === 0) return null;
-  const y = unit === 'mos' ? { ...unitAxis(unit), min: 1, max: 5 } : unitAxis(unit);
+  const y = { ...unitAxis(unit), label, mayBeLogarithmic: unit === 'ms', ...(unit === 'mos' ? { min: 1, max: 5 } : {}) };
   if (known.length <= COLORS) return chart({ ...view.time, title, y, lines: known });
   const ranked = known.map((line) => ({ line, swing: swingOf(line) })).sort((left, right) => right.swing - left.swing);
   const lines = ranked.slice(0, COLORS).map(({ line }) => line);

@@ -29,7 +29,7 @@ dd { margin: 0; min-width: 0; }
 a, summary, .brand { color: var(--accent); text-decoration: none; }
 a:hover { text-decoration: underline; }
 .brand { margin: 0; font-weight: 600; }
-nav { display: flex; flex-wrap: wrap; gap: 4px 16px; margin: 12px 0; font-size: 13px; }
+nav { display: flex; flex-wrap: wrap; gap: 4px 14px; margin: 12px 0; font-size: 12px; }
 section { margin: 16px 0; padding: 20px; background: var(--card); border: 1px solid var(--border); border-radius: 10px; }
 summary { padding: 4px 0; cursor: pointer; }
 code, pre { font: 12.5px/1.5 ui-monospace, Menlo, Consolas, monospace; }
@@ -65,9 +65,10 @@ tr > :last-child { padding-right: 0; }
 .n { text-align: right; }
 td.n { white-space: nowrap; }
 .n:first-child { width: 1%; }
-.prose { display: block; min-width: 24ch; }
+.prose { display: block; min-width: 22ch; }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 400px), 1fr)); gap: 0 24px; }
 figure { min-width: 0; margin: 12px 0; }
+.charts > figure { display: grid; grid-row: span 3; grid-template: subgrid / minmax(0, 1fr); }
 figcaption { font-size: 13px; font-weight: 600; }
 .plot { position: relative; height: 176px; margin: 16px 20px 24px 0; font-size: 11px; }
 .plot span { position: absolute; white-space: nowrap; }
@@ -81,7 +82,8 @@ path.dashed { stroke-dasharray: 4 5; }
 path.mark { stroke-width: 1; stroke-dasharray: 1 3; }
 path.points { stroke-width: 7; }
 path.alone { stroke-width: 3.5; }
-path.band, path.area { fill: currentColor; stroke: none; opacity: .14; }
+path.area { fill: currentColor; stroke: none; opacity: .14; }
+path.band { fill: currentColor; stroke-width: 1; fill-opacity: .11; stroke-opacity: .3; }
 path.heat { fill: var(--c0); stroke: none; shape-rendering: crispEdges; }
 .band.warn { color: var(--amber); }
 .c0 { color: var(--c0); } .c1 { color: var(--c1); } .c2 { color: var(--c2); }
@@ -101,6 +103,9 @@ i.band { height: 10px; background: currentColor; opacity: .3; }
   section { padding: 16px 12px; }
   .facts > div { display: block; }
   .plot { height: 144px; }
+  table { font-size: 12px; }
+  th, td { padding-right: 10px; }
+  td:not(.n) { min-width: 10ch; max-width: 50vw; }
 }
 @media print {
   body { padding: 0; background: none; font-size: 12px; }
