@@ -139,10 +139,14 @@ function windowIntervals(first: ComparedRun, second: ComparedRun, risk: number, 
 export const gateIntervals = (first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> =>
   windowIntervals(first, second, GATE_RISK, true);
 
-function notesOf(first: ComparedRun, second: ComparedRun): string[] {
-  const notes: string[] = [];
+/** Empty when both are of the same. */
+export function scenarioNotes(first: ComparedRun, second: ComparedRun): string[] {
   const [before, after] = [first, second].map(({ summary }) => summary.run.scenario);
-  if (before !== after) notes.push(`${first.label} is of another scenario: ${before}, not ${after}`);
+  return before === after ? [] : [`${first.label} is of another scenario: ${before}, not ${after}`];
+}
+
+function notesOf(first: ComparedRun, second: ComparedRun): string[] {
+  const notes = scenarioNotes(first, second);
   for (const { label, summary } of [first, second]) {
     const flaw = flawOf(summary);
     const what = summary.verdict.verdict === 'tainted' ? 'is tainted, so nothing can be told' : 'is no whole measurement';
@@ -181,7 +185,8 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     if (left === undefined || right === undefined || left.isFew || right.isFew || isUncounted)
       return { ...told, interval: null, method: 'counts', verdict: 'cannot tell' };
     const { low, high } = ofWindows ?? intervalOf(left.figure, right.figure, byCounts);
-    const interval = { low: Math.max(low, statistic === 'share' ? -1 : -left.figure.value), high };
+    const interval =
+      statistic === 'share' ? { low: Math.max(low, -1), high: Math.min(high, 1) } : { low: Math.max(low, -left.figure.value), high };
     const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
     return { ...told, interval, method: ofWindows === null ? 'counts' : 'windows', verdict };
   });

@@ -4,10 +4,10 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { renderVerdicts } from '../../../tools/scoreboard/comparison.ts';
 import { planWarning, requestPairs } from '../../../tools/scoreboard/two-runs.ts';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
-import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../report/compare-budget.ts';
 import { judgeBudgets } from '../../report/compare-judge.ts';
-import { type ComparedRun, compareRuns, gateIntervals } from '../../report/compare-runs.ts';
+import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../report/compare-runs.ts';
 import type { JudgedRun } from '../../report/page/compare-page.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { withShelf } from './baseline-shelf.ts';
@@ -53,7 +53,8 @@ export async function judgeRuns(
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
     const budget = isGate ? judgeBudgets({ ...allowance, first, second, pairs, types, intervals: gateIntervals(base, other) }) : ok(null);
-    if (!budget.ok) return budget;
+    if (!budget.ok)
+      return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
     judged.push({
       ...other,
       budget: budget.value,

@@ -2,7 +2,7 @@
 // interval. What was found is decided by compare-runs.ts and compare-judge.ts.
 
 import { type BudgetVerdict, budgetChange, budgetSentence } from '../compare-judge.ts';
-import type { ComparedRun, Comparison, Difference } from '../compare-runs.ts';
+import { type ComparedRun, type Comparison, type Difference, isLeading } from '../compare-runs.ts';
 import { comparisonSentence, DIFFERENCE_HEADS, differenceCells, differenceName, isDifferent } from '../compare-words.ts';
 import { formatDuration, formatValue } from '../units.ts';
 import { timeAxis, unitAxis } from './axis.ts';
@@ -41,7 +41,9 @@ function toneOf({ budget, comparison: { differences, notes } }: JudgedRun): Tone
 
 function outcome(run: JudgedRun): Content {
   const { label, comparison, budget, warning } = run;
-  const remarks = [budget && budgetSentence(budget), warning, ...comparison.notes].filter((text) => text !== null);
+  const remarks = [budget?.obstacles.length === 0 ? budgetSentence(budget) : null, warning, ...comparison.notes].filter(
+    (text) => text !== null,
+  );
   return banner(toneOf(run), `${label}: ${comparisonSentence(comparison)}`, list(remarks));
 }
 
@@ -53,7 +55,11 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
     const style = index === 0 ? ('dashed' as const) : ('line' as const);
     return { name: runs[index]!.label, style, x: drawn.map(([at]) => (at + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
   };
-  const telling = [...differences.filter(isDifferent), ...differences.filter(({ statistic }) => /^p9?5$/.test(statistic))];
+  const ofRequests = differences.filter(({ of }) => of === 'request');
+  const others = ofRequests.length > 0 ? ofRequests : differences;
+  const telling = [...differences.filter(isDifferent), ...ofRequests.filter(isLeading), ...others].filter(
+    ({ interval }) => interval !== null,
+  );
   const charts = [...new Map(telling.map((each) => [each.key, each])).values()]
     .filter(({ key }) => runs.some(({ profile }) => profile?.[key]?.curve !== undefined))
     .slice(0, CHARTS_MAX)
