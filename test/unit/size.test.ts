@@ -37,6 +37,7 @@ function searched(capacity: number, twist: Twist = () => ({}), need?: number): S
       latencyMs,
       active: load,
       started: 0,
+      absent: 0,
       cpuCores: 0.05 + load / 1000,
       tainted: [],
       ...twist(load, seconds.length),
@@ -85,6 +86,11 @@ describe('the search', () => {
     expect(exitOf(sizing)).toBe('generatorOverloaded');
   });
 
+  it('does not count users who are gone as carried', () => {
+    const sizing = searched(5000, (load) => ({ absent: load > 300 ? 100 : 0 }));
+    expect(sizing).toMatchObject({ carries: { load: 300 }, limit: { why: '100 users had failed or were done' } });
+  });
+
   it('ends when the target hangs for good', () => {
     const sizing = searched(5000, (_, atS) => (atS > 21 ? { latencyMs: null, throughputPerS: 0 } : {}));
     expect(sizing).toMatchObject({ ending: 'not-recovered', carries: { load: 100 }, limit: { why: 'no request succeeds' } });
@@ -98,7 +104,7 @@ describe('the search', () => {
 
   it('has a page with the plot, on which names stay text', () => {
     const page = sizePage(searched(333, undefined, 900));
-    expect(page).toMatch(/Capacity of &(lt|#60);b.*That is 3 of what was tested.*<svg/s);
+    expect(page).toMatch(/Capacity of &(lt|#60);b.*That is 3 copies of what was tested.*<svg/s);
     expect(page).not.toContain('NaN');
   });
 });

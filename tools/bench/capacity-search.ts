@@ -21,7 +21,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const { carries, limit } = await withSwarmKit(async (kit): Promise<Sizing> => {
       const runs = join(kit.folder, 'runs');
       const scenario = kit.writeScenario(quickScenario(`${target.url}/api/meetings`, { rate: 1 }));
-      const search = kit.start(['size', scenario, '--up-to', '320', '--hold', quick ? '5s' : '10s', '--nodes', '1', '--run-folder', runs]);
+      const pace = quick ? ['--from', '45', '--hold', '4s', '--precision', '10'] : [];
+      const search = kit.start(['size', scenario, '--up-to', '320', ...pace, '--nodes', '1', '--run-folder', runs]);
       await search.ended;
       for (const line of search.text().split('\n')) out(line);
       return JSON.parse(readFileSync(join(runs, 'latest/size.json'), 'utf8'));

@@ -29,7 +29,7 @@ const LAG_MS_MAX = 8000;
 
 export async function conductSearch(seed: Seed, made: MadeNodes, prepared: PreparedSearch, say: (text: string) => void): Promise<Searched> {
   const { node, swarm } = seed;
-  const { run, rules, criteria, requests, lengthMs, unit } = prepared;
+  const { run, rules, criteria, reading, lengthMs, unit } = prepared;
   const runId = makeRunId();
   const give = (order: Order): void => node.order(sign(swarm.swarmId, swarm.operator, order));
   const search = createSearch(rules, { beginS: 0, fullS: RAMP_MS / 1000 });
@@ -69,7 +69,7 @@ export async function conductSearch(seed: Seed, made: MadeNodes, prepared: Prepa
     else if (sinceT0Ms >= lengthMs) search.ending = 'out-of-time';
     const completeMs = Math.max(nowSwarmMs - LAG_MS_MAX, Math.min(nowSwarmMs, ...[...ids].map((id) => reachedMs.get(id) ?? 0)));
     for (; swarmMs(atS + 1) <= completeMs; atS++) {
-      const step = advance(search, atS, secondOf(windows, ids, swarmMs(atS), requests), ports);
+      const step = advance(search, atS, secondOf(windows, ids, swarmMs(atS), reading), ports);
       if (step !== null) say(stepLine(step, unit));
     }
     windows = windows.filter(({ window }) => window.startMs + window.durationMs > swarmMs(search.change.beginS));

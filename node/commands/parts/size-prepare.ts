@@ -10,9 +10,9 @@ import { meanOf } from '../../plan/arrivals.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { peakOf } from '../../plan/shape.ts';
 import { BUILTIN_METRICS } from '../../report/builtin-metrics.ts';
-import { type RequestRules, requestRules } from '../../report/request-tally.ts';
+import { requestRules } from '../../report/request-tally.ts';
 import { roundLoad, type SearchRules } from '../../report/size/search.ts';
-import { type Criteria, isAboutCapacity } from '../../report/size/seconds.ts';
+import { type Criteria, isAboutCapacity, type Reading } from '../../report/size/seconds.ts';
 import { sum } from '../../report/size/settling.ts';
 import type { Sizing } from '../../report/size/types.ts';
 import type { Extras } from './extras.ts';
@@ -33,7 +33,7 @@ export interface PreparedSearch {
   readonly unit: Sizing['unit'];
   readonly rules: SearchRules;
   readonly criteria: Criteria;
-  readonly requests: RequestRules;
+  readonly reading: Reading;
   readonly lengthMs: number;
   readonly notes: readonly string[];
 }
@@ -106,5 +106,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   if (!first.ok) return first;
   const run = await prepareRead(file, first.value, flags.tag, extras);
   if (!run.ok) return run;
-  return ok({ run: run.value, unit, rules, criteria, requests: requestRules(types), lengthMs, notes: notesOf(scenario, criteria) });
+  const userGroups = new Set(groups.filter(({ load }) => load.unit === 'endpoints').map(({ name }) => name));
+  const reading = { rules: requestRules(types), userGroups };
+  return ok({ run: run.value, unit, rules, criteria, reading, lengthMs, notes: notesOf(scenario, criteria) });
 }

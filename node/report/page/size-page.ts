@@ -1,6 +1,6 @@
 // The page of a search for capacity: the answer, throughput and latency against load with the fitted law, and every step.
 
-import { isOfTarget } from '../size/answers.ts';
+import { exitOf, isOfTarget } from '../size/answers.ts';
 import type { Outcome, Sizing, Step } from '../size/types.ts';
 import { fitLines, generatorLines, headline, limitLines, loadText, needLines, OUTCOME_WORDS, UNIT_WORDS } from '../size/words.ts';
 import { formatClock, formatMs, formatNumber } from '../units.ts';
@@ -19,7 +19,7 @@ function pointsOf(steps: readonly Step[], read: (step: Step) => number | null): 
     x: own.map(({ load }) => load),
     y: own.map(read),
     style: 'points',
-    color: name === 'held' ? 2 : 1,
+    color: name === 'held' ? 1 : 3,
   }));
 }
 
@@ -54,8 +54,8 @@ const rowOf = ({ load, outcome, throughputPerS, latencyMs, fromS, untilS, why }:
 ];
 
 export function sizePage(sizing: Sizing): string {
-  const { scenario, steps, unit, upTo, carries, limit, ending, notes } = sizing;
-  const tone = carries !== null && ending === 'done' && limit?.outcome === 'broke' ? 'good' : 'warn';
+  const { scenario, steps, unit, upTo, ending, notes } = sizing;
+  const tone = ending === 'done' && exitOf(sizing) === 'pass' ? 'good' : 'warn';
   const heads = [`>${UNIT_WORDS[unit]}`, 'outcome', '>good requests/s', '>mean latency', 'judged on', 'why'];
   return page({
     title: `Capacity of ${scenario}`,

@@ -40,16 +40,22 @@ export interface Search {
   isResting: boolean;
   /** The last `holdS` seconds at this load. */
   stretch: Second[];
+  /** Of all seconds since the change began. */
+  readonly taints: Set<string>;
+  /** Requests went on at a load that held: they are not only made as endpoints come. */
+  hasFlow: boolean;
   ending: Ending | null;
 }
 
 /** A late generator makes figures worse, never better: a load may hold in spite of a few such seconds. */
 const TAINTED_SHARE_MAX = 0.2;
+/** With more users gone, thresholds hold for another load than the one that is named. */
+const ABSENT_SHARE_MAX = 0.05;
 /** What fails at an eighth of the first load does not fail of load. */
 const STEPS_DOWN_MAX = 3;
 
 export function createSearch(rules: SearchRules, change: Change): Search {
-  return { rules, steps: [], load: rules.from, change, isResting: false, stretch: [], ending: null };
+  return { rules, steps: [], load: rules.from, change, isResting: false, stretch: [], taints: new Set(), hasFlow: false, ending: null };
 }
 
 export function bracketOf(steps: readonly Step[]): { carries: Step | null; limit: Step | null } {
@@ -76,8 +82,7 @@ const failureText = ({ selector, expression, observed, limit, unit }: ThresholdR
   `${selector} ${expression}, ${observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}`}`;
 
 /** A target that hangs gives no samples, and so breaks no threshold. */
-const isSilent = ({ stretch, steps }: Search): boolean =>
-  stretch.every(({ throughputPerS }) => throughputPerS === 0) && steps.some(({ throughputPerS }) => throughputPerS >= 1);
+const isSilent = ({ stretch, hasFlow }: Search): boolean => stretch.every(({ throughputPerS }) => throughputPerS === 0) && hasFlow;
 
 /** Null = too early to say. */
 function outcomeOf(search: Search, thresholds: readonly ThresholdResult[], spentS: number): readonly [Outcome, string] | null {
@@ -102,6 +107,8 @@ function outcomeOf(search: Search, thresholds: readonly ThresholdResult[], spent
   if (!isWell) return isLast ? ['broke', 'no request succeeds'] : null;
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return isLast ? ['unjudged', failureText(empty)] : null;
+  const absent = Math.floor(mean(stretch.map((second) => second.absent)));
+  if (absent > Math.max(1, ABSENT_SHARE_MAX * search.load)) return isLast ? ['unsettled', `${absent} users had failed or were done`] : null;
   if (drift !== null) return isLast ? ['unsettled', `${drift} after ${spentS} s`] : null;
   return ['held', ''];
 }
@@ -114,6 +121,7 @@ function moveTo(search: Search, load: number | null, isResting: boolean, ports: 
   search.load = load;
   search.isResting = isResting;
   search.stretch = [];
+  search.taints.clear();
   search.change = ports.order(load);
 }
 
@@ -127,6 +135,7 @@ function rest(search: Search, thresholds: readonly ThresholdResult[], spentS: nu
 /** Takes the second `atS` from T0; answers the step that it completes. */
 export function advance(search: Search, atS: number, second: Second, ports: SearchPorts): Step | null {
   const { rules, change, stretch, steps, load } = search;
+  if (atS >= change.beginS) for (const reason of second.tainted) search.taints.add(reason);
   if (search.ending !== null || atS < change.fullS) return null;
   if (stretch.push(second) > rules.holdS) stretch.shift();
   if (stretch.length < rules.holdS) return null;
@@ -142,7 +151,9 @@ export function advance(search: Search, atS: number, second: Second, ports: Sear
   const thresholds = settled.map((result, at) => (result.state === 'no-samples' ? whole[at]! : result));
   const found = outcomeOf(search, thresholds, untilS - change.fullS);
   if (found === null) return null;
-  const [outcome, why] = found;
+  const isOfComing = found[0] === 'broke' && !isSilent(search) && settled.every(({ state }) => state !== 'fail');
+  const [outcome, why] = isOfComing && search.taints.size > 0 ? (['generator', [...search.taints].join(', ')] as const) : found;
+  search.hasFlow ||= outcome === 'held' && stretch.every(({ throughputPerS }) => throughputPerS > 0);
   const latencies = stretch.flatMap(({ latencyMs }) => latencyMs ?? []);
   const step: Step = {
     load,

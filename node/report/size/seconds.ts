@@ -47,8 +47,15 @@ function requestsIn({ series }: Window, rules: RequestRules): { good: number; an
   return { good, answered: sum(all.map(({ answered }) => answered)), sumMs };
 }
 
+export interface Reading {
+  readonly rules: RequestRules;
+  /** Those without a rate: an arrival may leave when it is done. */
+  readonly userGroups: ReadonlySet<string>;
+}
+
 /** The second from `fromMs` of swarm time on, of the nodes that carry load. */
-export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<NodeId>, fromMs: number, rules: RequestRules): Second {
+export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<NodeId>, fromMs: number, reading: Reading): Second {
+  const { rules, userGroups } = reading;
   const parts = windows.flatMap(({ node, window }) => {
     const insideMs = Math.min(fromMs + 1000, window.startMs + window.durationMs) - Math.max(fromMs, window.startMs);
     return insideMs > 0 && nodes.has(node) ? [{ ...window, ...requestsIn(window, rules), insideMs }] : [];
@@ -67,6 +74,7 @@ export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<Node
     latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
     active: level(({ load }) => sum(load.map(({ active }) => active))),
     started: amount(({ load }) => sum(load.map(({ started }) => started))),
+    absent: level(({ load }) => sum(load.map(({ group, owned, active }) => (userGroups.has(group) ? Math.max(0, owned - active) : 0)))),
     cpuCores: level(({ health }) => health.cpuCores),
     tainted,
   };

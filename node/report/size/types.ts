@@ -10,6 +10,8 @@ export interface Second {
   readonly latencyMs: number | null;
   readonly active: number;
   readonly started: number;
+  /** Users that the plan wants and that are not there: they failed, or were done. */
+  readonly absent: number;
   readonly cpuCores: number;
   /** Why the generator, and not the target, may have shaped it. */
   readonly tainted: readonly string[];

@@ -38,7 +38,7 @@ export function headline({ carries, limit, unit }: Sizing): string {
 function limitText({ load, outcome, why }: Step, unit: Sizing['unit']): string {
   const at = `At ${loadText(load, unit)}`;
   if (outcome === 'generator') return `${at} the generator was the limit (${why}). That says nothing of the target: use a larger machine.`;
-  if (outcome === 'unsettled') return `${at} the thresholds held, but there was no steady state: ${why}. A longer --hold waits longer.`;
+  if (outcome === 'unsettled') return `${at} the thresholds held, but there was no steady state: ${why}.`;
   if (outcome === 'unjudged') return `${at} a threshold could not be judged: ${why}. Give a longer --hold, or leave it out.`;
   return `${at}: ${why}.`;
 }
@@ -59,7 +59,7 @@ export function needLines({ need, unit }: Sizing): string[] {
       ? [`Whether it carries ${wanted} was not measured: that is ${short(times.high)} times what held.`]
       : [
           `For ${wanted} it needs ${short(times.low)} to ${short(times.high)} times today's capacity.`,
-          `That is ${Math.ceil(times.high)} of what was tested, if they share nothing. This is arithmetic: measure again when they are there.`,
+          `That is ${Math.ceil(times.high)} copies of what was tested, if they share nothing. This is arithmetic: measure again when they are there.`,
         ];
   if (throughputPerS === null) return lines;
   const caveat = isExtrapolated ? ' This is extrapolated: a limit beyond the steps is not in it.' : '';
