@@ -33,7 +33,16 @@ export function analysisOf({ points = 10, stepMs = 1000, nodes = 1, metrics = 2,
   const marker = { atMs: stepMs, kind: text, text };
   const span = { fromMs: stepMs, toMs: 2 * stepMs };
   const meeting = { meeting: 0, heldMs: 9000, troubledMs: 1000, groups: [text], nodes: [text], troubles: [{ ...span, causes: [text] }] };
-  const play = { name: text, type: 'kill', text, isByHand: false, round: null, skipped: text, atMs: 0, forMs: 0 } as const;
+  const play = {
+    name: text,
+    type: 'kill',
+    text,
+    isByHand: false,
+    round: null,
+    skipped: { cause: 'nobody', why: text },
+    atMs: 0,
+    forMs: 0,
+  } as const;
   return {
     analysisVersion: 1,
     summary: {
