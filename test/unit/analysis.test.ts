@@ -30,7 +30,7 @@ const recordsOf = (node: string, offMs = 0): Uint8Array[] =>
   Array.from({ length: 10 }, (_, index) => {
     const number = index + 1;
     const hit = { 4: [7], 5: [2, 7] }[number] ?? [];
-    const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: '' } as const];
+    const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: 'ws://me:pw@a/?page=2&apiKey=k9' } as const];
     const trouble = hit.length > 0 ? { errors, tainted: ['busy'] } : {};
     const window = makeWindow({
       number,
@@ -71,6 +71,10 @@ describe('the analysis', () => {
       tainted: [{ ...span, windows: 2, reasons: ['busy'] }],
       spectra: [{ metric: 'http_req_duration', count: 20 }],
     });
+  });
+
+  it('hides the secrets of addresses', () => {
+    expect(sound.summary.errors.causes[0]?.example).toBe('ws://...@a/?page=2&apiKey=...');
   });
 
   it('is the same from reordered and repeated windows', async () => {

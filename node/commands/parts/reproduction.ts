@@ -31,7 +31,8 @@ export function commandWithoutSecrets(started: StartedRecord): string {
   /** The flag whose value the next word is: a value may look like a flag itself. */
   let open: string | null = null;
   for (const word of wordsAgain(started).slice(1)) {
-    const [, flag, value]: readonly (string | undefined)[] = (open === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
+    const parts: readonly (string | undefined)[] = (open === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
+    const [, flag, value] = parts;
     if (flag !== undefined) shown.push(flag, ...(value === undefined ? [] : [shownValue(flag, value)]));
     else shown.push(word === started.scenario ? shownScenario(word) : shownValue(open ?? '', word));
     open = flag !== undefined && value === undefined && !BARE_FLAGS.test(flag) ? flag : null;
