@@ -68,7 +68,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
 
   const { out: files = [], mark: marks = [] } = flags;
   const wantsUsualPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
-  const namesSources = Object.keys(flags.source ?? {}).length > 0 || flags.sources !== undefined;
+  const namesSources = (flags.source ?? []).length > 0 || flags.sources !== undefined;
   if (!wantsUsualPage && files.length === 0 && !namesSources) return;
   const runFolder = isStoreAddress(chosen) ? null : chosen;
   const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs });
