@@ -99,8 +99,8 @@ const lateBundles: Plugin = {
   },
 };
 
-/** A scout has no other verb, reads no scenario and runs no endpoint (node/commands/parts/scout-lean.ts). */
-const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/)/;
+/** A scout has no other verb, reads no scenario, runs no endpoint and asks no source (node/commands/parts/scout-lean.ts). */
+const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/|metrics\/)/;
 
 const onlyScout: Plugin = {
   name: 'only-scout',

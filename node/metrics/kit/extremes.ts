@@ -1,60 +1,77 @@
 // A line of any length in bounded room: of each step of time the least and the greatest sample stay, at their own
-// times (min/max downsampling). The step doubles when there are too many. The order of samples does not show.
+// times (min/max downsampling). The step doubles when there are too many. The order of samples does not show. Steps
+// are rows of one typed array, by time: as objects, those of a large swarm take hundreds of megabytes.
 
 /** Two points each. A swarm of 700 nodes has 2,100 lines. */
 const STEPS_MAX = 200;
 
+/** The cells of a row. */
+const LEAST_AT = 0;
+const LEAST = 1;
+const GREATEST_AT = 2;
+const GREATEST = 3;
+const ROW = 4;
+
 export type Point = readonly [atMs: number, value: number];
-type Step = [leastAtMs: number, least: number, greatestAtMs: number, greatest: number];
 
 export interface Extremes {
   stepMs: number;
-  steps: Map<number, Step>;
+  cellsUsed: number;
+  readonly cells: Float64Array;
 }
 
-export const createExtremes = (): Extremes => ({ stepMs: 250, steps: new Map() });
+export const createExtremes = (): Extremes => ({ stepMs: 250, cellsUsed: 0, cells: new Float64Array((STEPS_MAX + 1) * ROW) });
+
+/** Makes it where there is none. Searches from the end, where nearly all samples belong. */
+function rowOf(extremes: Extremes, atMs: number): number {
+  const { cells, cellsUsed, stepMs } = extremes;
+  const fromMs = Math.floor(atMs / stepMs) * stepMs;
+  let row = cellsUsed;
+  while (row > 0 && cells[row - ROW + LEAST_AT]! >= fromMs + stepMs) row -= ROW;
+  if (row > 0 && cells[row - ROW + LEAST_AT]! >= fromMs) return row - ROW;
+  if (row < cellsUsed) cells.copyWithin(row + ROW, row, cellsUsed);
+  cells[row + LEAST] = Number.POSITIVE_INFINITY;
+  cells[row + GREATEST] = Number.NEGATIVE_INFINITY;
+  extremes.cellsUsed += ROW;
+  return row;
+}
 
 /** Among equals the first is the least and the last the greatest, so that a flat line keeps its ends. */
-function put({ steps, stepMs }: Extremes, atMs: number, value: number): void {
-  const key = Math.floor(atMs / stepMs);
-  const step = steps.get(key);
-  if (step === undefined) {
-    steps.set(key, [atMs, value, atMs, value]);
-    return;
+function put(extremes: Extremes, atMs: number, value: number): void {
+  const { cells } = extremes;
+  const row = rowOf(extremes, atMs);
+  if ((value - cells[row + LEAST]! || atMs - cells[row + LEAST_AT]!) < 0) {
+    cells[row + LEAST_AT] = atMs;
+    cells[row + LEAST] = value;
   }
-  if (value < step[1] || (value === step[1] && atMs < step[0])) {
-    step[0] = atMs;
-    step[1] = value;
-  }
-  if (value > step[3] || (value === step[3] && atMs > step[2])) {
-    step[2] = atMs;
-    step[3] = value;
+  if ((value - cells[row + GREATEST]! || atMs - cells[row + GREATEST_AT]!) > 0) {
+    cells[row + GREATEST_AT] = atMs;
+    cells[row + GREATEST] = value;
   }
 }
 
+/** Both numbers are finite. */
 export function addSample(extremes: Extremes, atMs: number, value: number): void {
   put(extremes, atMs, value);
-  while (extremes.steps.size > STEPS_MAX) {
-    const narrow = extremes.steps;
-    extremes.steps = new Map();
+  while (extremes.cellsUsed > STEPS_MAX * ROW) {
+    const points = pointsOf(extremes);
+    extremes.cellsUsed = 0;
     extremes.stepMs *= 2;
-    for (const [leastAtMs, least, greatestAtMs, greatest] of narrow.values()) {
-      put(extremes, leastAtMs, least);
-      put(extremes, greatestAtMs, greatest);
-    }
+    for (const [keptAtMs, kept] of points) put(extremes, keptAtMs, kept);
   }
 }
 
 /** By time. */
-export function pointsOf({ steps }: Extremes): Point[] {
+export function pointsOf({ cells, cellsUsed }: Extremes): Point[] {
   const points: Point[] = [];
-  for (const [leastAtMs, least, greatestAtMs, greatest] of steps.values()) {
-    if (leastAtMs !== greatestAtMs) points.push([leastAtMs, least]);
-    points.push([greatestAtMs, greatest]);
+  for (let row = 0; row < cellsUsed; row += ROW) {
+    const leastAtMs = cells[row + LEAST_AT]!;
+    const greatestAtMs = cells[row + GREATEST_AT]!;
+    if (leastAtMs < greatestAtMs) points.push([leastAtMs, cells[row + LEAST]!]);
+    points.push([greatestAtMs, cells[row + GREATEST]!]);
+    if (leastAtMs > greatestAtMs) points.push([leastAtMs, cells[row + LEAST]!]);
   }
-  return points.sort(([left], [right]) => left - right);
+  return points;
 }
 
-export function peakOf({ steps }: Extremes): number {
-  return Math.max(...[...steps.values()].map(([, , , greatest]) => greatest));
-}
+export const peakOf = (extremes: Extremes): number => Math.max(...pointsOf(extremes).map(([, value]) => value));
