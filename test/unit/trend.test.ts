@@ -60,6 +60,7 @@ it.each([
   [[...CALM, 300, 100], 0, 'no step found'],
   [[...CALM, 130, 131, 100], 0, 'no step for the worse stands'],
   [[...SLOW, ...CALM], 0, 'no step for the worse stands'],
+  [[...CALM, 140, ...CALM, 150, 100, 101, 145], 0, 'no step found'],
   [[100, 100, 900], 0, 'cannot tell'],
 ])('%j exits %i: %s', async (p95s, code, words) => {
   expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });

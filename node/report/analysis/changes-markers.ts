@@ -10,6 +10,8 @@ import type { Marker } from './types.ts';
 const CORNERS_MAX = 40;
 /** An effect may take this long to show. */
 const LAG_MS_MAX = 30_000;
+/** A fault or a loss is the likelier cause, also when a step of the ramp is somewhat nearer. */
+const RAMP_FARTHER_MS = 10_000;
 
 function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance: number): number[] {
   const corners = [0, levels.length - 1];
@@ -26,6 +28,14 @@ function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance
   return corners;
 }
 
+/** A curve that keeps turning is of random arrivals, and scatters as a Poisson count does. */
+function toleranceOf(levels: readonly number[]): number {
+  const ways = levels.slice(1).flatMap((level, index) => Math.sign(level - levels[index]!) || []);
+  const turns = ways.slice(1).filter((way, index) => way !== ways[index]).length;
+  const peak = Math.max(...levels);
+  return Math.max(1, peak / 50, turns > Math.max(4, levels.length / 20) ? 3 * Math.sqrt(peak) : 0);
+}
+
 /** The steps of the ramp, in order. */
 export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: TimelineReport): Marker[] {
   const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + stepMs <= run.durationMs;
@@ -33,7 +43,7 @@ export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: Timelin
   const markers = groups.flatMap(({ group, planned = [] }) => {
     const levels = planned.filter(isUnderLoad);
     if (levels.length < 2) return [];
-    const tolerance = Math.max(1, Math.max(...levels) / 50);
+    const tolerance = toleranceOf(levels);
     const corners = cornersOf(levels, times, tolerance);
     return corners.slice(0, -1).flatMap((corner, index) => {
       const from = levels[corner]!;
@@ -56,7 +66,8 @@ export const eventMarkers = (events: ChangedRun['events']): Marker[] =>
 
 /** `blurMs`: how far off `atMs` may be. What came after the change counts as three times as far. */
 export function nearestMarker(markers: readonly Marker[], atMs: number, blurMs: number): Marker | null {
-  const distance = (marker: Marker): number => Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs));
+  const distance = (marker: Marker): number =>
+    Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs)) + (marker.kind === 'ramp' ? RAMP_FARTHER_MS : 0);
   const near = markers.filter((marker) => marker.atMs <= atMs + blurMs && marker.atMs >= atMs - Math.max(blurMs, LAG_MS_MAX));
   return near.sort((left, right) => distance(left) - distance(right))[0] ?? null;
 }

@@ -147,7 +147,7 @@ export function changesOf(summary: ChangedRun, timeline: TimelineReport, markers
   const nearestTo = ({ change }: Finding): Marker | null => {
     const atMs = change.atMs + timeline.stepMs / 2;
     // Media are judged every five seconds: a short fault is over before its damage shows.
-    return (change.isWorse ? nearestMarker(beginnings, atMs, blurMs) : null) ?? nearestMarker(events, atMs, blurMs);
+    return (change.isWorse ? nearestMarker(beginnings, atMs, blurMs) : null) ?? nearestMarker(events, atMs, 2 * timeline.stepMs);
   };
   const beginsWith = (one: Finding, other: Finding): boolean => other.momentsMs.some((atMs) => Math.abs(atMs - one.change.atMs) <= blurMs);
   const isSameIncident = (one: Finding, other: Finding): boolean => {

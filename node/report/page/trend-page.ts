@@ -3,7 +3,7 @@
 import { RUNS_MIN } from '../trend/steps.ts';
 import { regressionsOf } from '../trend/trend.ts';
 import type { Trend, TrendFigure, TrendStep } from '../trend/types.ts';
-import { headline, intervalWords, levelWords, sizeWords, stateWords } from '../trend/words.ts';
+import { finding, intervalWords, levelWords, scope, sizeWords, stateWords } from '../trend/words.ts';
 import { unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
 import { page } from './frame.ts';
@@ -59,7 +59,10 @@ export function trendPage(trend: Trend): string {
   return page({
     title: `Trend of ${trend.scenario}`,
     sections: [
-      { title: 'Steps', body: [banner(tone, headline(trend)), longTable(stepHeads, stepRows), note(trend.method), charts([...stepped])] },
+      {
+        title: 'Steps',
+        body: [banner(tone, finding(trend), scope(trend)), longTable(stepHeads, stepRows), note(trend.method), charts([...stepped])],
+      },
       { title: 'Left out', body: longTable(['Run', 'Why'], leftRows) },
       { title: 'Without a step', body: charts(others) },
       { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Where'], runRows) },

@@ -120,5 +120,11 @@ export function stepsOverRuns(values: readonly number[], test: StepTest): RunSte
   const kept = [...values.keys()].filter((index) => !isOutlier(index));
   if (kept.length < RUNS_MIN) return [];
   const usual = kept.map((index) => values[index]!);
-  return testedSteps(usual, test).map((step) => ({ ...step, at: kept[step.at]! }));
+  const outliers = values.filter((_, index) => isOutlier(index));
+  // Where such runs have come and gone twice before, one more says nothing.
+  const isHabit = ({ before, after }: RunStep): boolean =>
+    outliers.filter((value) => (value - before) / (after - before) > 0.5).length >= 2;
+  return testedSteps(usual, test)
+    .filter((step) => step.at < kept.length - 1 || !isHabit(step))
+    .map((step) => ({ ...step, at: kept[step.at]! }));
 }

@@ -20,7 +20,7 @@ export const intervalWords = (step: TrendStep): string => step.interval.map((end
 export const stateWords = ({ isWorse, state }: TrendStep): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
 export const levelWords = ({ before, after, unit }: TrendStep): string => `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
 
-function finding(trend: Trend): string {
+export function finding(trend: Trend): string {
   if (trend.runs.length < RUNS_MIN) return `cannot tell before there are ${RUNS_MIN} comparable runs`;
   const [step, ...others] = regressionsOf(trend);
   if (step === undefined) return trend.steps.length === 0 ? 'no step found' : 'no step for the worse stands';
@@ -28,11 +28,12 @@ function finding(trend: Trend): string {
   return `worse since ${trend.runs[step.run]!.label}: ${step.what} ${sizeWords(step)} (${levelWords(step)}${STATES[step.state]})${more}`;
 }
 
-export function headline(trend: Trend): string {
-  const { scenario, runs, leftOut, isNewestLeftOut } = trend;
+export function scope({ runs, leftOut, isNewestLeftOut }: Trend): string {
   const without = leftOut.length === 0 ? '' : ` (${leftOut.length} left out${isNewestLeftOut ? ', the newest among them' : ''})`;
-  return `${scenario}, ${plural(runs.length, 'run')}${without}: ${finding(trend)}`;
+  return `${plural(runs.length, 'run')}${without}`;
 }
+
+export const headline = (trend: Trend): string => `${trend.scenario}, ${scope(trend)}: ${finding(trend)}`;
 
 function block(title: string, lines: readonly string[]): string[] {
   const rest = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more: --json has all`] : [];
