@@ -9,7 +9,7 @@ import { isAddress } from '../../scenarios/quick.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { isRefused } from '../adapters/first-knock.ts';
 import { err, errLines } from '../adapters/terminal.ts';
-import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
+import { EXIT, type ExitName, fail, ok, type Problem } from '../base/errors.ts';
 import { hostOf, targetsOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
@@ -22,6 +22,7 @@ import { type ConductInit, conductRun, type MadeNodes } from './parts/conduct-ru
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
+import { type GateFlags, gateOptions, hasBudget } from './parts/gate-flags.ts';
 import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
@@ -35,7 +36,7 @@ import { scenarioArgument } from './parts/scenario-argument.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
 
-export interface WrittenFlags extends RunFlags {
+export interface WrittenFlags extends RunFlags, GateFlags {
   readonly nodes?: number;
   readonly workers?: number;
   readonly runFolder: string;
@@ -71,7 +72,10 @@ const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 async function runScenario(file: string, written: WrittenFlags, extras: Extras, words: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, written, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
-  return runPrepared({ file, words, extras, prepared: prepared.value, conduct: conductRun }, written);
+  const isGated = written.baseline !== undefined || hasBudget(written);
+  const conduct = isGated ? await (await import('./parts/gate.ts')).openRunGate(conductRun, file, written) : ok(conductRun);
+  if (!conduct.ok) return finishWithProblems(conduct.problems);
+  return runPrepared({ file, words, extras, prepared: prepared.value, conduct: conduct.value }, written);
 }
 
 /** Makes the swarm on this machine, and hands it to `conduct`. */
@@ -213,6 +217,7 @@ export function command(words: readonly string[] = []): Command {
     .addOption(runFolderOption())
     .option('--scout <file>', 'start a scout on this machine with this scout.yaml; repeatable', (path, all: string[]) => [...all, path], [])
     .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => runScenario(file, flags, extras, words)));
+  for (const option of gateOptions()) runs.addOption(option);
   return addRunFlags(runs);
 }
 
