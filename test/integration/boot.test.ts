@@ -96,7 +96,7 @@ groups:
   }
   const launch = (file: string, machines: number): ReturnType<typeof start> =>
     start('launch', file, '--on', `aws:${BOOTED_REGION}:${BOOTED_TYPE}=${machines}`, '--host', lab.address, '--yes', '--json');
-  const logs = (): string => lab.machines.map((machine) => machine.read(BOOT_LOG)).join('\n');
+  const logs = (): string => lab.machines.map((machine) => machine.read(BOOT_LOG) || machine.read('../console')).join('\n');
   const isOff = (machine: Machine): boolean => !machine.isOn();
 
   /** User data of a machine whose program never comes. */
@@ -162,7 +162,7 @@ groups:
   it('powers off when its node crashes, and the others when their launcher is gone', async () => {
     const { child, text } = launch(scenario(1800), 2);
     await until('the run', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
-    expect(child.exitCode, text.err).toBeNull();
+    expect({ code: child.exitCode, said: text.err, logs: logs() }).toMatchObject({ code: null });
     const [first, second] = lab.machines as [Machine, Machine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);

@@ -4,6 +4,7 @@
 // processes with it: they are in namespaces of the machine. What it wrote to its disk can be read until `close`.
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -78,8 +79,9 @@ export function openBootLab(base: string): BootLab {
 }
 
 function boot(base: string, labFolder: string, number: number, { userData, isUnplugged = false, isUbuntu = false }: BootInit): Machine {
-  // systemd-nspawn keeps things by name, also for labs of other processes; with `vb-` it is the name of a link.
-  const name = `q${process.pid}m${number}`;
+  // Never the same twice: cgroups of a machine whose plug was pulled outlive it, and systemd-nspawn does not start in
+  // them. With `vb-` it is the name of a link, which has 15 characters at most.
+  const name = `q${randomBytes(5).toString('hex')}`;
   const address = `${NETWORK}.${number + 1}`;
   const folder = join(labFolder, name);
   const disk = join(folder, 'disk');
