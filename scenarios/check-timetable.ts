@@ -4,6 +4,7 @@
 import { formatDuration } from '../node/base/duration.ts';
 import { suggestion } from '../node/base/suggest.ts';
 import type { FaultRegistry } from '../node/faults/fault.ts';
+import { WINDOW_LAG_MS } from '../node/goblin/recent.ts';
 import { earliestMsOf } from '../node/plan/fault-times.ts';
 import {
   FAULT_BOUNDS,
@@ -90,6 +91,17 @@ export function checkTimetable(checking: Checking, tree: Mapping, all: readonly 
   for (const [fault, path] of paths) {
     const startMs = earliestMsOf(fault, faults);
     if (startMs !== null && facts.loadMs !== null) checkLength(checking, fault, path, { startMs, loadMs: facts.loadMs });
+    const seenMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
+    if (hasSteady && facts.loadMs !== null && seenMs > facts.loadMs) {
+      const message = 'ends too late for the steady state to be seen again, and the run will fail for that';
+      checking.remarks.push({
+        path,
+        part: 'key',
+        code: 'QUILT_ODD_VALUE',
+        message,
+        hint: `let the load last ${formatDuration(seenMs)} or more`,
+      });
+    }
     if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
       const message = `is early: the steady state is judged on the ${formatDuration(steadyOverMs)} before`;
       const hint = 'let it come later, or shorten steadyOver';

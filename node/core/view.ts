@@ -36,9 +36,9 @@ export function nodeName(state: NodeState, node: NodeId): string {
   return name ?? (hello?.role === 'scout' ? host : undefined) ?? node.slice(-ID_TAIL_LENGTH);
 }
 
-/** Whether the voters that are up have a majority without this node. */
-export function isDispensable({ chain, electorate, config }: NodeState): boolean {
-  return [...chain.voters].filter((node) => node !== config.self && !chain.down.has(node)).length >= electorate.quorum;
+/** Whether the voters that are up have a majority without these nodes. */
+export function areDispensable({ chain, electorate }: NodeState, nodes: readonly NodeId[]): boolean {
+  return [...chain.voters].filter((node) => !nodes.includes(node) && !chain.down.has(node)).length >= electorate.quorum;
 }
 
 export const phaseOf = (state: NodeState): Phase => state.chain.phase;

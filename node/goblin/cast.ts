@@ -6,7 +6,7 @@ import { hashString } from '../base/rng.ts';
 import { hasLeft } from '../core/leader.ts';
 import type { NodeId, RosterMember } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { nodeName } from '../core/view.ts';
+import { areDispensable, nodeName } from '../core/view.ts';
 import { countOfPick, type Fault, hasLabels, isWhere, type Labels, type Timetable } from '../plan/fault-types.ts';
 import { labelsText } from '../plan/fault-words.ts';
 import { bookOf } from './book.ts';
@@ -34,6 +34,10 @@ export const refusalBy = (state: NodeState, node: NodeId, { name }: Fault): stri
   bookOf(state)
     .answers.get(node)
     ?.refusals.find((refusal) => refusal.name === name)?.why;
+
+/** Whether the swarm goes on without all that are cued for this play. */
+export const isSurvived = (state: NodeState, id: string): boolean =>
+  areDispensable(state, [...(bookOf(state).pages.get(id)?.nodes.keys() ?? [])]);
 
 export function whoText({ actor }: Fault, where: readonly Labels[]): string {
   const labels = where.map(labelsText);

@@ -113,17 +113,21 @@ function maybeCue(moment: Moment, fault: PlannedFault): Cue[] {
   return [cueOf(moment, next, dueMs, broken, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
 }
 
+const UNSEEN: Judgement = { broken: 'the load ended before that could be seen: hold it longer', isSilent: true };
+
 /** Judged on seconds after the healing alone. The end of the run is the last chance. */
 function maybeSettle(moment: Moment, fault: PlannedFault): Settled[] {
   const { state, timetable, fromMs, term } = moment;
   const { last } = roundsOf(moment, fault);
   if (last === undefined || last.settled !== null || timetable.steady.length === 0) return [];
   const play = playOf(state, last);
-  const endMs = endOf(play);
-  if (endMs === null || fromMs < endMs || !wasApplied(play)) return [];
-  const { broken, isSilent } = judge(moment, timetable.steady);
-  const isLast = fromMs >= endMs + fault.recoverMsMax || state.chain.endReason === 'completed';
-  if (broken !== null && (!isLast || (isSilent && moment.isEarly))) return [];
+  const endMs = endOf(play) ?? Number.POSITIVE_INFINITY;
+  const isOver = state.chain.endReason === 'completed';
+  // A later round of a search promises nothing.
+  if (!wasApplied(play) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
+  const { broken, isSilent } = fromMs < endMs ? UNSEEN : judge(moment, timetable.steady);
+  const isLast = isOver || (fromMs >= endMs + fault.recoverMsMax && !(isSilent && moment.isEarly));
+  if (broken !== null && !isLast) return [];
   return [{ say: 'settled', term, id: last.id, isSteady: broken === null, atSwarmMs: Math.round(fromMs), why: broken ?? '' }];
 }
 

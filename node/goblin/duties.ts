@@ -37,7 +37,8 @@ function whyNot(state: NodeState, page: Page, lateMs: number, nowMs: number): st
   const isMeant = page.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFor(page.fault, config);
   if (!isMeant) return 'the operator did not mean this node';
   if ([...bookOf(state).heals.values()].some((heal) => isHealedBy(page, heal))) return BY_OPERATOR;
-  if (lateMs > LATE_MS_MAX) return `this node heard of it ${Math.round(lateMs / 1000)} s too late`;
+  if (lateMs > Math.min(LATE_MS_MAX, page.fault.forMs || LATE_MS_MAX))
+    return `this node heard of it ${Math.ceil(lateMs / 1000)} s too late`;
   return whyNone(state) ?? (nowMs < owner.grantUntilMs ? null : 'this node does not hear the coordinator');
 }
 

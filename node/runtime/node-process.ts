@@ -9,7 +9,8 @@ import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
-import { isDispensable, meetingFactsOf, nodeName } from '../core/view.ts';
+import { meetingFactsOf, nodeName } from '../core/view.ts';
+import { isSurvived } from '../goblin/cast.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
 import type { Note } from '../report/notes.ts';
 import type { Series } from '../report/stats-types.ts';
@@ -162,7 +163,7 @@ class Running {
       createSwarmHands({
         clock,
         callers: createCallerHands({ clock, pool: () => this.#pool, scenario: () => this.#run?.scenario ?? null }),
-        isDispensable: () => isDispensable(this.#state),
+        isSurvived: (id) => isSurvived(this.#state, id),
         vanish: (fault) => this.#end({ exit: 'stoppedByOperator', message: `lost on purpose, by the fault ${fault}` }),
         standStill: (forMs) => this.#loop.standStill(forMs),
       });

@@ -9,8 +9,8 @@ import type { RuntimeClock } from './components.ts';
 export interface SwarmHandsInit {
   readonly clock: RuntimeClock;
   readonly callers: Hands;
-  /** Whether the others have a majority without this node. */
-  readonly isDispensable: () => boolean;
+  /** Whether the others have a majority without those that this task befalls. */
+  readonly isSurvived: (id: string) => boolean;
   readonly vanish: (fault: string) => void;
   readonly standStill: (forMs: number) => void;
 }
@@ -18,7 +18,7 @@ export interface SwarmHandsInit {
 /** For the last word to be on disk and on its way. */
 const WORD_MS = 400;
 
-export function createSwarmHands({ clock, callers, isDispensable, vanish, standStill }: SwarmHandsInit): Hands {
+export function createSwarmHands({ clock, callers, isSurvived, vanish, standStill }: SwarmHandsInit): Hands {
   const waiting = new Map<string, (why: string) => void>();
   const at = (atMs: number, callback: () => void): (() => void) => clock.after(Math.max(0, atMs - clock.nowMs()), callback);
   return {
@@ -27,7 +27,7 @@ export function createSwarmHands({ clock, callers, isDispensable, vanish, standS
       const { id, fault } = task;
       const isForGood = fault.type === 'lose-node';
       if (!isForGood && fault.actor !== 'coordinator') return callers.carryOut(task, tell);
-      if (!isDispensable()) return tell({ is: 'refused', why: 'without this node the others have no majority' }, clock.nowMs());
+      if (!isSurvived(id)) return tell({ is: 'refused', why: 'the other nodes would have no majority' }, clock.nowMs());
       const cancel = at(task.atMs - WORD_MS, () => {
         const atMs = clock.nowMs() + WORD_MS;
         waiting.delete(id);

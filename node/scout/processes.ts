@@ -136,7 +136,10 @@ function pidsInFile(path: string): number[] {
     const pid = file.isFile() ? Number.parseInt(textOf(path), 10) : 0;
     const bootMs = 1000 * Number(/^btime (\d+)/m.exec(textOf('/proc/stat'))?.[1]);
     const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
-    const isOwn = [file, lstatSync(path)].every(({ uid }) => uid === 0 || uid === Number.parseInt(statusOf(pid, 'Uid'), 10));
+    const way = path.split('/').map((_, index, parts) => lstatSync(parts.slice(0, index + 1).join('/') || '/'));
+    const isOwn = [file, ...way.filter((step) => step.isSymbolicLink())].every(
+      ({ uid }) => uid === 0 || uid === Number.parseInt(statusOf(pid, 'Uid'), 10),
+    );
     return pid > 0 && isOwn && !isStale ? [pid] : [];
   } catch {
     return [];

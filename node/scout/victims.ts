@@ -72,9 +72,17 @@ export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', con
   if (why !== null) return refuse(why, 'pause it instead, or write a command with its undo into allow.commands');
   // Also the killing goes through systemd: who may not do that could not start it either.
   const make = signal === 'SIGKILL' ? systemctl('kill', '--signal=KILL') : systemctl('stop', '--no-block');
-  // After some crashes systemd refuses to start a unit, until it is told to forget them.
+  // After some crashes systemd refuses to start a unit, until it is told to forget them. And a reboot starts only
+  // units that are enabled.
   return ok([
-    { ...common, make: [make], undo: [systemctl('reset-failed'), systemctl('start')], isGone: isActive, lookAgainMs: UNIT_STARTING_MS },
+    {
+      ...common,
+      make: [make],
+      undo: [systemctl('reset-failed'), systemctl('start')],
+      isGone: isActive,
+      outlivesBoot: true,
+      lookAgainMs: UNIT_STARTING_MS,
+    },
   ]);
 }
 

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { asWord } from '../../node/core/messages.ts';
 import { permitOf } from '../../node/goblin/book.ts';
-import { surroundingsOf } from '../../node/goblin/cast.ts';
+import { isSurvived, surroundingsOf } from '../../node/goblin/cast.ts';
 import { bandsOf } from '../../node/report/notes.ts';
 import { bodyShapes } from '../../node/wire/entry-shapes.ts';
 import { type Deed, failed, faultOf, type GoblinStoryInit, goblinStory } from '../support/goblin-story.ts';
@@ -68,6 +68,17 @@ describe('a fault of the timetable', () => {
   it('has not recovered when the run ends before it did', async () => {
     const { plays } = await played({ steady, faults: [faultOf('one', { recoverMsMax: 60_000 })], isFailing: (atMs) => atMs > 10_000 });
     expect(plays()[0]?.settled).toMatchObject({ isSteady: false });
+  });
+
+  it('proves nothing when the load ends with it', async () => {
+    const { plays } = await played({ steady, faults: [faultOf('one', { forMs: 19_000 })] });
+    expect(plays()[0]?.settled).toMatchObject({ isSteady: false, why: expect.stringContaining('hold it longer') });
+  });
+
+  it.each([1, 2])('knows whether the swarm survives the loss of %i of three voters', async (count) => {
+    const swarm = goblinStory({ zones: '', faults: [faultOf('lose', { actor: 'load', pick: { count } })] });
+    await swarm.until(9000);
+    expect(isSurvived(swarm.view, swarm.plays()[0]?.id ?? '')).toBe(count === 1);
   });
 
   it('is healed at the end of the load, and the verdict waits for that', async () => {

@@ -97,7 +97,10 @@ export function playText({ text, hosts, isByHand }: PlaySummary): string {
 
 export function playDetails({ type, skipped, hosts, impact, settled }: PlaySummary): Detail[] {
   const remarks = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
-  const steady = settled === null ? [] : [settled.isSteady ? `held again at ${formatClock(settled.atMs)}` : `not back: ${settled.why}`];
+  const steady =
+    settled === null
+      ? []
+      : [settled.isSteady ? `held again at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not back: ${settled.why}`];
   return [
     ...labelled('skipped', skipped === null ? [] : [skipped.why]),
     ...labelled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
