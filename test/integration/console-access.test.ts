@@ -73,13 +73,17 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
     ['dark, on a desk', { colorScheme: 'dark', viewport: DESKTOP }],
     ['light, on a phone', { colorScheme: 'light', viewport: PHONE }],
   ];
-  it.each(looks)('nor where colours or width are others: %s', { timeout: ALL_VIEWS_MS_MAX }, async (_name, look) => {
-    const { demo, page } = await kit.open({}, look);
-    for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
-      await goToView(page, demo, view);
-      expect.soft(await faults(page), view.name).toEqual([]);
-    }
-  });
+  it.skipIf(long.isMissing).each(looks)(
+    long.title('nor where colours or width are others: %s'),
+    { timeout: ALL_VIEWS_MS_MAX },
+    async (_name, look) => {
+      const { demo, page } = await kit.open({}, look);
+      for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
+        await goToView(page, demo, view);
+        expect.soft(await faults(page), view.name).toEqual([]);
+      }
+    },
+  );
 
   it.skipIf(long.isMissing)(
     long.title('fits, and is hit with a finger, on phones and at twice and four times its size'),

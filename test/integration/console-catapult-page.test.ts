@@ -64,7 +64,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await page.getByRole('button', { name: '+10 %' }).click();
     await page.getByRole('option', { name: 'viewers (×1.1)' }).waitFor({ state: 'attached' });
     await page.getByLabel('Load of').selectOption('*');
-    await page.getByRole('button', { name: 'Pause' }).click();
+    await page.getByRole('button', { name: 'Pause', exact: true }).click();
     await page.getByText("quilt-swarm scale '*' 0", { exact: true }).waitFor();
     await page.getByRole('button', { name: 'Resume' }).click();
     await page.getByRole('option', { name: 'all groups (mixed)' }).waitFor({ state: 'attached' });

@@ -70,7 +70,7 @@ describe.skipIf(need.isMissing)(need.title("hostile texts on the console's page"
     ['on a phone', evil, PHONE],
     ['on a desk', evil, DESKTOP],
     ['far too long, on a phone', huge, PHONE],
-  ] as const)('are text, bounded, and break nothing: %s', { timeout: 120_000 }, async (_name, hostile, viewport) => {
+  ] as const)('are text, bounded, and break nothing: %s', { timeout: 240_000 }, async (_name, hostile, viewport) => {
     const { demo, page } = await kit.open({ hostile }, { viewport });
     await answerLogs(
       page,

@@ -117,7 +117,8 @@ it.each([
     {
       repeat: 1,
       requests: [
-        { url, think: '40ms', repeat: 2 },
+        { url, think: '300ms' },
+        { url, think: '600ms' },
         { url, method },
       ],
     },

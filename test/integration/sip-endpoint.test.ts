@@ -66,7 +66,9 @@ async function call({
 
 describe('calls into meetings', () => {
   it('carry audio and video both ways, measured, and end politely', async () => {
-    const { lab, target } = await call({ behavior: { media: { video: 'video-150k' } } });
+    // Long enough for a reading of quality, also when a busy machine takes seconds to set the calls up.
+    const load = { endpoints: 6, shape: [{ step: 6, for: '4s' }] };
+    const { lab, target } = await call({ load, behavior: { media: { video: 'video-150k' } } });
     expect(lab.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
     expect(causesOf(lab)).toEqual([]);
     expect(trendOf(lab.metric('sip_call_setup')).count).toBe(6);

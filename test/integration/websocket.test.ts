@@ -68,9 +68,9 @@ describe('rooms of the embedded target', () => {
     const { target, lab } = await startRooms();
     const shard = lab.shards.find(({ kind }) => kind === 'meetings');
     if (shard === undefined) throw new Error('no meeting shard');
-    const running = lab.runAll();
     lab.host.handle({ type: 'provision', id: '0.1', shard, meetings: [0, 1] });
     const { facts } = await lab.said('provisioned');
+    const running = lab.runAll();
     expect(facts.map(({ meeting }) => meeting).sort()).toEqual([0, 1]);
     expect(target.stats().meetings.active).toBe(2);
     lab.host.handle({ type: 'meetings', facts });

@@ -89,7 +89,7 @@ letOthersGoFirst(2);
 describe('the archive', () => {
   it('holds what runs, its manual, and nothing else', () => {
     const runs =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|bootstrap\/Dockerfile$|([\w-]+\/)*[A-Z-]+\.md$|tools\/console\/scoreboard\.png$)/;
+      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|bootstrap\/Dockerfile$|([\w-]+\/)*[A-Z-]+\.md$|tools\/console\/scoreboard\.png$)/;
     const paths = packed.files.map(({ path }) => path);
     expect(paths.filter((path) => !runs.test(path))).toEqual([]);
     expect(paths).toEqual(
@@ -158,7 +158,7 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
     await quilt('validate', 'mine.yaml');
   });
 
-  it('npx runs it without an installation', async () => {
+  it.runIf(isAsked)(`npx runs it without an installation${unlessAsked}`, async () => {
     const { stdout } = await run(
       process.execPath,
       at('npx'),

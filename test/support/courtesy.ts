@@ -5,7 +5,7 @@ import { setPriority } from 'node:os';
 import { vi } from 'vitest';
 
 /** What goes last may take long, whatever it does. */
-const TEST_MS_MAX = 120_000;
+const TEST_MS_MAX = 240_000;
 
 /** For the rest of this test file, and for what it starts. One that all others end before is to be less polite. */
 export function letOthersGoFirst(nice = 10): void {

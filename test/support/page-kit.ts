@@ -177,6 +177,8 @@ async function createPageKit(): Promise<PageKit> {
       const demo = await startDemo({ nodes: 12, hours: 0.05, pageFolder, ...init });
       demos.push(demo);
       const page = await browser.newPage({ viewport: DESKTOP, reducedMotion: 'reduce', ...look });
+      // Browsers let all other tests go first.
+      page.setDefaultTimeout(90_000);
       page.on('console', (message) => {
         if (message.type() === 'error' && !message.text().includes('WebSocket')) complained.push(message.text());
       });
