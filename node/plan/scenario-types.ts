@@ -7,6 +7,8 @@ import type { Problem } from '../base/errors.ts';
 import type { NodeLossPolicy } from '../core/messages.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import type { CallOptions, LinkOptions } from './call-shape.ts';
+import type { Timetable } from './fault-types.ts';
+import type { MixPart } from './impairment.ts';
 import type { Spread } from './option-shapes.ts';
 
 /**
@@ -74,6 +76,8 @@ export interface ValidGroup {
   readonly pause: Spread | null;
   readonly constraints: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
+  /** Left out when all its callers have a clean network. */
+  readonly impairment?: readonly MixPart[];
   readonly data: DataTable | null;
   /** First row of `data` that is this group's: groups that share unique data do not share rows. */
   readonly dataRowFirst: number;
@@ -120,6 +124,8 @@ export interface ValidScenario {
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
+  /** Left out when the scenario has neither faults nor scouts. */
+  readonly timetable?: Timetable;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;
   readonly setupMsMax: number;

@@ -17,6 +17,8 @@ export interface Outage {
   /** Null = nothing did to the end of the load. */
   readonly toMs: number | null;
   readonly failures: number;
+  /** The fault under which it began. */
+  readonly fault?: string;
 }
 
 const OUTAGE_MS_MIN = 3000;
@@ -32,7 +34,7 @@ interface Counted {
 }
 
 /** Points in which the generator was overloaded on at least half of the nodes: what fails then may be its own doing. */
-function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
+export function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
   const windows = new Map<number, number>();
   for (const { startMs } of tainted) {
     const key = Math.floor(startMs / (1000 * timeline.stepS));

@@ -4,7 +4,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { planFaults, readHosts } from '../../node/commands/parts/fault-plan.ts';
 import { makePlan } from '../../node/plan/plan.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { editorSchema, editorSchemaText } from '../../scenarios/json-schema.ts';
@@ -14,6 +16,7 @@ import { STARTER_TYPES, starterText } from '../../scenarios/starter.ts';
 
 const folder = fileURLToPath(new URL('../../scenarios/', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
+const faultTypes = await loadFaultTypes();
 const shipped = readdirSync(folder)
   .filter((name) => name.endsWith('.yaml'))
   .sort();
@@ -21,7 +24,7 @@ const shipped = readdirSync(folder)
 const files = { ...NO_FILES, commandExists: () => true };
 
 const planOf = (text: string, name: string) => {
-  const parsed = parseScenario(text, name, { endpointTypes, files });
+  const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files });
   if (!parsed.ok) throw new Error(renderProblems(parsed.problems));
   return makePlan(parsed.value);
 };
@@ -46,6 +49,13 @@ describe('shipped scenarios', () => {
     expect(text.split('\n')[0]).toBe('# yaml-language-server: $schema=./scenario.schema.json');
     expect(planOf(text, name).endpointCount).toBeGreaterThan(0);
   });
+  it.each(['outage-day.yaml', 'zone-loss.yaml'])('%s is allowed by the files for scouts that come with it', async (file) => {
+    const text = readFileSync(`${folder}${file}`, 'utf8');
+    const parsed = parseScenario(text, file, { endpointTypes, faultTypes, files });
+    const hosts = await readHosts(readdirSync(`${folder}scouts`).map((name) => `${folder}scouts/${name}`));
+    const planned = parsed.ok && hosts.ok && (await planFaults(parsed.value.timetable!, hosts.value, { text, file }));
+    expect(planned).toMatchObject({ problems: [] });
+  });
   it('demo takes about half a minute, smoke ten seconds', () => {
     const durationS = (name: string): number => planOf(readFileSync(`${folder}${name}`, 'utf8'), name).durationMs / 1000;
     expect([Math.round(durationS('demo.yaml') / 10) * 10, Math.round(durationS('smoke.yaml'))]).toEqual([30, 10]);
@@ -58,10 +68,10 @@ it.each([...STARTER_TYPES])('the %s starter validates and plans', (type) => {
 
 describe('the JSON Schema for editors', () => {
   it('is up to date: npm start -- validate --schema > scenarios/scenario.schema.json', () => {
-    expect(readFileSync(`${folder}scenario.schema.json`, 'utf8') === editorSchemaText(endpointTypes)).toBe(true);
+    expect(readFileSync(`${folder}scenario.schema.json`, 'utf8') === editorSchemaText(endpointTypes, faultTypes)).toBe(true);
   });
   it('knows sections, groups, and the options of each type under its name', () => {
-    const schema = JSON.stringify(editorSchema(endpointTypes));
+    const schema = JSON.stringify(editorSchema(endpointTypes, faultTypes));
     for (const word of ['"onNodeLoss"', '"sawtooth"', '"delayAbortEval"', '"perMeeting"']) expect(schema).toContain(word);
     for (const { type } of endpointTypes) expect(schema).toContain(`"if":{"properties":{"type":{"const":"${type}"}}}`);
   });

@@ -15,6 +15,7 @@ import { readScenarioFile } from './read-scenario.ts';
 
 export interface PreparedRun {
   readonly scenario: ValidScenario;
+  readonly text: string;
   readonly plan: Plan;
   /** Encoded, for a node that keeps it on disk. Once: it may be as large as all data of the scenario. */
   readonly takeBundle: () => Uint8Array;
@@ -32,10 +33,10 @@ export interface ScenarioFlags {
 }
 
 export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
-  const { variable: variables, tag: tags, users: endpoints, rate, for: forMs } = flags;
-  const read = await readScenarioFile(file, variables, extras?.folder ?? null, { endpoints, rate, for: forMs });
+  const { variable, tag: tags, users: endpoints, rate, for: forMs } = flags;
+  const read = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
   if (!read.ok) return read;
-  const { scenario, text, name } = read.value;
+  const { scenario, text, name, variables } = read.value;
   const problems: Problem[] = [];
   for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
     problems.push({
@@ -62,5 +63,5 @@ export async function prepareRun(file: string, flags: ScenarioFlags, extras: Ext
     bytes = null;
     return taken;
   };
-  return ok({ scenario: withoutRows(scenario), plan: makePlan(scenario), takeBundle });
+  return ok({ scenario: withoutRows(scenario), text, plan: makePlan(scenario), takeBundle });
 }

@@ -42,6 +42,12 @@ export class Viewer implements Endpoint {
     this.#staying?.leave();
   }
 
+  cut(): void {
+    this.#caller.cut();
+    this.#watching?.cut();
+    this.#staying?.cut();
+  }
+
   async run(): Promise<void> {
     const { before, after, audience } = this.#group;
     const { clock } = audience.init;
@@ -49,6 +55,7 @@ export class Viewer implements Endpoint {
     const caller = this.#caller;
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null || context.leaving !== null) return;
       // Workers are started for the files of stream and socket; a server may keep this one open for minutes.
       caller.release();

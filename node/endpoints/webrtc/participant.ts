@@ -30,12 +30,18 @@ export class Participant implements Endpoint {
     this.#visit?.leave();
   }
 
+  cut(): void {
+    this.#caller.cut();
+    this.#visit?.cut();
+  }
+
   async run(): Promise<void> {
     const { before, after, clock } = this.#group;
     const context = this.#context;
     const caller = this.#caller;
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#stay(dueMs);
       if (context.leaving === 'now' || after.length === 0) return;
@@ -56,6 +62,7 @@ export class Participant implements Endpoint {
     while ((await clock.until(dueMs, context.signal)) === 'due' && context.leaving === null) {
       this.#visit = new Visit(this.#group, { context, captured: this.#caller.captured, cookies: this.#cookies, dueMs });
       const { wasIn, failure } = await this.#visit.run();
+      context.session?.(failure === null ? 'over' : 'lost');
       isOut = failure !== null || (isOut && !wasIn);
       if (wasIn && reconnect?.resets === true) lost = 0;
       if (failure === null || reconnect === undefined || lost >= reconnect.attempts) break;

@@ -46,12 +46,18 @@ export class Participant implements Endpoint {
     this.#staying?.leave();
   }
 
+  cut(): void {
+    this.#caller?.cut();
+    this.#staying?.cut();
+  }
+
   async #runWithCalls(caller: Caller, cookies: CookieJar): Promise<void> {
     const { before, after, staying } = this.#group;
     const { clock } = staying;
     const context = this.#context;
     try {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
       await this.#stay(dueMs, cookies);
       if (context.leaving === 'now' || after.length === 0) return;

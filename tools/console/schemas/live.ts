@@ -5,7 +5,9 @@ import type { PlaceLatency } from '../../../node/report/places.ts';
 import type { BoardView, TimelineMetric, TimelineReport } from '../../../node/report/summary-types.ts';
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import type { LogTail } from '../../../node/runtime/node-status.ts';
+import { faultRow } from './faults.ts';
 import { spending, thresholdResult } from './figures.ts';
+import { hostColumn } from './impact.ts';
 import { noteFields } from './notes.ts';
 import { count, figure, figures, flag, labels, maybe, ms, named, schemaOf, text, texts, wallMs } from './parts.ts';
 import { summary } from './summary.ts';
@@ -18,6 +20,7 @@ export const nodeRow = named(
     name: text('short, for people'),
     role: z.enum(['load', 'witness']).describe('witness: carries no load'),
     state: z.enum(['candidate', 'live', 'lost', 'left']).describe('candidate: not in the run yet'),
+    isScout: flag('it watches a host under test, and may break things there; left out of others').optional(),
     isCoordinator: flag('it coordinates now'),
     labels: labels('--label of the node'),
     cores: figure('processor cores it may use'),
@@ -145,6 +148,7 @@ export const liveState = named(
     latencyByPlace: z.array(placeLatency).describe('by vendor and by region, where nodes differ in them'),
     factor: figure('of the whole load now, 1 = as planned'),
     factors: z.array(groupFactor).describe('one for each group of the scenario'),
+    faults: z.array(faultRow).optional().describe('by their times, those to come last; left out where there are none'),
     isOneMachine: flag('all nodes were started by one `quilt-swarm run`, on one machine'),
   }),
 );
@@ -219,6 +223,7 @@ export const timelineReport = schemaOf<TimelineReport>()(
       )
       .optional()
       .describe('errors by cause; what is not here had none'),
+    hosts: z.array(hostColumn).optional().describe('absent in runs without scouts'),
   }),
 );
 

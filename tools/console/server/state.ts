@@ -5,16 +5,18 @@ import type { StatusNode, StatusView } from '../../../node/runtime/node-status.t
 import type { LiveState, NodeRow, StateView } from '../protocol.ts';
 import { createEventLog } from './event-log.ts';
 import { factorsOf } from './factors.ts';
+import { faultRowOf } from './fault-rows.ts';
 
 /** Three digits that mean something: a state has four such figures of each node, once a second. */
 const brief = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
 
-function rowOf({ node, name, load, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
+function rowOf({ node, name, role, load, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
   const isGone = state === 'lost' || state === 'left';
   return {
     node,
     name,
     role: load ? 'load' : 'witness',
+    ...(role === 'scout' ? { isScout: true } : {}),
     state,
     isCoordinator: node === coordinator,
     labels,
@@ -53,6 +55,7 @@ export function stateOf(status: StatusView, wallMs: number, isOneMachine: boolea
     latencyByPlace,
     coordinator: nodes.find(({ node }) => node === coordinator)?.name ?? null,
     nodes: nodes.map((node) => rowOf(node, coordinator)),
+    ...(status.plays === undefined ? {} : { faults: status.plays.map((play) => faultRowOf(play, t0SwarmMsOf(status))) }),
     factor: scales.filter(({ group }) => group === '*').at(-1)?.factor ?? 1,
     factors: factorsOf(
       board.groups.map(({ group }) => group),
