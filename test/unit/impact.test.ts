@@ -136,6 +136,11 @@ describe('damage', () => {
     expect(summary.verdict.exitCode).toBe(99);
   });
 
+  it('is unknown when no load followed the healing', () => {
+    const summary = summaryOf(planted({ mos: 2 }), { plays: [playOf('store', 30, SECONDS + 1)] });
+    expect(impactOf(summary)).toMatchObject({ outcome: 'unknown', recoveryMs: null, groups: { felt: ['east'] } });
+  });
+
   it('is unknown without load before, and then meets no threshold', () => {
     const summary = summaryOf(calm, { plays: [playOf('store', 1, 9)], thresholds });
     expect([impactOf(summary).outcome, summary.thresholds[0]!.state]).toEqual(['unknown', 'no-samples']);

@@ -80,7 +80,9 @@ function look(run: Run, watch: Watch): Look {
   const findings = findingsOf(run.ofGroups, watch);
   if (findings.length > 0) {
     const isBack = findings.every((finding) => isOver(run, finding, watched));
-    return { watch, watched, findings, outcome: isBack ? 'recovered' : 'not-recovered' };
+    // Calm under a fault that the end of the load cut off may be a pause of that fault.
+    const back = watch.toMs < watch.untilMs ? 'recovered' : 'unknown';
+    return { watch, watched, findings, outcome: isBack ? back : 'not-recovered' };
   }
   const signs = run.groups.flatMap((group) => signsOfLife(run.aggregate.timeline, run.facts, group));
   const hasLife = ({ point }: Moment): boolean => countOfAll(point, signs) > 0;

@@ -76,7 +76,7 @@ function impactDetails(impact: Impact): Detail[] {
   const { damages, cascade, overlaps, outcome } = impact;
   const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${moveText(step)}`);
   return [
-    ...labelled('unknown', outcome === 'unknown' ? ['too little load before it or under it to say what it did'] : []),
+    ...labelled('unknown', outcome === 'unknown' ? ['too little load before, under or after it to say all that it did'] : []),
     ...labelled('felt by', whoText(impact, 'felt')),
     ...labelled('spared', whoText(impact, 'spared')),
     ...KINDS.flatMap((kind) => {
