@@ -91,6 +91,13 @@ describe('the search', () => {
     expect(sizing).toMatchObject({ carries: { load: 300 }, limit: { why: '100 users had failed or were done' } });
   });
 
+  it('does not draw the law on beyond a hard limit', () => {
+    const { fit, need } = searched(390, undefined, 700);
+    expect(fit?.misfit).toBeLessThan(0.05);
+    expect(need?.throughputPerS).toBeNull();
+    expect(searched(5000, undefined, 1500).need?.throughputPerS?.value).toBeCloseTo(1500);
+  });
+
   it('ends when the target hangs for good', () => {
     const sizing = searched(5000, (_, atS) => (atS > 21 ? { latencyMs: null, throughputPerS: 0 } : {}));
     expect(sizing).toMatchObject({ ending: 'not-recovered', carries: { load: 100 }, limit: { why: 'no request succeeds' } });

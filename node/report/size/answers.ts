@@ -23,7 +23,9 @@ export function answersOf(steps: readonly Step[], wanted: number | undefined): P
   if (wanted === undefined || carries === null) return { carries, limit, fit, need: null };
   const highest = Math.max(...measured.map(({ load }) => load));
   const broke = bracketOf(measured).limit;
-  const isLawful = fitted !== null && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= EXTRAPOLATION_MAX * highest;
+  // Steps that end just past a corner fit a curve that goes on rising, where the target does not.
+  const reach = broke !== null && fit?.peakLoad === null ? highest : EXTRAPOLATION_MAX * highest;
+  const isLawful = fitted !== null && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
   const need = {
     load: wanted,
     times: { low: broke === null ? null : wanted / broke.load, high: wanted / carries.load },

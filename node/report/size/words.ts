@@ -72,7 +72,10 @@ export function fitLines({ fit, unit }: Sizing): string[] {
   const terms = `λ ${estimateText(fit.lambda)}, contention σ ${estimateText(fit.sigma)}, coherency κ ${estimateText(fit.kappa)}; 95 % intervals.`;
   if (fit.misfit > MISFIT_MAX)
     return [terms, `${off}: too far to predict from. A hard limit, such as a pool or a rate limit, looks like this.`];
-  const peak = fit.peakLoad === null ? 'They show no peak' : `It peaks at ${estimateText(fit.peakLoad)} ${UNIT_WORDS[unit]}`;
+  const peak =
+    fit.peakLoad === null
+      ? 'They show no peak: beyond them, the curve knows of no limit'
+      : `It peaks at ${estimateText(fit.peakLoad)} ${UNIT_WORDS[unit]}`;
   return [terms, `${off}. ${peak}.`];
 }
 
