@@ -7,12 +7,14 @@ import { clean } from '../base/clean-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { flawOf } from '../report/compare-judge.ts';
 import type { ComparedRun } from '../report/compare-runs.ts';
+import { runWithoutSecrets } from '../report/secrets.ts';
 import { seriesLabel } from '../report/series.ts';
 import { formatBytes, formatDuration } from '../report/units.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { baselineName, noSuchBaseline, type Shelf, type ShelfFlags, shelfOption, withShelf } from './parts/baseline-shelf.ts';
 import { baselineText, LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
+import { secretsOf } from './parts/reproduction.ts';
 import { readStarted } from './parts/started.ts';
 
 interface Flags extends ShelfFlags {
@@ -44,7 +46,7 @@ async function save(shelf: Shelf, name: string, where: string, flags: Flags): Pr
   if (!read.ok) return read;
   const message = flags.force ? null : await objectionTo(shelf, name, read.value);
   if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: '--force saves it all the same' });
-  const text = baselineText(read.value);
+  const text = baselineText(runWithoutSecrets(read.value, secretsOf(where)));
   const written = await shelf.write(name, text);
   const done = shelf.names.includes(name) ? 'replaced' : 'saved';
   return written.ok ? ok([`${done} ${name} in ${shelf.place} (${formatBytes(text.length)}): ${described(read.value)}`]) : written;

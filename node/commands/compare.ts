@@ -14,6 +14,7 @@ import { openSummaryFile } from '../outputs/summary-file.ts';
 import type { BudgetVerdict } from '../report/compare-judge.ts';
 import type { ComparedRun } from '../report/compare-runs.ts';
 import { comparePage, type JudgedRun } from '../report/page/compare-page.ts';
+import { runWithoutSecrets } from '../report/secrets.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { withShelf } from './parts/baseline-shelf.ts';
 import { LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
@@ -21,6 +22,7 @@ import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { allOf, judgeRuns, readAllowance } from './parts/gate.ts';
 import { collect, type GateFlags, gateOptions, hasBudget } from './parts/gate-flags.ts';
 import { wantsColor } from './parts/live-board.ts';
+import { secretsOf } from './parts/reproduction.ts';
 import { readStarted } from './parts/started.ts';
 
 interface Flags extends GateFlags {
@@ -77,13 +79,14 @@ async function readRuns(named: readonly string[], flags: Flags): Promise<Result<
   return allOf(runs);
 }
 
-function jsonOf({ first, others }: Compared): string {
-  const [second, ...more] = others.map(({ summary, budget, comparison }) => ({
-    second: summary,
+/** With the summaries as they were recorded. */
+function jsonOf(runs: readonly ComparedRun[], others: readonly JudgedRun[]): string {
+  const [second, ...more] = others.map(({ budget, comparison }, index) => ({
+    second: runs[index + 1]!.summary,
     ...(budget === null ? {} : { budget: { exitCode: EXIT[budget.exit], ...budget } }),
     comparison,
   }));
-  return JSON.stringify({ first: first.summary, ...second, ...(more.length === 0 ? {} : { more }) });
+  return JSON.stringify({ first: runs[0]!.summary, ...second, ...(more.length === 0 ? {} : { more }) });
 }
 
 async function compare(verb: Command): Promise<void> {
@@ -98,11 +101,12 @@ async function compare(verb: Command): Promise<void> {
   const files = allOf(flags.out.map((text) => openFile(text, hasBudget(flags))));
   const wrong = [runs, allowance, files].flatMap((read) => (read.ok ? [] : read.problems));
   if (!runs.ok || !allowance.ok || !files.ok) return finishWithProblems(wrong);
-  const first = runs.value[0]!;
-  const judged = await judgeRuns(first, runs.value.slice(1), allowance.value);
+  const secrets = verb.args.length === 0 ? secretsOf(LATEST_RUN) : verb.args.flatMap(secretsOf);
+  const first = runWithoutSecrets(runs.value[0]!, secrets);
+  const judged = await judgeRuns(first, runs.value.slice(1), allowance.value, secrets);
   if (!judged.ok) return finishWithProblems(judged.problems);
   const others = judged.value;
-  if (flags.json) out(jsonOf({ first, others }));
+  if (flags.json) out(jsonOf(runs.value, others));
   else {
     const format = { color: wantsColor(flags.color), columns: columns(), isEndless: !isTty() };
     for (const { summary, budget, comparison } of others)

@@ -9,6 +9,7 @@ import { type Budget, parseBudget, parseBudgets } from '../../report/compare-bud
 import { judgeBudgets } from '../../report/compare-judge.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../report/compare-runs.ts';
 import type { JudgedRun } from '../../report/page/compare-page.ts';
+import { hiddenIn, hiderOf, runWithoutSecrets } from '../../report/secrets.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { withShelf } from './baseline-shelf.ts';
 import { readBaseline, readRun } from './compared-run.ts';
@@ -16,6 +17,7 @@ import type { conductRun } from './conduct-run.ts';
 import { finishWithProblems } from './finish.ts';
 import type { GateFlags } from './gate-flags.ts';
 import { wantsColor } from './live-board.ts';
+import { secretsOf } from './reproduction.ts';
 
 /** A budget itself has a sign of comparison; what has none is a file of them. */
 function readBudgets(given: string): Result<readonly Budget[]> {
@@ -41,18 +43,22 @@ export function readAllowance({ budget = [], maxWorse }: GateFlags): Result<Allo
   return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
 }
 
+/** `base` comes without its secrets; the others lose theirs here, and so do budgets that name their requests. */
 export async function judgeRuns(
   base: ComparedRun,
   others: readonly ComparedRun[],
   allowance: Allowance,
+  secrets: readonly string[] = [],
 ): Promise<Result<readonly JudgedRun[]>> {
   const isGate = allowance.budgets.length > 0 || allowance.worseMax !== null;
   const types = isGate ? [...(await loadEndpointTypes()).values()] : [];
   const judged: JudgedRun[] = [];
-  for (const other of others) {
+  for (const recorded of others) {
+    const other = runWithoutSecrets(recorded, secrets);
+    const allowed = hiddenIn(allowance, hiderOf(recorded.summary, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
-    const budget = isGate ? judgeBudgets({ ...allowance, first, second, pairs, types, intervals: gateIntervals(base, other) }) : ok(null);
+    const budget = isGate ? judgeBudgets({ ...allowed, first, second, pairs, types, intervals: gateIntervals(base, other) }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
     judged.push({
@@ -78,12 +84,14 @@ export async function openRunGate(
   if (!allowance.ok) return allowance;
   const first = await withShelf(flags, scenario, (shelf) => readBaseline(shelf, baseline));
   if (!first.ok) return first;
-  const tried = await judgeRuns(first.value, [first.value], allowance.value);
+  const tried = await judgeRuns(runWithoutSecrets(first.value, []), [first.value], allowance.value);
   if (!tried.ok) return tried;
   return ok(async (init) => {
     const exit = await conduct(init);
     const second = await readRun(init.folder, flags);
-    const judged = second.ok ? await judgeRuns(first.value, [{ ...second.value, label: 'this run' }], allowance.value) : second;
+    const secrets = secretsOf(init.folder);
+    const base = runWithoutSecrets(first.value, secrets);
+    const judged = second.ok ? await judgeRuns(base, [{ ...second.value, label: 'this run' }], allowance.value, secrets) : second;
     if (!judged.ok) {
       finishWithProblems(judged.problems);
       return exit === 'pass' ? 'badConfiguration' : exit;

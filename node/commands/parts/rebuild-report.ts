@@ -19,7 +19,7 @@ import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-f
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type Folded, type FoldInit, foldWindows } from './fold-windows.ts';
-import { reproductionOf } from './reproduction.ts';
+import { reproductionOf, secretsOf } from './reproduction.ts';
 
 export interface RebuiltReport extends AnalyzedRun {
   readonly unreadableWindows: number;
@@ -172,6 +172,7 @@ export async function rebuildReport(folder: string, options: RebuildOptions = {}
     // The window in which the last endpoint leaves has its samples, and no load at its end.
     stretch: { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) },
     types: facts.types,
+    secrets: secretsOf(folder),
     reproduction: reproductionOf(folder, manifest?.bundleHash ?? null),
   });
 }

@@ -2,9 +2,10 @@
 // none is shown: names of flags and variables, the scenario's file or origin, and the values of flags that size the load.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { words } from '../../base/shell-words.ts';
 import type { Reproduction } from '../../report/analysis/types.ts';
+import { secretsAmong } from '../../report/secrets.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { readStarted, type StartedRecord, wordsAgain } from './started.ts';
 
@@ -47,6 +48,9 @@ function seedOf(folder: string): string | null {
   const text = readFileSync(path, 'utf8');
   return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as the scenario sets it' : '1, the default');
 }
+
+/** What was given with -e under the name of a secret. `where`: a run folder, or the summary in one. */
+export const secretsOf = (where: string): string[] => secretsAmong((readStarted(where) ?? readStarted(dirname(where)))?.variables ?? {});
 
 export function reproductionOf(folder: string, bundleHash: string | null): Reproduction {
   const started = readStarted(folder);

@@ -8,12 +8,14 @@ import { planWarning } from '../../../tools/scoreboard/two-runs.ts';
 import { fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { withoutSecrets } from '../../report/secrets.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { type FoundRun, readingsOf } from '../../report/trend/trend.ts';
 import type { LeftOut } from '../../report/trend/types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { openChosenStore } from './artifact-store.ts';
 import type { OpenFlags } from './open-run.ts';
+import { secretsOf } from './reproduction.ts';
 import { isStoreAddress } from './stored-report.ts';
 
 type PastRun = FoundRun | LeftOut;
@@ -39,7 +41,9 @@ function summaryIn(path: string): Summary | null {
 
 function readRun(where: string, path: string): PastRun {
   const summary = summaryIn(path);
-  return summary === null ? { where, why: `no readable summary of version ${SUMMARY_VERSION}` } : { where, summary };
+  return summary === null
+    ? { where, why: `no readable summary of version ${SUMMARY_VERSION}` }
+    : { where, summary: withoutSecrets(summary, secretsOf(path)) };
 }
 
 /** Links, such as `latest`, are not followed. */

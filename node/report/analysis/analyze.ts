@@ -4,8 +4,8 @@
 import { select } from '../aggregate-read.ts';
 import { valueAtPercentile } from '../histogram.ts';
 import { latencyMetrics } from '../places.ts';
+import { withoutSecrets } from '../secrets.ts';
 import type { TypeMetrics } from '../stats-types.ts';
-import type { Summary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
 import { heatColumns, keysOf, type PlannedAt, type Stretch, timelineReport } from '../timeline-report.ts';
 import { changesOf, markersOf } from './changes.ts';
@@ -21,14 +21,8 @@ export interface AnalyzedRun extends ReadRun {
   readonly stretch: Stretch;
   readonly types: readonly TypeMetrics[];
   readonly reproduction: Reproduction;
-}
-
-const SECRET_PARAMETER = /([?&][\w.-]*(?:token|key|secret|pass|pwd|pin|auth|sig|jwt|session|credential)[\w.-]*=)[^&\s}]+/gi;
-
-/** Requests are named by their addresses, and errors quote them; the analysis is sent to strangers. */
-function withoutSecrets(summary: Summary): Summary {
-  const hide = (text: string): string => text.replace(SECRET_PARAMETER, '$1...').replace(/:\/\/[^\s/]+@/g, '://...@');
-  return JSON.parse(JSON.stringify(summary, (_key, value: unknown) => (typeof value === 'string' ? hide(value) : value))) as Summary;
+  /** Values that the analysis must not show. */
+  readonly secrets: readonly string[];
 }
 
 /** Tenths, then eight steps to each further nine, for as long as there is a sample beyond. */
@@ -70,7 +64,7 @@ export function analyze(
   marks: readonly Marker[] = [],
 ): Analysis {
   const { aggregate, t0SwarmMs, stretch } = run;
-  const summary = withoutSecrets(run.summary);
+  const summary = withoutSecrets(run.summary, run.secrets);
   const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
   const keys = keysOf(aggregate, t0SwarmMs, stretch);
   const meetingBits = keys.map((key) => aggregate.timeline.points.get(key)?.meetings);
