@@ -9,7 +9,7 @@ import { fail, ok, type Result } from '../base/errors.ts';
 import { openSummaryFile } from '../outputs/summary-file.ts';
 import { trendPage } from '../report/page/trend-page.ts';
 import type { Tags } from '../report/stats-types.ts';
-import { type FoundRun, regressionsOf, trendOf } from '../report/trend/trend.ts';
+import { type FoundRun, gateExit, trendOf } from '../report/trend/trend.ts';
 import type { Trend } from '../report/trend/types.ts';
 import { headline, trendLines } from '../report/trend/words.ts';
 import { s3Options } from './parts/artifact-store.ts';
@@ -71,7 +71,7 @@ async function showTrend(where: string, flags: Flags): Promise<void> {
   });
   if (flags.json) out(JSON.stringify(trend));
   else for (const line of flags.line ? [headline(trend)] : trendLines(trend)) out(clean(line));
-  if (flags.failWithin !== undefined && regressionsOf(trend, flags.failWithin).length > 0) finish('thresholdFailed');
+  if (flags.failWithin !== undefined) finish(gateExit(trend, found.value, flags.failWithin));
   for (const file of files) if (file.ok) file.value(trend);
 }
 

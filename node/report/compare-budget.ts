@@ -51,7 +51,7 @@ export function parseBudget(text: string): Result<Budget> {
 export function parseBudgets(text: string, file: string): Result<readonly Budget[]> {
   const document = parseDocument(text);
   const values: unknown = document.errors.length > 0 || !isMap(document.contents) ? null : document.toJS();
-  if (values === null || typeof values !== 'object')
+  if (values === null || typeof values !== 'object' || Object.values(values).flat().length === 0)
     return fail({
       code: 'QUILT_BUDGET',
       file,

@@ -5,11 +5,15 @@
 // Inference: Recommendations for Practice", JBES 36, 2018). Nothing is drawn by lot. What sets a whole run off, as
 // another machine does, cannot be seen from within two runs.
 
+import { median } from './analysis/changes-steps.ts';
 import { ERRORS, type Figure } from './compare-chance.ts';
+import { studentT } from './student.ts';
 
 export interface BlockFigure extends Figure {
   /** By how much each block raises the figure; absent where only a summary is at hand. */
   readonly pulls?: readonly number[];
+  /** The figure of each block alone; null = no samples. */
+  readonly curve?: readonly (number | null)[];
 }
 
 /** Of second minus first, in the figure's unit. */
@@ -29,22 +33,10 @@ export interface Confidence {
 const NORMAL_DEGREES = 1000;
 /** For a gate: so many times the first run's unrest may be chance. More is the second run's own doing. */
 const UNREST_MAX = 4;
-
-/** The t that is exceeded with this risk, on either side; for even degrees (Abramowitz and Stegun, 26.7.4). */
-export function studentT(risk: number, degrees: number): number {
-  let [low, high] = [0, Math.PI / 2];
-  while (high - low > 1e-12) {
-    const angle = (low + high) / 2;
-    let sum = 0;
-    for (let power = 0, term = 1; power < degrees; power += 2) {
-      sum += term;
-      term *= (Math.cos(angle) ** 2 * (power + 1)) / (power + 2);
-    }
-    if (Math.sin(angle) * sum < 1 - risk) low = angle;
-    else high = angle;
-  }
-  return Math.tan(low) * Math.sqrt(degrees);
-}
+/** Fewer blocks do not say what is usual. */
+const USUAL_BLOCKS_MIN = 10;
+/** The median distance of normal values from their middle, in standard deviations. */
+const MEDIAN_DEVIATION = 0.6745;
 
 /** Waves of 36 s and longer, in an even number; but fewer than 4 tell nothing, and more than 16 need more blocks. */
 export function confidenceOf(risk: number, durationMs: number): Confidence {
@@ -62,6 +54,20 @@ function standardError(pulls: readonly number[], waves: number): number {
 /** The error of a difference of two such runs, from each block to the next, where a ramp adds little. */
 const unrestOf = (pulls: readonly number[]): number => Math.hypot(...pulls.slice(1).map((pull, block) => pull - pulls[block]!));
 
+/**
+ * The change that block after block shows; null = too few have samples. Medians are not moved by a stall, and all blocks
+ * count as a single reading, which allows for their being alike.
+ */
+function usualChange(first: BlockFigure, second: BlockFigure, student: number, isFactor: boolean): Interval | null {
+  const scaled = (value: number | null = null): number => (value === null ? Number.NaN : isFactor ? Math.log(value) : value);
+  const changes = (first.curve ?? []).map((value, block) => scaled(second.curve?.[block]) - scaled(value)).filter(Number.isFinite);
+  if (changes.length < USUAL_BLOCKS_MIN) return null;
+  const middle = median(changes);
+  const margin = (student * median(changes.map((change) => Math.abs(change - middle)))) / MEDIAN_DEVIATION;
+  const plain = (change: number): number => (isFactor ? first.value * Math.expm1(change) : change);
+  return { low: plain(middle - margin), high: plain(middle + margin) };
+}
+
 export interface IntervalRule extends Confidence {
   /** Shares differ by points, all else by a factor. */
   readonly isShare: boolean;
@@ -69,7 +75,10 @@ export interface IntervalRule extends Confidence {
   readonly isGate: boolean;
 }
 
-/** Never narrower than if all samples were independent: few of them may lie close together by luck. */
+/**
+ * No narrower than if all samples were independent: few of them may lie close together by luck. Only at a gate it may be,
+ * where one stall of the first run would else excuse a second one that is worse from start to end.
+ */
 export function intervalOf(first: BlockFigure, second: BlockFigure, { waves, student, normal, isShare, isGate }: IntervalRule): Interval {
   const change = second.value - first.value;
   const below = (Math.hypot(first.above, second.below) * normal) / ERRORS;
@@ -82,5 +91,9 @@ export function intervalOf(first: BlockFigure, second: BlockFigure, { waves, stu
   const up = student * (isGate ? Math.min(error, UNREST_MAX * unrestOf(expected)) : error);
   // What may be twice as much may be half as much, not nothing.
   const down = isFactor ? up / (1 + up / second.value) : up;
-  return { low: change - Math.max(below, down), high: change + Math.max(above, up) };
+  const [low, high] = [change - Math.max(below, down), change + Math.max(above, up)];
+  const usual = isGate ? usualChange(first, second, student, isFactor) : null;
+  if (usual !== null && usual.low > 0) return { low: Math.max(low, Math.min(change, usual.low)), high };
+  if (usual !== null && usual.high < 0) return { low, high: Math.min(high, Math.max(change, usual.high)) };
+  return { low, high };
 }

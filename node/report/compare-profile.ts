@@ -21,24 +21,19 @@ const PARTS = ['latency', 'count', 'failed', 'passed'] as const;
 const PART_OF_KIND = { trend: 'latency', counter: 'count', rate: 'failed' } as const;
 const RANKS = [0, 1, 3, 5, 7, 10, 25, 45, 50, 55, 75, 88, 90, 92, 94, 95, 96, 98, 98.7, 99, 99.3, 99.7, 99.9, 100];
 
-export interface ProfileFigure extends BlockFigure {
-  /** The figure of each block alone, for a picture; null = no samples. */
-  readonly curve?: readonly (number | null)[];
-}
-
 /** By `figureKey`. */
-export type Profile = Readonly<Record<string, ProfileFigure>>;
+export type Profile = Readonly<Record<string, BlockFigure>>;
 
 /** `subject`: a metric as `seriesLabel` writes it, or a request. `statistic`: p95, avg, per s, share. */
 export const figureKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
-type Named = readonly [statistic: string, figure: ProfileFigure];
+type Named = readonly [statistic: string, figure: BlockFigure];
 
 const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0);
 const short = (value: number): number => Number(value.toPrecision(4));
 
-function ratioFigure(figure: Figure, parts: readonly number[], wholes: readonly number[]): ProfileFigure {
+function ratioFigure(figure: Figure, parts: readonly number[], wholes: readonly number[]): BlockFigure {
   const whole = sumOf(wholes);
   const mean = sumOf(parts) / whole;
   return {
@@ -106,7 +101,7 @@ function tallyOf(points: readonly Point[], subject: string): RequestTally {
 }
 
 function profileOf({ run, categories, requests }: Summary, blocks: readonly Point[][], stepS: number): Profile {
-  const profile: Record<string, ProfileFigure> = {};
+  const profile: Record<string, BlockFigure> = {};
   const seconds = blocks.map(({ length }) => length * stepS);
   const rateFigures = (counts: readonly number[]): Named[] =>
     sumOf(counts) > 0 ? [['per s', ratioFigure(countFigure(sumOf(counts), 1000 / run.durationMs), counts, seconds)]] : [];

@@ -60,7 +60,8 @@ describe('the words of a budget', () => {
       'p(50)<+5%',
       'rate<+1%',
     ]);
-    expect(parseBudgets('- nothing', 'b.yaml')).toMatchObject({ ok: false, problems: [{ file: 'b.yaml' }] });
+    for (const empty of ['- nothing', '{}', 'checks: []'])
+      expect(parseBudgets(empty, 'b.yaml')).toMatchObject({ ok: false, problems: [{ file: 'b.yaml' }] });
   });
 });
 

@@ -2,12 +2,14 @@
 // is known. How often they are right is measured by the benchmark regression-power.
 
 import { expect, it } from 'vitest';
+import { baselineText, parseRun } from '../../node/commands/parts/compared-run.ts';
 import { parseBudget } from '../../node/report/compare-budget.ts';
-import { confidenceOf, intervalOf, studentT } from '../../node/report/compare-interval.ts';
+import { confidenceOf, intervalOf } from '../../node/report/compare-interval.ts';
 import { judgeBudgets } from '../../node/report/compare-judge.ts';
 import { type ComparedRun, compareRuns, gateIntervals } from '../../node/report/compare-runs.ts';
 import { isDifferent } from '../../node/report/compare-words.ts';
 import { comparePage } from '../../node/report/page/compare-page.ts';
+import { studentT } from '../../node/report/student.ts';
 import { madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
 
 const base = madeRun({ seed: 1, seconds: 48, wander: 0 });
@@ -23,6 +25,8 @@ function gate(first: ComparedRun, second: ComparedRun, text: string) {
 }
 
 it.each([
+  [0.001, 1, 636.619],
+  [0.05, 3, 3.182],
   [0.05, 4, 2.776],
   [0.01, 10, 3.169],
   [0.001, 16, 4.015],
@@ -78,4 +82,21 @@ it('names another scenario on the page, as text', () => {
   const text = comparePage(base, [{ ...other, comparison: compareRuns(base, other), budget: null, warning: null }]);
   expect(text).toContain('run 1 is of another scenario: shop');
   expect(text).not.toMatch(/<img|NaN/);
+});
+
+it('takes a stall of the baseline for no excuse of a run that is slower throughout', () => {
+  const stalled = madeRun({ seed: 1, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 32 ? 10 : 1) });
+  const tripled = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 3 });
+  const states = [tripled, base].map((second) => gate(stalled, second, 'http_req_duration{name:buy}: p(95)<+10%')?.state);
+  expect(states).toEqual(['fail', 'pass']);
+});
+
+it.each(['utf8', 'utf16le'] as const)('reads a baseline that Windows saved as %s', (encoding) => {
+  const read = parseRun(Buffer.from(`\ufeff${baselineText(base)}`, encoding), 'main');
+  expect(read).toMatchObject({ value: { summary: { requests: base.summary.requests } } });
+});
+
+it.each(['', '"p95":"$1",'])('refuses a baseline with %j for a figure, against which all would pass', (edited) => {
+  const read = parseRun(Buffer.from(baselineText(base).replace(/"p95":([\d.]+),/g, edited)), 'main');
+  expect(read).toMatchObject({ problems: [{ message: expect.stringMatching(/^main is damaged at .*p95/) }] });
 });

@@ -129,6 +129,17 @@ describe('the law', () => {
     expect(fitUsl(points(() => 0).slice(3))).toBeNull();
   });
 
+  it('names no peak below a load of one', () => {
+    expect(fitUsl([4, 8, 16, 32, 64].map((load) => ({ load, throughputPerS: 1000 / load })))?.fit.peakLoad).toBeNull();
+  });
+
+  it('predicts nothing of a target that stopped answering', () => {
+    const rest = { outcome: 'held', why: '', fromS: 0, untilS: 1, latencyMs: 1, cpuCores: 1, thresholds: [] } as const;
+    const held = points(() => 0).map((point) => ({ ...rest, ...point }));
+    expect(answersOf(held, 200).need?.throughputPerS?.value).toBeCloseTo(truth(200));
+    expect(answersOf([...held, { ...rest, outcome: 'broke', load: 200, throughputPerS: 0 }], 200).need?.throughputPerS).toBeNull();
+  });
+
   it('has intervals that mostly hold the truth beyond the points', () => {
     const rng = createRng(7);
     const estimates = Array.from({ length: 10 }, () => fitUsl(points(() => 0.06 * (rng.float() - 0.5)))!.throughputAt(200));

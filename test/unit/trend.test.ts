@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../node/commands/trend.ts';
+import { studentTails } from '../../node/report/student.ts';
 import { summarize } from '../../node/report/summary.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { studentTails } from '../../node/report/trend/steps.ts';
 import type { Trend } from '../../node/report/trend/types.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 
@@ -61,6 +61,7 @@ it.each([
   [[...CALM, 130, 131, 100], 0, 'no step for the worse stands'],
   [[...SLOW, ...CALM], 0, 'no step for the worse stands'],
   [[...CALM, 140, ...CALM, 150, 100, 101, 145], 0, 'no step found'],
+  [[100, 130, 100, 101, 1000], 99, 'worse since build=4'],
   [[100, 100, 900], 0, 'cannot tell'],
 ])('%j exits %i: %s', async (p95s, code, words) => {
   expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
@@ -91,4 +92,14 @@ it('asks which scenario is meant', async () => {
   const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
   expect(await trend(folder)).toEqual({ code: 104, text: expect.stringContaining('--scenario: shop, chat') });
   expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toBe('shop, 7 runs: no step found');
+});
+
+it.each([
+  ['thresholdFailed', 99],
+  ['stoppedByOperator', 116],
+])('lets no newest run pass that ended early as %s', async (exit, code) => {
+  const folder = history([...CALM, 900], {
+    8: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' }, verdict: { ...summary.verdict, exit } }),
+  });
+  expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('the newest among them') });
 });

@@ -20,7 +20,7 @@ export interface ShelfFlags extends OpenFlags {
 export interface Shelf {
   readonly place: string;
   readonly names: readonly string[];
-  read(name: string): Promise<Result<string>>;
+  read(name: string): Promise<Result<Uint8Array>>;
   write(name: string, text: string): Promise<Result<unknown>>;
   remove(name: string): Promise<Result<unknown>>;
 }
@@ -45,7 +45,7 @@ function folderShelf(place: string): Shelf {
   return {
     place,
     names: existsSync(place) ? namesOf(readdirSync(place)) : [],
-    read: async (name) => ok(readFileSync(pathOf(name), 'utf8')),
+    read: async (name) => ok(readFileSync(pathOf(name))),
     async write(name, text) {
       makeFolder(place);
       writeFileSync(`${pathOf(name)}.part`, text);
@@ -68,7 +68,7 @@ async function withStoreShelf<T>(store: ArtifactStore, use: (shelf: Shelf) => Pr
       names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
       async read(name) {
         const got = await store.getFile(keyOf(name), path, signal());
-        return got.ok ? ok(readFileSync(path, 'utf8')) : got;
+        return got.ok ? ok(readFileSync(path)) : got;
       },
       write(name, text) {
         writeFileSync(path, text);

@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { BLOCKS, createProfiler } from '../../report/compare-profile.ts';
 import type { ComparedRun } from '../../report/compare-runs.ts';
@@ -13,6 +14,7 @@ import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { noSuchBaseline, type Shelf } from './baseline-shelf.ts';
 import { type OpenFlags, openRun } from './open-run.ts';
 import { isStoreAddress } from './stored-report.ts';
+import { damageOf } from './summary-shape.ts';
 
 export const LATEST_RUN = join('runs', 'latest');
 
@@ -30,10 +32,11 @@ const profileShape = z.record(
   }),
 );
 
-export function parseRun(text: string, label: string): Result<ComparedRun> {
+export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> {
+  const decoded = decodeText(bytes);
   let read: (Partial<Summary> & { readonly profile?: unknown }) | null = null;
   try {
-    read = JSON.parse(text);
+    read = JSON.parse(decoded.ok ? decoded.value.text : '');
   } catch {
     return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is not JSON` });
   }
@@ -46,6 +49,9 @@ export function parseRun(text: string, label: string): Result<ComparedRun> {
       hint: 'quilt-swarm report --json makes one from a run folder',
     });
   }
+  const damage = damageOf(summary);
+  if (damage !== null)
+    return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is damaged at ${damage}`, hint: 'make it again from its run folder' });
   return ok({ label, summary: summary as Summary, profile: profileShape.safeParse(profile).data ?? null });
 }
 
@@ -77,7 +83,7 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
       hint: 'name a run folder or a summary.json; quilt-swarm report --json makes one',
     });
   }
-  const read = parseRun(readFileSync(path, 'utf8'), path);
+  const read = parseRun(readFileSync(path), path);
   if (!read.ok || !isFolder) return read;
   const { summary } = read.value;
   const rebuilt = await fromWindows(where, flags);
@@ -88,6 +94,6 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
 }
 
 export async function readBaseline(shelf: Shelf, name: string): Promise<Result<ComparedRun>> {
-  const text = shelf.names.includes(name) ? await shelf.read(name) : noSuchBaseline(shelf, name);
-  return text.ok ? parseRun(text.value, `baseline ${name}`) : text;
+  const bytes = shelf.names.includes(name) ? await shelf.read(name) : noSuchBaseline(shelf, name);
+  return bytes.ok ? parseRun(bytes.value, `baseline ${name}`) : bytes;
 }

@@ -6,6 +6,7 @@ import { environmentVariable } from '../../adapters/environment.ts';
 import { err, out, tell } from '../../adapters/terminal.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
 import { clean } from '../../base/clean-text.ts';
+import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../metrics/kit/choose.ts';
 import { type Pulled, questionOf, withKept } from '../../metrics/kit/kept.ts';
@@ -47,8 +48,10 @@ export interface Sources {
 
 async function readEntries(path: string): Promise<Result<SourceEntry[]>> {
   const bytes = await readFileOrPipe(path, FILE_BYTES_MAX);
-  if (bytes.ok) return entriesOfFile(new TextDecoder().decode(bytes.value), path);
-  return fail(...bytes.problems.map((problem) => ({ ...problem, hint: '--sources takes a YAML file, --source takes NAME=FROM' })));
+  if (!bytes.ok)
+    return fail(...bytes.problems.map((problem) => ({ ...problem, hint: '--sources takes a YAML file, --source takes NAME=FROM' })));
+  const decoded = decodeText(bytes.value);
+  return decoded.ok ? entriesOfFile(decoded.value.text, path) : fail(...decoded.problems.map((problem) => ({ ...problem, file: path })));
 }
 
 async function choose({ source = [], sources }: SourceFlags): Promise<Result<ChosenSource[]>> {

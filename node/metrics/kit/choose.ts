@@ -46,7 +46,8 @@ export function entriesOfFile(text: string, path: string): Result<SourceEntry[]>
   const hint = `it holds a list "sources:", each with ${Object.keys(ENTRY.shape).join(', ')}; secrets come from the environment`;
   const document = parseDocument(text);
   const [error] = document.errors;
-  if (error !== undefined) return fail(problem(`${path} is no YAML at line ${error.linePos?.[0].line}`, 'put queries in quotes'));
+  if (error !== undefined)
+    return fail(problem(`${path} is no YAML at line ${error.linePos?.[0].line}`, 'indent with plain spaces, and put queries in quotes'));
   try {
     const file = FILE.safeParse(document.toJS());
     if (file.success) return ok(file.data.sources);

@@ -25,7 +25,9 @@ export function answersOf(steps: readonly Step[], wanted: number | undefined): P
   const broke = bracketOf(measured).limit;
   // Steps that end just past a corner fit a curve that goes on rising, where the target does not.
   const reach = broke !== null && fit?.peakLoad === null ? highest : EXTRAPOLATION_MAX * highest;
-  const isLawful = fitted !== null && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
+  // The law never comes to nothing, so such a step is in neither the fit nor its misfit.
+  const hasCollapsed = measured.some(({ outcome, throughputPerS }) => outcome === 'broke' && throughputPerS === 0);
+  const isLawful = fitted !== null && !hasCollapsed && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
   const need = {
     load: wanted,
     times: { low: broke === null ? null : wanted / broke.load, high: wanted / carries.load },

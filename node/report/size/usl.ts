@@ -75,7 +75,7 @@ export function fitUsl(all: readonly Point[]): Fitted | null {
     lambda: estimate(({ lambda }) => lambda),
     sigma: estimate(({ sigma }) => sigma),
     kappa: estimate(({ kappa }) => kappa),
-    peakLoad: Number.isFinite(peak.high + peak.value) && peak.value <= reach ? peak : null,
+    peakLoad: Number.isFinite(peak.high + peak.value) && peak.value >= 1 && peak.value <= reach ? peak : null,
     misfit,
     curve: loads.map((load) => ({ load, ...throughputAt(load) })),
   };

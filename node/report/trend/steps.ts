@@ -4,6 +4,7 @@
 // its neighbours is an outlier, not two steps. Runs are taken as independent.
 
 import { mean, roughness } from '../analysis/changes-steps.ts';
+import { studentT, studentTails } from '../student.ts';
 
 export interface RunStep {
   /** Index of the first value of the new level. */
@@ -27,25 +28,6 @@ export const RUNS_MIN = 5;
 const CUTS_MAX = 12;
 /** Values are logarithms: runs that agree more closely than this do so by rounding. */
 const NOISE_MIN = 0.002;
-
-/** Both tails, for whole degrees of freedom (Abramowitz, Stegun 26.7.3 and 26.7.4). */
-export function studentTails(t: number, freedom: number): number {
-  const angle = Math.atan(Math.abs(t) / Math.sqrt(freedom));
-  const cosine = Math.cos(angle);
-  let sum = 0;
-  for (let power = freedom % 2, term = cosine ** power; power <= freedom - 2; power += 2) {
-    sum += term;
-    term *= (cosine * cosine * (power + 1)) / (power + 2);
-  }
-  const series = Math.sin(angle) * sum;
-  return Math.max(0, 1 - (freedom % 2 === 0 ? series : (2 / Math.PI) * (angle + series)));
-}
-
-function student95(freedom: number): number {
-  let t = 8;
-  for (let stride = 4; stride > 1e-4; stride /= 2) t += studentTails(t, freedom) > 0.05 ? stride : -stride;
-  return t;
-}
 
 /** The cut of [from, to) with the greatest energy distance between its sides; a side may be one run. */
 function bestCut(values: readonly number[], from: number, to: number): { at: number; energy: number } {
@@ -103,7 +85,7 @@ function testedSteps(values: readonly number[], { figures, matters }: StepTest):
       };
     });
     const [weakest] = steps.filter(({ p, before, after }) => p > P_MAX || !matters(before, after)).sort((left, right) => right.p - left.p);
-    if (weakest === undefined) return steps.map(({ error, ...step }) => ({ ...step, margin: error * student95(freedom) }));
+    if (weakest === undefined) return steps.map(({ error, ...step }) => ({ ...step, margin: error * studentT(P_MAX, freedom) }));
     cuts.splice(cuts.indexOf(weakest.at), 1);
   }
 }
@@ -118,7 +100,8 @@ export function stepsOverRuns(values: readonly number[], test: StepTest): RunSte
     return beyond > Math.max(reach, Math.max(...around) - Math.min(...around));
   };
   const kept = [...values.keys()].filter((index) => !isOutlier(index));
-  if (kept.length < RUNS_MIN) return [];
+  // One outlier among the fewest runs must not hide a step.
+  if (values.length < RUNS_MIN || kept.length < RUNS_MIN - 1) return [];
   const usual = kept.map((index) => values[index]!);
   const outliers = values.filter((_, index) => isOutlier(index));
   // Where such runs have come and gone twice before, one more says nothing.

@@ -2,6 +2,7 @@
 // those stepped (steps.ts). The newest sound run says what the plan is. A run that missed its thresholds stays in: it is the
 // one that is looked for.
 
+import type { ExitName } from '../../base/errors.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/changes-figures.ts';
 import type { Summary } from '../summary-types.ts';
 import { formatDuration } from '../units.ts';
@@ -119,8 +120,9 @@ const labelled = (runs: readonly FoundRun[]): TrendRun[] =>
     return { where, runId, startedWallMs: startedWallMs ?? 0, tags, label: own.map((tag) => tag.join('=')).join(' ') || `run ${runId}` };
   });
 
+const startOf = ({ summary }: FoundRun): number => summary.run.startedWallMs ?? 0;
+
 export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keepsTainted }: TrendInit): Trend {
-  const startOf = ({ summary }: FoundRun): number => summary.run.startedWallMs ?? 0;
   const once = new Map(found.map((run) => [run.summary.run.runId, run]));
   const ordered = [...once.values()].sort((left, right) => startOf(left) - startOf(right)).slice(-runsMax);
   const newest = ordered.findLast(({ summary }) => flawOf(summary, keepsTainted) === null);
@@ -149,3 +151,11 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
 /** Steps for the worse that are still there, and came with one of the last `withinRuns`. */
 export const regressionsOf = ({ steps, runs }: Trend, withinRuns = runs.length): TrendStep[] =>
   steps.filter(({ isWorse, state, run }) => isWorse && state !== 'undone' && run >= runs.length - withinRuns);
+
+/** As with the budgets of compare, a newest run that could not be judged does not pass: it may be the worst of all. */
+export function gateExit(trend: Trend, found: readonly FoundRun[], withinRuns: number): ExitName {
+  if (regressionsOf(trend, withinRuns).length > 0) return 'thresholdFailed';
+  if (!trend.isNewestLeftOut) return 'pass';
+  const newest = found.toSorted((left, right) => startOf(left) - startOf(right)).at(-1);
+  return newest?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
+}

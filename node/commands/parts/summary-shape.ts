@@ -1,0 +1,52 @@
+// The figures of a summary that a gate reckons with. A baseline lives in a repository, where it is merged and edited by
+// hand; with a figure that is missing or text no comparison is true, and so none would fail. All else is not looked at.
+
+import { z } from 'zod';
+
+const number = z.number();
+const text = z.string();
+const tags = z.record(text, text);
+const latency = number.nullable();
+
+const values = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('trend'),
+    count: number,
+    avg: number,
+    min: number,
+    p50: number,
+    p90: number,
+    p95: number,
+    p99: number,
+    max: number,
+  }),
+  z.object({ kind: z.literal('counter'), sum: number }),
+  z.object({ kind: z.literal('rate'), pass: number, total: number }),
+  z.object({ kind: z.literal('gauge'), value: number, min: number, max: number }),
+]);
+const metric = z.object({ metric: text, tags, values, groups: z.array(z.object({ group: text, values })) });
+const request = z.object({
+  name: text,
+  type: text,
+  group: text.nullable(),
+  count: number,
+  failed: number,
+  judged: number.optional(),
+  p50: latency,
+  p95: latency,
+  p99: latency,
+  max: latency,
+});
+const summary = z.object({
+  run: z.object({ scenario: text, tags, durationMs: number, startedWallMs: number.nullable() }),
+  verdict: z.object({ reasons: z.array(z.object({ code: text, level: text, message: text })) }),
+  load: z.object({ groups: z.array(z.object({ group: text })) }),
+  categories: z.array(z.object({ metrics: z.array(metric) })),
+  requests: z.object({ rows: z.array(request) }).optional(),
+});
+
+/** The first field that is wrong, and how; null = none is. */
+export function damageOf(read: unknown): string | null {
+  const issue = summary.safeParse(read).error?.issues[0];
+  return issue === undefined ? null : `${issue.path.join('.')}: ${issue.message}`;
+}
