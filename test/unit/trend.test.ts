@@ -11,12 +11,6 @@ import type { Summary } from '../../node/report/summary-types.ts';
 import type { Trend } from '../../node/report/trend/types.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 
-const said = vi.hoisted((): string[] => []);
-vi.mock('../../node/adapters/terminal.ts', async (original) => {
-  const say = (text: string) => said.push(text);
-  return { ...(await original<object>()), out: say, errLines: say };
-});
-
 const SAMPLE = summarize(sampleAggregate(), sampleFacts());
 const CALM = [100, 102, 99, 101, 98, 100, 101, 99];
 const SLOW = [130, 132, 128];
@@ -39,9 +33,16 @@ function history(p95s: readonly number[], changes: Record<number, (summary: Summ
 }
 
 async function trend(...argv: string[]) {
-  const code = await run(argv);
+  const said: string[] = [];
+  // No mock of a module: the files of this project share theirs, and who loaded one first would decide.
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    vi.spyOn(stream, 'write').mockImplementation((text) => said.push(String(text)) > 0),
+  );
+  const code = await run(argv).finally(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
   process.exitCode = undefined;
-  return { code, text: said.splice(0).join('\n') };
+  return { code, text: said.join('').trimEnd() };
 }
 
 it.each([
