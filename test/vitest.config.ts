@@ -13,7 +13,7 @@ const computing = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.te
 /** What a run, and a viewer on a slow line, say of a machine that they have to themselves. */
 const alone = ['test/integration/run.test.ts', 'test/integration/hls-oracle.test.ts'];
 
-/** Minutes with real browsers and media servers, for `npm run test:long`. */
+/** Minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
 const long = ['test/long/*.test.ts'];
 
 export default defineConfig({

@@ -6,7 +6,7 @@
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { answerLogs, DESKTOP, goToView, type PageKit, PHONE, usePageKit, views } from '../support/page-kit.ts';
-import { needs } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const LONG = 200_000;
@@ -66,11 +66,12 @@ describe.skipIf(need.isMissing)(need.title("hostile texts on the console's page"
   usePageKit((made) => (kit = made));
 
   const shownViews = views.filter(({ hash }) => hash !== '#/catapult');
-  it.each([
+  it.for([
     ['on a phone', evil, PHONE],
     ['on a desk', evil, DESKTOP],
     ['far too long, on a phone', huge, PHONE],
-  ] as const)('are text, bounded, and break nothing: %s', { timeout: 240_000 }, async (_name, hostile, viewport) => {
+  ] as const)('are text, bounded, and break nothing: %s', { timeout: 240_000 }, async ([name, hostile, viewport], { skip }) => {
+    skip(long.isMissing && name !== 'on a phone', 'npm run test:long runs it');
     const { demo, page } = await kit.open({ hostile }, { viewport });
     await answerLogs(
       page,
