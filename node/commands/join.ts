@@ -18,7 +18,7 @@ import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { type ArtifactFlags, artifactOptions, openChosenStore, storeProblems } from './parts/artifact-store.ts';
 import { composeNode } from './parts/compose-node.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
-import { readTicket, watchJoining } from './parts/joining.ts';
+import { readTicket, settingsOf, watchJoining } from './parts/joining.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, consoleWords, openNodeConsole } from './parts/node-console.ts';
 import { labelOption, machineCores, usdArgument, workersFor, workersOption } from './parts/node-options.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
@@ -69,7 +69,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   if (wrong.length > 0) return finishWithProblems(wrong);
   const ticket = readTicket(argument, 'join');
   if (!ticket.ok) return finishWithProblems(ticket.problems);
-  const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, joinWithinMs, seeds } = ticket.value;
+  const { swarmId } = ticket.value;
   // A folder for each process: a machine may run several nodes of one swarm. --data makes a restarted node come back as
   // itself.
   const dataFolder = options.data ?? join('.quilt', `${swarmId}-${process.pid}`);
@@ -80,11 +80,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   forgetHeaders();
   if (!outputs.ok) return finishWithProblems(outputs.problems);
   const composed = await composeNode({
-    swarm: { swarmId, swarmKey, operatorKey },
-    expectNodes,
-    witnesses,
-    isLedBySeed,
-    seeds,
+    ...settingsOf(ticket.value),
     dataFolder,
     runFolder: join(dataFolder, 'report'),
     listen: options.behindNat === true ? [] : [options.listen],
@@ -97,7 +93,6 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     isRelayed: options.behindNat === true,
     isVoter: options.spare !== true,
     isPatient: options.asSeed === true || options.withParent === true,
-    formMsMax: joinWithinMs,
     version: programVersion(),
     extrasFolder: options.extras,
     artifacts: artifacts.ok ? artifacts.value : undefined,

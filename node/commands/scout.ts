@@ -12,7 +12,7 @@ import { openMeters } from '../scout/meters/meters.ts';
 import { composeNode } from './parts/compose-node.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
 import { healHostLeftovers, openHostHands } from './parts/host-hands.ts';
-import { readTicket, watchJoining } from './parts/joining.ts';
+import { readTicket, settingsOf, watchJoining } from './parts/joining.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
 import { deedLines } from './parts/play-view.ts';
 import { programVersion } from './parts/program-version.ts';
@@ -72,7 +72,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   const outputs = await openOutputs(flags, { keepsRun: false });
   forgetHeaders();
   if (!outputs.ok) return finishWithProblems(outputs.problems);
-  const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, joinWithinMs, seeds } = ticket.value;
+  const { swarmId } = ticket.value;
   const file = host.value;
   const dataFolder = flags.data ?? join('.quilt', `${swarmId}-${process.pid}`);
   for (const line of hostLines(file)) err(line);
@@ -83,11 +83,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   });
   err(`joining swarm ${swarmId}; data in ${dataFolder}`);
   const composed = await composeNode({
-    swarm: { swarmId, swarmKey, operatorKey },
-    expectNodes,
-    witnesses,
-    isLedBySeed,
-    seeds,
+    ...settingsOf(ticket.value),
     dataFolder,
     runFolder: join(dataFolder, 'report'),
     listen: [],
@@ -97,7 +93,6 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
     role: 'scout',
     isRelayed: true,
     isPatient: true,
-    formMsMax: joinWithinMs,
     version: programVersion(),
     outputs: outputs.value,
     host: { ownSeries: meters.take, scout: { hands, addresses: ownAddresses() } },

@@ -22,6 +22,5 @@ export const faultType: CallerFault<Trouble> = {
   example: '30%',
   describe: (trouble) => `${whoText(trouble)} lose their connections`,
   isMoment: () => true,
-  groups: ({ groups }) => groups,
   trouble: (trouble) => trouble,
 };

@@ -135,8 +135,6 @@ export interface HostFault<Options> extends Described<Options> {
 /** On the callers' side, by the workers of all load nodes that match. */
 export interface CallerFault<Options> extends Described<Options> {
   readonly actor: 'callers';
-  /** Names of groups that the scenario must have. */
-  groups(options: Options): readonly string[];
   trouble(options: Options): Trouble;
 }
 

@@ -42,6 +42,5 @@ export const faultType: CallerFault<Options> = {
   options: z.union([presetShape, inFull]).transform((written) => (typeof written === 'string' ? { preset: written } : written)),
   example: { share: '20%', loss: '5%', delay: '80ms' },
   describe: (options) => `the network of ${whoText(whoOf(options))}: ${networkText(options)}`,
-  groups: (options) => whoOf(options).groups,
   trouble: (options) => ({ ...whoOf(options), what: impairmentOf(options) }),
 };

@@ -1,6 +1,7 @@
 // A node's own part: which cues it carries out, which it turns down, and when it heals before the time. A fault is begun
 // once, on time, under a lease and while the load runs; it ends with any of these, and at the operator's word.
 
+import { knowsSwarmTime } from '../core/clock.ts';
 import type { NodeState } from '../core/state.ts';
 import { bookOf, isHealedBy, type Page } from './book.ts';
 import { isFor, surroundingsOf } from './cast.ts';
@@ -68,8 +69,7 @@ function healings(state: NodeState, { open, heals }: Duties): Duty[] {
 /** What is new since it was last asked. `nowMs` is the node's own clock. */
 export function dutiesOf(state: NodeState, duties: Duties, nowMs: number): Duty[] {
   const due = healings(state, duties);
-  // Swarm time is not known before a coordinator has answered.
-  if (state.clock.term === 0) return due;
+  if (!knowsSwarmTime(state.clock)) return due;
   for (const page of bookOf(state).pages.values()) {
     if (page.cue === null || !page.nodes.has(state.config.self) || duties.taken.has(page.id)) continue;
     duties.taken.add(page.id);

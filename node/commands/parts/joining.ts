@@ -8,9 +8,17 @@ import { err } from '../../adapters/terminal.ts';
 import { exitWords, fail, type Problem, type Result } from '../../base/errors.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import type { ComposedNode } from './compose-node.ts';
+import type { ComposedNode, ComposeInit } from './compose-node.ts';
 import { programVersion, SOURCES } from './program-version.ts';
 import { ticketIn } from './ticket-in.ts';
+
+/** What a ticket decides of every node that follows it. */
+export function settingsOf(
+  ticket: Ticket,
+): Pick<ComposeInit, 'swarm' | 'expectNodes' | 'witnesses' | 'isLedBySeed' | 'seeds' | 'formMsMax'> {
+  const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, joinWithinMs, seeds } = ticket;
+  return { swarm: { swarmId, swarmKey, operatorKey }, expectNodes, witnesses, isLedBySeed, seeds, formMsMax: joinWithinMs };
+}
 
 export function readTicket(argument: string | undefined, verb: 'join' | 'scout'): Result<Ticket> {
   const given = argument ?? environmentVariable('QUILT_TICKET');
