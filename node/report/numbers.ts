@@ -1,0 +1,14 @@
+// Sum, mean and median, for all of the report. Of no values each is 0.
+
+export function sum(values: readonly number[]): number {
+  let total = 0;
+  for (const value of values) total += value;
+  return total;
+}
+
+export const mean = (values: readonly number[]): number => sum(values) / Math.max(1, values.length);
+
+export function median(values: readonly number[]): number {
+  const sorted = new Float64Array(values).sort();
+  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
+}
