@@ -1,4 +1,4 @@
-// `quilt-swarm baseline save|list|remove`: runs kept under a name, for `--baseline` of compare and run. What is no whole
+// `quilt-swarm baseline save|list|remove`: runs kept under a name, for `--baseline` of other verbs. What is no whole
 // measurement becomes one only with --force, and only so does it take the name from another scenario's.
 
 import { Argument, Command } from 'commander';
@@ -84,7 +84,7 @@ async function baseline(action: (typeof ACTIONS)[number], name: string | undefin
 
 export function command(): Command {
   const made = new Command('baseline')
-    .description('keep a run under a name, for --baseline of compare and run')
+    .description('keep a run under a name, for --baseline of compare, run, seed and launch')
     .addArgument(new Argument('<action>', 'what to do').choices(ACTIONS))
     .argument('[name]', 'of the baseline, like main', baselineName)
     .argument('[run]', 'run folder, STORE#RUN or summary.json', LATEST_RUN)

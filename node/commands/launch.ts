@@ -30,6 +30,7 @@ import { missingRoles } from './parts/evidence-role.ts';
 import type { Extras } from './parts/extras.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
 import { foreignMachines } from './parts/foreign-machines.ts';
+import { type GateFlags, gateOptions, type RunGate } from './parts/gate-flags.ts';
 import { holdLaunch } from './parts/hold-launch.ts';
 import { agreeToCost, costOfLaunch } from './parts/launch-cost.ts';
 import { hostArgument, type LaunchHost, loopbackWarning } from './parts/launch-host.ts';
@@ -45,10 +46,11 @@ import { headersSet, openOutputs, outputWords, sendsFromNodes } from './parts/ou
 import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
 import { programVersion } from './parts/program-version.ts';
 import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
+import { runGateOf } from './parts/run-gate.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
 
-interface WrittenFlags extends RunFlags, MachineFlags {
+interface WrittenFlags extends RunFlags, MachineFlags, GateFlags {
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;
@@ -82,6 +84,7 @@ interface Launch {
   readonly lifeMs: number;
   readonly runFolder: string;
   readonly extras: Extras;
+  readonly gate: RunGate;
   readonly artifacts: ArtifactsChoice | undefined;
   readonly outputs: OutputsChoice | undefined;
 }
@@ -100,6 +103,8 @@ async function launch(file: string, written: WrittenFlags, extras: Extras, words
   if (far && flags.host === undefined) return finishWithProblems([NO_HOST]);
   if (far && flags.artifacts?.startsWith('dir:')) return finishWithProblems([FAR_FOLDER]);
   if (sharesPort(requests.value, flags)) return finishWithProblems([SHARED_PORT]);
+  const gate = await runGateOf(file, flags);
+  if (!gate.ok) return finishWithProblems(gate.problems);
   const roles = await missingRoles(clouds.value, requests.value, flags);
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
   const artifacts = await openWorkingStore(flags);
@@ -137,6 +142,7 @@ async function launch(file: string, written: WrittenFlags, extras: Extras, words
     prepared: prepared.value,
     requests: requests.value,
     clouds: clouds.value,
+    gate: gate.value,
     artifacts: artifacts.value,
     outputs: outputs.value,
   };
@@ -324,7 +330,7 @@ async function withFleet(plan: Launch, seed: Seed, parts: readonly FleetPart[], 
   const exit = await conductRun({ seed, prepared, folder: runFolder, flags, runId: record.runId, made });
   if (!isInVain) for (const line of missing?.lines() ?? []) err(line);
   if (left.length > 0) return finishWithProblems(left, exitWithLeft(exit, left));
-  finish(exit);
+  finish(await plan.gate(exit, runFolder));
 }
 
 /** Those that a run waits for: it begins without a further seed. */
@@ -371,7 +377,7 @@ export function command(words: readonly string[] = []): Command {
     .addOption(runFolderOption())
     .addHelpText('after', `\nAt most ${INSTANCES_MAX} machines. Nothing but what --on or --mix names is ever rented.`)
     .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => launch(file, flags, extras, words)));
-  for (const option of machineOptions()) verb.addOption(option);
+  for (const option of [...machineOptions(), ...gateOptions()]) verb.addOption(option);
   return addRunFlags(verb);
 }
 

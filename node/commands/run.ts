@@ -9,7 +9,7 @@ import { isAddress } from '../../scenarios/quick.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { isRefused } from '../adapters/first-knock.ts';
 import { err, errLines } from '../adapters/terminal.ts';
-import { EXIT, type ExitName, fail, ok, type Problem } from '../base/errors.ts';
+import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
 import { hostOf, targetsOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
@@ -22,7 +22,7 @@ import { type ConductInit, conductRun, type MadeNodes } from './parts/conduct-ru
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
-import { type GateFlags, gateOptions, hasBudget } from './parts/gate-flags.ts';
+import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
 import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
@@ -31,6 +31,7 @@ import { localOutputWords, openOutputs, sharedPortProblem } from './parts/output
 import { tooSmallProblem } from './parts/placed-plan.ts';
 import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
 import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
+import { runGateOf } from './parts/run-gate.ts';
 import { showSummary } from './parts/run-report.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
@@ -72,10 +73,10 @@ const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 async function runScenario(file: string, written: WrittenFlags, extras: Extras, words: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, written, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
-  const isGated = written.baseline !== undefined || hasBudget(written);
-  const conduct = isGated ? await (await import('./parts/gate.ts')).openRunGate(conductRun, file, written) : ok(conductRun);
-  if (!conduct.ok) return finishWithProblems(conduct.problems);
-  return runPrepared({ file, words, extras, prepared: prepared.value, conduct: conduct.value }, written);
+  const gate = await runGateOf(file, written);
+  if (!gate.ok) return finishWithProblems(gate.problems);
+  const conduct: LocalRun['conduct'] = async (init) => gate.value(await conductRun(init), init.folder);
+  return runPrepared({ file, words, extras, prepared: prepared.value, conduct }, written);
 }
 
 /** Makes the swarm on this machine, and hands it to `conduct`. */

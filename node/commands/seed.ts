@@ -14,15 +14,17 @@ import { composeSeed } from './parts/compose-seed.ts';
 import { conductRun } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
+import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from './parts/node-options.ts';
 import { makeSwarm } from './parts/operator.ts';
 import { openOutputs } from './parts/outputs.ts';
 import { prepareRun } from './parts/prepare-run.ts';
 import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
+import { runGateOf } from './parts/run-gate.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 
-interface Flags extends RunFlags {
+interface Flags extends RunFlags, GateFlags {
   readonly expectNodes: number;
   readonly seeds: number;
   readonly listen: string;
@@ -42,6 +44,8 @@ const VALID_MS_DEFAULT = 24 * 3_600_000;
 async function serve(flags: Flags, extras: Extras): Promise<void> {
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
+  const gate = await runGateOf(flags.scenario, flags);
+  if (!gate.ok) return finishWithProblems(gate.problems);
   const artifacts = await openWorkingStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const isInterrupted = holdSignals();
@@ -51,11 +55,12 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (!free.ok) return finishWithProblems(free.problems);
   const outputs = await openOutputs(flags, { keepsRun: true });
   if (!outputs.ok) return finishWithProblems(outputs.problems);
+  const runFolder = join(folder, 'report');
   const seed = await composeSeed({
     swarm,
     folder,
     dataFolder: folder,
-    runFolder: join(folder, 'report'),
+    runFolder,
     listen: [flags.listen],
     announce: flags.announce === undefined ? [] : [flags.announce],
     labels: flags.label,
@@ -83,7 +88,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
-  finish(await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made: null }));
+  const exit = await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made: null });
+  finish(await gate.value(exit, runFolder));
 }
 
 /** Problem: QUILT_DATA_FOLDER. */
@@ -118,6 +124,7 @@ export function command(): Command {
     .addOption(labelOption().default({}))
     .addOption(maxCostOption())
     .action((flags: Flags) => startWith(flags, (extras) => serve(flags, extras)));
+  for (const option of gateOptions()) seeds.addOption(option);
   return addRunFlags(seeds, { quiet: 'no progress lines', json: 'the summary as JSON on standard output, after the ticket' });
 }
 

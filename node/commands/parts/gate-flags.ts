@@ -1,7 +1,8 @@
-// The flags that hold a run against another, the same for `compare` and `run`. What they do is in gate.ts, which a run
-// without them never loads.
+// The flags that hold a run against another, the same for `compare`, `run`, `seed` and `launch`. What they do is in
+// gate.ts, which a run without them never loads.
 
 import { InvalidArgumentError, Option } from 'commander';
+import type { ExitName } from '../../base/errors.ts';
 import { baselineName, type ShelfFlags, shelfOption } from './baseline-shelf.ts';
 
 export interface GateFlags extends ShelfFlags {
@@ -9,6 +10,15 @@ export interface GateFlags extends ShelfFlags {
   readonly maxWorse?: number;
   readonly budget?: readonly string[];
 }
+
+export interface RunGateFlags extends GateFlags {
+  readonly json?: boolean;
+  readonly color: boolean;
+  readonly variable: Readonly<Record<string, string>>;
+}
+
+/** Tells how the run in `folder` compares, and what becomes of its exit. */
+export type RunGate = (exit: ExitName, folder: string) => Promise<ExitName>;
 
 /** 10 % as a share. */
 function percentArgument(text: string): number {

@@ -1,4 +1,4 @@
-// Holds runs against a first one, with the budgets that the flags name: for `compare`, and at the end of `run --baseline`.
+// Holds runs against a first one, with the budgets that the flags name: for `compare`, and at the end of a run with --baseline.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { renderVerdicts } from '../../../tools/scoreboard/comparison.ts';
@@ -9,15 +9,13 @@ import { type Budget, parseBudget, parseBudgets } from '../../report/compare-bud
 import { judgeBudgets } from '../../report/compare-judge.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../report/compare-runs.ts';
 import type { JudgedRun } from '../../report/page/compare-page.ts';
-import { hiddenIn, hiderOf, runWithoutSecrets } from '../../report/secrets.ts';
+import { hiddenIn, hiderOf, runWithoutSecrets, secretsAmong } from '../../report/secrets.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { withShelf } from './baseline-shelf.ts';
 import { readBaseline, readRun } from './compared-run.ts';
-import type { conductRun } from './conduct-run.ts';
 import { finishWithProblems } from './finish.ts';
-import type { GateFlags } from './gate-flags.ts';
+import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
 import { wantsColor } from './live-board.ts';
-import { secretsOf } from './reproduction.ts';
 
 /** A budget itself has a sign of comparison; what has none is a file of them. */
 function readBudgets(given: string): Result<readonly Budget[]> {
@@ -72,11 +70,7 @@ export async function judgeRuns(
 }
 
 /** Before the run, so that a wrong name or budget costs none. A run that fails by itself keeps its own exit code. */
-export async function openRunGate(
-  conduct: typeof conductRun,
-  scenario: string,
-  flags: GateFlags & { readonly json?: boolean; readonly color: boolean },
-): Promise<Result<typeof conductRun>> {
+export async function openRunGate(scenario: string, flags: RunGateFlags): Promise<Result<RunGate>> {
   const { baseline } = flags;
   if (baseline === undefined)
     return fail({ code: 'QUILT_BUDGET', message: 'a budget needs a run to compare with', hint: 'add --baseline NAME' });
@@ -86,10 +80,9 @@ export async function openRunGate(
   if (!first.ok) return first;
   const tried = await judgeRuns(runWithoutSecrets(first.value, []), [first.value], allowance.value);
   if (!tried.ok) return tried;
-  return ok(async (init) => {
-    const exit = await conduct(init);
-    const second = await readRun(init.folder, flags);
-    const secrets = secretsOf(init.folder);
+  return ok(async (exit, folder) => {
+    const second = await readRun(folder, flags);
+    const secrets = secretsAmong(flags.variable);
     const base = runWithoutSecrets(first.value, secrets);
     const judged = second.ok ? await judgeRuns(base, [{ ...second.value, label: 'this run' }], allowance.value, secrets) : second;
     if (!judged.ok) {
