@@ -1,13 +1,12 @@
 // The confidence interval of a difference between two runs. Each run is cut into blocks of time, and a figure knows how
 // far each block pulls it (compare-profile.ts). Blocks of the two runs are taken from each other, so that what both
-// have, a ramp or a warm-up, is no noise. Of the rest only the slowest waves tell the error, since seconds that follow
-// each other are alike: the equal-weighted cosine estimator with Student's t (Lazarus, Lewis, Stock and Watson, "HAR
-// Inference: Recommendations for Practice", JBES 36, 2018). Nothing is drawn by lot. What sets a whole run off, as
-// another machine does, cannot be seen from within two runs.
+// have, a ramp or a warm-up, is no noise. The rest tells the error (compare-wander.ts), with Student's t. Nothing is drawn
+// by lot. What sets a whole run off, as another machine does, cannot be seen from within two runs.
 
-import { median } from './analysis/changes-steps.ts';
 import { ERRORS, type Figure } from './compare-chance.ts';
-import { studentT } from './student.ts';
+import { standardError } from './compare-wander.ts';
+import { median } from './numbers.ts';
+import { NORMAL_DEGREES, studentT } from './student.ts';
 
 export interface BlockFigure extends Figure {
   /** By how much each block raises the figure; absent where only a summary is at hand. */
@@ -29,8 +28,6 @@ export interface Confidence {
   readonly normal: number;
 }
 
-/** With so many degrees of freedom, t is the normal distribution to within half a per cent. */
-const NORMAL_DEGREES = 1000;
 /** For a gate: so many times the first run's unrest may be chance. More is the second run's own doing. */
 const UNREST_MAX = 4;
 /** Fewer blocks do not say what is usual. */
@@ -42,13 +39,6 @@ const MEDIAN_DEVIATION = 0.6745;
 export function confidenceOf(risk: number, durationMs: number): Confidence {
   const waves = Math.min(16, Math.max(4, 2 * Math.floor(durationMs / 36_000)));
   return { waves, student: studentT(risk, waves), normal: studentT(risk, NORMAL_DEGREES) };
-}
-
-function standardError(pulls: readonly number[], waves: number): number {
-  const weights = Array.from({ length: waves }, (_, wave) =>
-    pulls.reduce((sum, pull, block) => sum + pull * Math.cos((Math.PI * (wave + 1) * (block + 0.5)) / pulls.length), 0),
-  );
-  return Math.hypot(...weights) * Math.sqrt(2 / waves);
 }
 
 /** The error of a difference of two such runs, from each block to the next, where a ramp adds little. */

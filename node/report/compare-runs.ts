@@ -3,7 +3,7 @@
 // called different more often than one with few. Without windows the intervals are those of compare-chance.ts.
 
 import { METRIC } from './builtin-metrics.ts';
-import { countFigure, type Figure, percentileFigure, pointsOf, shareFigure } from './compare-chance.ts';
+import { countFigure, exactly, type Figure, percentileFigure, pointsOf, shareFigure } from './compare-chance.ts';
 import { confidenceOf, type Interval, intervalOf } from './compare-interval.ts';
 import { answers, type BudgetsInit, FREE_MS, FREE_SHARE, failures, flawOf } from './compare-judge.ts';
 import { figureKey, type Profile, requestSubject } from './compare-profile.ts';
@@ -91,12 +91,19 @@ function ofRequest(row: RequestSummary, name: string, seconds: number): Measured
   ];
 }
 
-function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number): Measured[] {
+/** A gauge on average, by its name; undefined = the windows of one of the runs do not tell. */
+type LevelOf = (name: string) => Figure | undefined;
+
+function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number, levelOf: LevelOf): Measured[] {
   const name = seriesLabel(metric, tags);
   const all = { of: 'metric', name, unit: kind === 'rate' ? 'percent' : unit, better: betterOf(metric, { kind, unit }) } as const;
   const isFew = values.kind === 'trend' && values.count < SAMPLES_MIN;
   const one = (statistic: string, figure: Figure): Measured => ({ key: figureKey(name, statistic), ...all, statistic, figure, isFew });
-  if (values.kind === 'gauge' || GENERATORS.includes(metric)) return [];
+  if (GENERATORS.includes(metric)) return [];
+  if (values.kind === 'gauge') {
+    const level = levelOf(name);
+    return [level === undefined ? { ...one('max', exactly(values.max)), isFew: true } : one('avg', level)];
+  }
   if (values.kind === 'counter') return [one('per s', countFigure(values.sum, 1 / seconds))];
   if (values.kind === 'rate') return [one('share', shareFigure(values.pass, values.total))];
   const { low, count } = values;
@@ -104,19 +111,27 @@ function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: 
   return [50, low === undefined ? 95 : 5].map((percentile) => one(`p${percentile}`, percentileFigure(points, count, percentile)));
 }
 
-function measuredIn({ run, requests, categories }: Summary): Map<string, Measured> {
+function measuredIn(own: ComparedRun, other: ComparedRun): Map<string, Measured> {
+  const { run, requests, categories } = own.summary;
+  const levelOf: LevelOf = (name) => {
+    const key = figureKey(name, 'avg');
+    return other.profile?.[key] === undefined || shorterMs(own, other) < DURATION_MS_MIN ? undefined : own.profile?.[key];
+  };
   const seconds = Math.max(run.durationMs, 1) / 1000;
   const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
   const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
   const metrics = categories.flatMap((category) => category.metrics);
-  const all = [...rows.flatMap((row) => ofRequest(row, nameOf(row), seconds)), ...metrics.flatMap((metric) => ofMetric(metric, seconds))];
+  const all = [
+    ...rows.flatMap((row) => ofRequest(row, nameOf(row), seconds)),
+    ...metrics.flatMap((metric) => ofMetric(metric, seconds, levelOf)),
+  ];
   return new Map(all.map((one) => [one.key, one]));
 }
 
 function verdictOf({ unit, statistic, better, figure }: Measured, first: number, { low, high }: Interval): Difference['verdict'] {
   const free = unit === 'percent' ? FREE_SHARE : unit === 'ms' ? FREE_MS : 0;
   // 99 % of checks that pass are 1 % that fail.
-  const size = statistic === 'share' ? Math.min(first, 1 - first) : first;
+  const size = statistic === 'share' ? Math.min(first, 1 - first) : Math.abs(first);
   const isReal = (low > 0 || high < 0) && Math.abs(figure.value - first) >= Math.max(free, size * CHANGE_MIN);
   if (!isReal) return Math.max(-low, high) <= Math.max(free, size * SAME_MAX) ? 'same' : 'cannot tell';
   if (better === null) return 'changed';
@@ -162,7 +177,7 @@ function notesOf(first: ComparedRun, second: ComparedRun): string[] {
 
 /** `comparisons`: how many runs are held against the first, which share the risk. */
 export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons = 1): Comparison {
-  const [before, after] = [measuredIn(first.summary), measuredIn(second.summary)];
+  const [before, after] = [measuredIn(first, second), measuredIn(second, first)];
   const all = [...new Map([...after, ...before]).values()];
   // Half of the risk is the leading figures': a hundred other metrics must not drown what people ask about.
   const rulesFor = (figures: number) => {
@@ -185,8 +200,9 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     if (left === undefined || right === undefined || left.isFew || right.isFew || isUncounted)
       return { ...told, interval: null, method: 'counts', verdict: 'cannot tell' };
     const { low, high } = ofWindows ?? intervalOf(left.figure, right.figure, byCounts);
-    const interval =
-      statistic === 'share' ? { low: Math.max(low, -1), high: Math.min(high, 1) } : { low: Math.max(low, -left.figure.value), high };
+    // Only a gauge's level can be below zero.
+    const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
+    const interval = statistic === 'share' ? { low: Math.max(low, -1), high: Math.min(high, 1) } : { low: Math.max(low, lowMin), high };
     const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
     return { ...told, interval, method: ofWindows === null ? 'counts' : 'windows', verdict };
   });

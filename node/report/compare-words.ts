@@ -16,7 +16,7 @@ export function differenceCells({ first, second, interval, unit, statistic }: Di
   const sizeOf = (change: number): string => {
     if (unit === 'percent') return (change * 100).toFixed(2);
     if (first === 0) return text(change);
-    const percent = (change / first) * 100;
+    const percent = (change / Math.abs(first)) * 100;
     return percent < 10 ? percent.toFixed(1) : formatCount(percent);
   };
   const signed = (change: number): string => `${change < 0 ? '-' : '+'}${sizeOf(Math.abs(change))}`;

@@ -1,6 +1,9 @@
 // Student's t distribution for whole degrees of freedom, by its finite series (Abramowitz and Stegun, 26.7.3 and 26.7.4).
 // Tails are taken from one, so below 1e-12 they only say "very small".
 
+/** With so many degrees of freedom, t is the normal distribution to within half a per cent. */
+export const NORMAL_DEGREES = 1000;
+
 /** The chance of a t farther from zero than this one, on either side. */
 export function studentTails(t: number, freedom: number): number {
   const angle = Math.atan(Math.abs(t) / Math.sqrt(freedom));

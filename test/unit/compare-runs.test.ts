@@ -10,6 +10,7 @@ import { type ComparedRun, compareRuns, gateIntervals } from '../../node/report/
 import { isDifferent } from '../../node/report/compare-words.ts';
 import { comparePage } from '../../node/report/page/compare-page.ts';
 import { studentT } from '../../node/report/student.ts';
+import { coverageOf } from '../../tools/bench/regression-power/coverage.ts';
 import { madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
 
 const base = madeRun({ seed: 1, seconds: 48, wander: 0 });
@@ -99,4 +100,18 @@ it.each(['utf8', 'utf16le'] as const)('reads a baseline that Windows saved as %s
 it.each(['', '"p95":"$1",'])('refuses a baseline with %j for a figure, against which all would pass', (edited) => {
   const read = parseRun(Buffer.from(baselineText(base).replace(/"p95":([\d.]+),/g, edited)), 'main');
   expect(read).toMatchObject({ problems: [{ message: expect.stringMatching(/^main is damaged at .*p95/) }] });
+});
+
+it('holds the truth where the target wanders slowly', () => {
+  expect(coverageOf(100, 288, 0.97)).toBeGreaterThan(0.88);
+});
+
+it('judges a gauge by its level over time, also below zero, and not by a baseline that lacks it', () => {
+  const queued = (level: number) => madeRun({ seed: 1, seconds: 12, queueAt: (second) => level + (second % 2) });
+  const [short, long, owing] = [queued(50), queued(80), queued(-20)];
+  expect(found(short, long, 'queue avg')).toMatchObject({ first: 50.5, second: 80.5, verdict: 'changed', method: 'windows' });
+  expect(found(owing, owing, 'queue avg')?.verdict).toBe('same');
+  const { 'queue avg': _, ...profile } = short.profile!;
+  const old = parseRun(Buffer.from(baselineText({ ...short, profile })), 'old');
+  expect(old.ok && found(old.value, long, 'queue max')).toMatchObject({ first: 51, second: 81, interval: null, verdict: 'cannot tell' });
 });

@@ -28,7 +28,7 @@ const STATES = {
   'no-samples': badge('bad', 'no samples'),
 };
 const METHOD = [
-  'All intervals together hold with 95 % (Bonferroni). Each run is cut into 24 blocks of time; blocks are paired, so that ramps cancel, and the error is told by the slow waves of what is left (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018).',
+  'All intervals together hold with 95 % (Bonferroni). Each run is cut into 24 blocks of time; blocks are paired, so that ramps cancel, and the error is told by the slow waves of what is left (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018). Where they show a target that wanders slowly, the interval is wider.',
   'Worse, better, changed: the interval does not hold zero, and the change is at least 2 %. Same: the whole interval lies within 5 %. A millisecond, and a tenth of a point of a share, are no change.',
   'A difference is one between these runs. Whether the build made it, or another machine or hour, only more runs can tell.',
 ];

@@ -32,6 +32,8 @@ export interface MadeRunInit {
   /** How many times as long `buy` takes in this second. */
   readonly slowerAt?: (second: number) => number;
   readonly wander?: number;
+  /** The level of a gauge `queue` in this second. */
+  readonly queueAt?: (second: number) => number;
 }
 
 const factsOf = ({ seed, seconds }: MadeRunInit): SummaryFacts => ({
@@ -86,6 +88,8 @@ export function madeRun(init: MadeRunInit): ComparedRun {
         { metric: 'http_req_failed', tags: { name }, data: { kind: 'rate', pass: failed, total: histogram.count } },
       ];
     });
+    const last = init.queueAt?.(second);
+    if (last !== undefined) series.push({ metric: 'queue', tags: {}, data: { kind: 'gauge', last, min: last, max: last } });
     const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health: HEALTH, load: [] };
     absorb(aggregate, 'node', window);
     profiler.add(window);
