@@ -61,9 +61,9 @@ async function showTrend(where: string, flags: Flags): Promise<void> {
   const files = flags.out.map(openFile);
   const problems = files.flatMap((file) => (file.ok ? [] : file.problems));
   if (problems.length > 0) return finishWithProblems(problems);
+  const runs = { found: found.value, unreadable: history.value.filter((each) => 'why' in each) };
   const trend = trendOf({
-    found: found.value,
-    unreadable: history.value.filter((each) => 'why' in each),
+    ...runs,
     isSamePlan: (one, other) => planWarning(one, other) === null,
     stepMin: flags.minStep / 100,
     runsMax: flags.last,
@@ -71,7 +71,7 @@ async function showTrend(where: string, flags: Flags): Promise<void> {
   });
   if (flags.json) out(JSON.stringify(trend));
   else for (const line of flags.line ? [headline(trend)] : trendLines(trend)) out(clean(line));
-  if (flags.failWithin !== undefined) finish(gateExit(trend, found.value, flags.failWithin));
+  if (flags.failWithin !== undefined) finish(gateExit(trend, runs, flags.failWithin));
   for (const file of files) if (file.ok) file.value(trend);
 }
 
@@ -82,16 +82,16 @@ export function command(): Command {
     .option('--scenario <name>', 'which one, where there are runs of several')
     .option('--tag <name=value>', 'only runs with this tag; repeatable', nameValue, {})
     .option('--last <runs>', 'only so many of the newest', wholeNumber(1, RUNS_MAX), 200)
-    .option('--min-step <percent>', 'smaller steps are not told', (text) => wholeNumber(0, 1000)(text.replace(/%$/, '')), 5)
+    .option('--min-step <percent>', 'smaller steps and drifts are not told', (text) => wholeNumber(0, 1000)(text.replace(/%$/, '')), 5)
     .option('--with-tainted', 'count tainted runs too')
     .option(
       '--fail-within <runs>',
-      'exit 99 when one of so many last runs brought a step for the worse that stands',
+      'exit 99 when one of so many last runs brought a step or drift for the worse that stands',
       wholeNumber(1, RUNS_MAX),
     )
     .option('--out <name=file>', 'also write it there: html=FILE, json=FILE; repeatable', (text, all: string[]) => [...all, text], [])
     .option('--line', 'one line, for CI')
-    .option('--json', 'runs, figures and steps as JSON')
+    .option('--json', 'runs, figures, steps and drifts as JSON')
     .action(showTrend);
   for (const option of s3Options()) trends.addOption(option);
   return trends;

@@ -14,6 +14,7 @@ import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 const SAMPLE = summarize(sampleAggregate(), sampleFacts());
 const CALM = [100, 102, 99, 101, 98, 100, 101, 99];
 const SLOW = [130, 132, 128];
+const CREEPING = [...CALM, ...CALM, ...CALM].map((p95, build) => p95 + build);
 
 function history(p95s: readonly number[], changes: Record<number, (summary: Summary) => unknown> = {}): string {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
@@ -63,6 +64,12 @@ it.each([
   [[...SLOW, ...CALM], 0, 'no step for the worse stands'],
   [[...CALM, 140, ...CALM, 150, 100, 101, 145], 0, 'no step found'],
   [[100, 130, 100, 101, 1000], 99, 'worse since build=4'],
+  [CREEPING, 99, '24 runs: gradually worse from about build=0 to build=23: GET /<cart> p95 +2'],
+  [CREEPING.toReversed(), 0, 'no step found'],
+  [[...CREEPING, 200], 99, 'one run so far); gradually worse'],
+  [[...CREEPING, 100], 0, 'no step for the worse stands'],
+  [[...CREEPING, ...[...CALM, ...CALM].map((p95) => p95 + 23)], 0, 'gradually worse'],
+  [[...CALM, ...CALM, ...[...CALM, ...CALM].map((p95) => p95 + 20)], 0, 'runs: worse since build=16'],
   [[100, 100, 900], 0, 'cannot tell'],
 ])('%j exits %i: %s', async (p95s, code, words) => {
   expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
@@ -103,4 +110,27 @@ it.each([
     8: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' }, verdict: { ...summary.verdict, exit } }),
   });
   expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('the newest among them') });
+});
+
+it('blames no build for a drift, in JSON and on the page', async () => {
+  const folder = history(CREEPING);
+  const page = join(folder, 'trend.html');
+  const { steps, drifts }: Trend = JSON.parse((await trend(folder, '--json', '--out', `html=${page}`)).text);
+  expect({ steps, drifts }).toMatchObject({ steps: [], drifts: [{ fromRun: 0, toRun: 23, isWorse: true, state: 'stands' }] });
+  expect(drifts[0]!.interval.map((end) => Math.sign(end - 23))).toEqual([-1, 1]);
+  expect(readFileSync(page, 'utf8')).toContain('>Drift<');
+});
+
+it.each([
+  ['manifest.json', { scenarioName: 'shop', submittedWallMs: 9 }, 116],
+  ['manifest.json', { scenarioName: 'shop', submittedWallMs: 3 }, 0],
+  ['manifest.json', { scenarioName: 'chat', submittedWallMs: 9 }, 0],
+  ['started.json', {}, 116],
+  ['summary.json', {}, 116],
+])('a run that left only %s with %j makes the gate exit %i', async (file, content, code) => {
+  const folder = history(CALM);
+  const killed = join(folder, '2026-03-01T14-05-09-shop');
+  mkdirSync(killed);
+  writeFileSync(join(killed, file), JSON.stringify(content));
+  expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('1 left out') });
 });

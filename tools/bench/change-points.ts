@@ -4,7 +4,7 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { stepsOverRuns } from '../../node/report/trend/steps.ts';
+import { type Course, courseOverRuns } from '../../node/report/trend/drift.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { changesIn, type GroupColumns, noiseOf } from './kit/planted-steps.ts';
 
@@ -37,10 +37,15 @@ function isFound(rng: Rng, noise: Noise): boolean {
   return first?.aspect === (name === 'perS' ? 'throughput' : 'latency') && Math.abs(first.atMs - at * 1000) <= 5000;
 }
 
-function buildsFound(rng: Rng, at: number, factor: number): number[] {
-  const values = stepped(noiseOf(rng, RUNS, 0.03, 0), at, factor).map(Math.log);
-  return stepsOverRuns(values, { figures: FIGURES, matters: (before, after) => Math.abs(after - before) >= 0.05 }).map((step) => step.at);
+function courseOf(rng: Rng, factorAt: (run: number) => number): Course {
+  const values = noiseOf(rng, RUNS, 0.03, 0).map((value, run) => Math.log(value * factorAt(run)));
+  return courseOverRuns(values, { figures: FIGURES, matters: (before, after) => Math.abs(after - before) >= 0.05 });
 }
+
+const buildsFound = (rng: Rng, at: number, factor: number): number[] =>
+  courseOf(rng, (run) => (run < at ? 1 : factor)).steps.map((step) => step.at);
+
+const isTold = ({ steps, drift }: Course): boolean => steps.length > 0 || drift !== null;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const rng = createRng(1);
@@ -64,8 +69,10 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     out(
       `trend: times ${factor} from run ${at + 1} of ${RUNS}: that run named in ${percent(() => buildsFound(rng, at, factor).includes(at))} %`,
     );
-  out(
-    `trend: false alarms in ${percent(() => Array.from({ length: FIGURES }, () => buildsFound(rng, 0, 1)).flat().length > 0)} % of histories`,
-  );
+  for (const factor of [1.1, 1.2, 1.5]) {
+    const found = percent(() => courseOf(rng, (run) => factor ** (run / (RUNS - 1))).drift !== null);
+    out(`trend: times ${factor} little by little over ${RUNS} runs: told as a drift in ${found} %`);
+  }
+  out(`trend: false alarms in ${percent(() => Array.from({ length: FIGURES }, () => courseOf(rng, () => 1)).some(isTold))} % of histories`);
   return { figure, unit: '% found', baseline: null, reach: 90, better: 'higher' };
 }

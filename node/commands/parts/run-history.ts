@@ -1,24 +1,26 @@
 // The summaries of all runs below a folder or in an artifact store. Only summaries are read, so that hundreds of runs take
-// moments; a run that has none, or a damaged one, is named and stops nothing.
+// moments; a run that has none, or a damaged one, is named and stops nothing. When it was ordered says
+// whether it is the newest.
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { z } from 'zod';
 import { planWarning } from '../../../tools/scoreboard/two-runs.ts';
-import { fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
+import { type FetchOrder, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { withoutSecrets } from '../../report/secrets.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
-import { type FoundRun, readingsOf } from '../../report/trend/trend.ts';
-import type { LeftOut } from '../../report/trend/types.ts';
+import { type FoundRun, readingsOf, type UnreadRun } from '../../report/trend/trend.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { openChosenStore } from './artifact-store.ts';
 import type { OpenFlags } from './open-run.ts';
 import { secretsOf } from './reproduction.ts';
 import { isStoreAddress } from './stored-report.ts';
 
-type PastRun = FoundRun | LeftOut;
+type PastRun = FoundRun | UnreadRun;
+type Order = Pick<UnreadRun, 'scenario' | 'orderedWallMs'>;
 
 /** CI unpacks the runs of each build into a folder of its own. */
 const DEPTH_MAX = 4;
@@ -46,10 +48,32 @@ function readRun(where: string, path: string): PastRun {
     : { where, summary: withoutSecrets(summary, secretsOf(path)) };
 }
 
+const manifestShape = z.object({ scenarioName: z.string(), submittedWallMs: z.number() });
+
+/** Null: no manifest is there. */
+function orderIn(path: string): Order | null {
+  try {
+    const { scenarioName, submittedWallMs } = manifestShape.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return { scenario: scenarioName, orderedWallMs: submittedWallMs };
+  } catch {
+    return null;
+  }
+}
+
+/** Before there is a manifest, only the name that `runFolderName` gave tells the time. */
+function orderByName(folder: string): Order {
+  const [, hour, minute, second] = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-/.exec(basename(folder)) ?? [];
+  return hour === undefined ? {} : { orderedWallMs: Date.parse(`${hour}:${minute}:${second}Z`) || 0 };
+}
+
 /** Links, such as `latest`, are not followed. */
 function runsBelow(folder: string, depth: number): PastRun[] {
-  if (existsSync(join(folder, RUN_FILES.summary))) return [readRun(folder, join(folder, RUN_FILES.summary))];
-  if (existsSync(join(folder, RUN_FILES.windows))) return [{ where: folder, why: NO_SUMMARY }];
+  const has = (name: string): boolean => existsSync(join(folder, name));
+  const ordered = orderIn(join(folder, RUN_FILES.manifest));
+  if (ordered !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
+    const run = has(RUN_FILES.summary) ? readRun(folder, join(folder, RUN_FILES.summary)) : { where: folder, why: NO_SUMMARY };
+    return [{ ...run, ...(ordered ?? orderByName(folder)) }];
+  }
   try {
     return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
       const path = join(folder, entry.name);
@@ -61,22 +85,36 @@ function runsBelow(folder: string, depth: number): PastRun[] {
   }
 }
 
-async function storedRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {
-  const where = `${store.address}#${runId}`;
+/** What `read` makes of each node's copy of a file. One that cannot be unpacked is an Error. */
+async function storedCopies<T>(
+  order: Pick<FetchOrder, 'store' | 'runId' | 'signal'>,
+  name: string,
+  read: (path: string) => T,
+): Promise<Result<readonly T[]> | Error> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
   try {
-    const isWanted = (source: string): boolean => source === RUN_FILES.summary || source === `report/${RUN_FILES.summary}`;
-    const fetched = await fetchRun({ store, runId, isWanted, folder, signal });
-    if (!fetched.ok) return fetched;
-    const copies = fetched.value.files.filter(({ isWhole }) => isWhole).map(({ path }) => readRun(where, path));
-    // A node that was cut off leaves a summary of its own.
-    const judged = copies.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
-    return ok(judged ?? copies.at(-1) ?? { where, why: NO_SUMMARY });
+    const fetched = await fetchRun({ ...order, folder, isWanted: (source) => source === name || source === `report/${name}` });
+    return fetched.ok ? ok(fetched.value.files.filter(({ isWhole }) => isWhole).map(({ path }) => read(path))) : fetched;
   } catch (error) {
-    return ok({ where, why: `its summary cannot be unpacked: ${(error as Error).message}` });
+    return error as Error;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+async function storedRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {
+  const where = `${store.address}#${runId}`;
+  const read = await storedCopies({ store, runId, signal }, RUN_FILES.summary, (path) => readRun(where, path));
+  const copies: Result<readonly PastRun[]> =
+    read instanceof Error ? ok([{ where, why: `its summary cannot be unpacked: ${read.message}` }]) : read;
+  if (!copies.ok) return copies;
+  // A node that was cut off leaves a summary of its own.
+  const judged = copies.value.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
+  const run = judged ?? copies.value.at(-1) ?? { where, why: NO_SUMMARY };
+  if ('summary' in run && run.summary.run.startedWallMs !== null) return ok(run);
+  const orders = await storedCopies({ store, runId, signal }, RUN_FILES.manifest, orderIn);
+  if (orders instanceof Error) return ok(run);
+  return orders.ok ? ok({ ...run, ...orders.value.find((order) => order !== null) }) : orders;
 }
 
 async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {

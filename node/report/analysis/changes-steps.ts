@@ -3,6 +3,8 @@
 // stands out of the noise on its two sides. Seconds resemble their neighbours, so that noise is taken as AR(1), and a
 // stretch counts for fewer readings than it has. Whether a step is big enough to matter is the caller's.
 
+import { median } from '../numbers.ts';
+
 /** Indices: the level of [from, at) against that of [at, to). */
 export interface Step {
   readonly from: number;
@@ -23,17 +25,6 @@ const CUTS_MAX = 24;
 /** Points on either side by which a cut is judged. */
 const SIDE_MAX = 120;
 const CORRELATION_MAX = 0.95;
-
-export function mean(values: readonly number[]): number {
-  let sum = 0;
-  for (const value of values) sum += value;
-  return sum / values.length;
-}
-
-export function median(values: readonly number[]): number {
-  const sorted = new Float64Array(values).sort();
-  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
-}
 
 /** The deviation of one value, from the median distance of neighbours: steps and spikes do not move it. */
 export const roughness = (values: readonly number[]): number =>

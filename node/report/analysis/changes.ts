@@ -2,10 +2,11 @@
 // to be felt and that the plan does not explain. One incident moves many figures, and moves them back: it is told once, by
 // the figure that it moved most.
 
+import { mean, median } from '../numbers.ts';
 import type { TimelineReport } from '../summary-types.ts';
 import { type ChangedRun, DIFFERENCE_MIN, type Figure, figuresOf } from './changes-figures.ts';
 import { eventMarkers, nearestMarker } from './changes-markers.ts';
-import { mean, median, type Step, stepsOf } from './changes-steps.ts';
+import { type Step, stepsOf } from './changes-steps.ts';
 import type { Change, Marker } from './types.ts';
 
 export { markersOf } from './changes-markers.ts';

@@ -1,9 +1,9 @@
-// The page of a trend: which build stepped, each figure over the runs with its levels, and which runs these are.
+// The page of a trend: which build stepped, what drifted, each figure over the runs, and which runs these are.
 
 import { RUNS_MIN } from '../trend/steps.ts';
-import { regressionsOf } from '../trend/trend.ts';
-import type { Trend, TrendFigure, TrendStep } from '../trend/types.ts';
-import { finding, intervalWords, levelWords, scope, sizeWords, stateWords } from '../trend/words.ts';
+import { hasGotWorse } from '../trend/trend.ts';
+import type { Trend, TrendDrift, TrendFigure, TrendStep } from '../trend/types.ts';
+import { finding, intervalWords, levelWords, scope, sizeWords, stateWords, stretchWords } from '../trend/words.ts';
 import { unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
 import { page } from './frame.ts';
@@ -13,7 +13,7 @@ import { badge, banner, grid, leftOut, longTable, note } from './parts.ts';
 /** Of a section. */
 const CHARTS_MAX = 24;
 
-function figureChart({ runs, steps: all }: Trend, { what, unit, values }: TrendFigure): Content {
+function figureChart({ runs, steps: all, drifts }: Trend, { what, unit, values }: TrendFigure): Content {
   const steps = all.filter((step) => step.what === what).reverse();
   const numbers = runs.map((_, index) => index + 1);
   const level = {
@@ -21,38 +21,41 @@ function figureChart({ runs, steps: all }: Trend, { what, unit, values }: TrendF
     x: [1, ...steps.flatMap(({ run }) => [run + 0.5, run + 0.5]), runs.length],
     y: [steps[0]?.before ?? null, ...steps.flatMap(({ before, after }) => [before, after]), steps.at(-1)?.after ?? null],
   };
+  const slopes = drifts
+    .filter((drift) => drift.what === what)
+    .map(({ fromRun, toRun, before, after }) => ({ name: 'drift', x: [fromRun + 1, toRun + 1], y: [before, after] }));
   const ticks = numbers.filter((number) => number % Math.ceil(runs.length / 6) === 0);
   return chart({
     title: what,
     x: { format: String, label: 'run', min: 0.5, max: runs.length + 0.5, ticks },
     y: unitAxis(unit),
-    lines: [{ name: 'run', x: numbers, y: values, style: 'points' }, ...(steps.length === 0 ? [] : [level])],
+    lines: [{ name: 'run', x: numbers, y: values, style: 'points' }, ...(steps.length === 0 || slopes.length > 0 ? slopes : [level])],
     marks: steps.map((step) => ({ at: step.run + 0.5, text: `${runs[step.run]!.label}: ${sizeWords(step)}` })),
   });
 }
 
-const stepRow = ({ runs }: Trend, step: TrendStep): Content[] => [
-  runs[step.run]!.label,
-  step.what,
-  sizeWords(step),
-  badge(step.state === 'undone' ? 'calm' : step.isWorse ? 'bad' : 'good', stateWords(step)),
-  levelWords(step),
-  intervalWords(step),
-  step.p < 0.001 ? '< 0.001' : step.p.toFixed(3),
-  runs[step.runBefore]!.label,
+const changeCells = (change: TrendStep | TrendDrift): Content[] => [
+  change.what,
+  sizeWords(change),
+  badge(change.state === 'undone' ? 'calm' : change.isWorse ? 'bad' : 'good', stateWords(change)),
+  levelWords(change),
+  intervalWords(change),
+  change.p < 0.001 ? '< 0.001' : change.p.toFixed(3),
 ];
 
+const changeHeads = (kind: string): string[] => ['Figure', `>${kind}`, 'Verdict', '>Level', '>95 % interval', '>p'];
+
 export function trendPage(trend: Trend): string {
-  const { runs, steps, figures } = trend;
+  const { runs, steps, drifts, figures } = trend;
   const charts = (shown: readonly TrendFigure[]): Content => [
     grid(shown.slice(0, CHARTS_MAX).map((figure) => figureChart(trend, figure))),
     leftOut(shown.length - CHARTS_MAX, 'Figures'),
   ];
-  const stepped = new Set(steps.flatMap((step) => figures.filter(({ what }) => what === step.what)));
-  const others = figures.filter((figure) => !stepped.has(figure) && figure.values.some(Boolean));
-  const tone = regressionsOf(trend).length > 0 ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
-  const stepRows = steps.map((step) => stepRow(trend, step));
-  const stepHeads = ['Build', 'Figure', '>Step', 'Verdict', '>Level', '>95 % interval', '>p', 'Build before'];
+  const changed = new Set([...steps, ...drifts].flatMap((change) => figures.filter(({ what }) => what === change.what)));
+  const others = figures.filter((figure) => !changed.has(figure) && figure.values.some(Boolean));
+  const tone = hasGotWorse(trend) ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
+  const stepRows = steps.map((step) => [runs[step.run]!.label, ...changeCells(step), runs[step.runBefore]!.label]);
+  const driftRows = drifts.map((drift) => [stretchWords(trend, drift), ...changeCells(drift)]);
   const timeOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ');
   const runRows = runs.map(({ label, startedWallMs, where }, index) => [index + 1, label, timeOf(startedWallMs), where]).reverse();
   const leftRows = trend.leftOut.map(({ where, why }) => [where, why]).reverse();
@@ -60,11 +63,17 @@ export function trendPage(trend: Trend): string {
     title: `Trend of ${trend.scenario}`,
     sections: [
       {
-        title: 'Steps',
-        body: [banner(tone, finding(trend), scope(trend)), longTable(stepHeads, stepRows), note(trend.method), charts([...stepped])],
+        title: 'Steps and drifts',
+        body: [
+          banner(tone, finding(trend), scope(trend)),
+          longTable(['Build', ...changeHeads('Step'), 'Build before'], stepRows),
+          longTable(['Builds', ...changeHeads('Drift')], driftRows),
+          note(trend.method),
+          charts([...changed]),
+        ],
       },
       { title: 'Left out', body: longTable(['Run', 'Why'], leftRows) },
-      { title: 'Without a step', body: charts(others) },
+      { title: 'Without a change', body: charts(others) },
       { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Where'], runRows) },
     ],
   });

@@ -3,7 +3,8 @@
 // Beyond that, a p-value is multiplied by the number of places and figures that were looked at, and a lone run unlike both
 // its neighbours is an outlier, not two steps. Runs are taken as independent.
 
-import { mean, roughness } from '../analysis/changes-steps.ts';
+import { roughness } from '../analysis/changes-steps.ts';
+import { mean } from '../numbers.ts';
 import { studentT, studentTails } from '../student.ts';
 
 export interface RunStep {
@@ -22,12 +23,12 @@ export interface StepTest {
   readonly matters: (before: number, after: number) => boolean;
 }
 
-const P_MAX = 0.05;
+export const P_MAX = 0.05;
 /** Fewer say nothing of their own noise. */
 export const RUNS_MIN = 5;
 const CUTS_MAX = 12;
 /** Values are logarithms: runs that agree more closely than this do so by rounding. */
-const NOISE_MIN = 0.002;
+export const NOISE_MIN = 0.002;
 
 /** The cut of [from, to) with the greatest energy distance between its sides; a side may be one run. */
 function bestCut(values: readonly number[], from: number, to: number): { at: number; energy: number } {

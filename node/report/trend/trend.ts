@@ -1,23 +1,32 @@
 // From the summaries of a scenario's runs to its trend: which runs can stand in one row, which figures they have, and where
-// those stepped (steps.ts). The newest sound run says what the plan is. A run that missed its thresholds stays in: it is the
-// one that is looked for.
+// those stepped or drifted (steps.ts, drift.ts). The newest sound run says what the plan is. A run that missed its thresholds
+// stays in: it is the one that is looked for.
 
 import type { ExitName } from '../../base/errors.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/changes-figures.ts';
+import { sum } from '../numbers.ts';
 import type { Summary } from '../summary-types.ts';
 import { formatDuration } from '../units.ts';
-import { stepsOverRuns } from './steps.ts';
-import type { LeftOut, Trend, TrendFigure, TrendRun, TrendStep } from './types.ts';
+import { courseOverRuns } from './drift.ts';
+import type { LeftOut, Trend, TrendChange, TrendDrift, TrendFigure, TrendRun, TrendStep } from './types.ts';
 
 export interface FoundRun {
   readonly where: string;
   readonly summary: Summary;
+  /** Its place in the row if it never started. */
+  readonly orderedWallMs?: number;
+}
+
+/** A run without a readable summary, and what else tells of it. */
+export interface UnreadRun extends LeftOut {
+  readonly orderedWallMs?: number;
+  readonly scenario?: string;
 }
 
 export interface TrendInit {
   /** Of one scenario, in any order. */
   readonly found: readonly FoundRun[];
-  readonly unreadable: readonly LeftOut[];
+  readonly unreadable: readonly UnreadRun[];
   readonly isSamePlan: (one: Summary, other: Summary) => boolean;
   /** As a share. */
   readonly stepMin: number;
@@ -27,7 +36,8 @@ export interface TrendInit {
 
 const METHOD =
   "E-divisive means proposes steps and Student's t-test keeps them, as in Apache Otava, here on logarithms. A p-value is " +
-  'multiplied by the number of places and figures looked at, and has to stay below 0.05. A lone outlier is no step.';
+  'multiplied by the number of places and figures looked at, and has to stay below 0.05. A lone outlier is no step. A drift is told ' +
+  'where the Mann-Kendall test finds one, and its Theil-Sen line fits the runs better than steps do.';
 /** Of a percentile: fewer, and it is one slow answer. */
 const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
 
@@ -81,7 +91,14 @@ function figuresOf(runs: readonly FoundRun[]): TrendFigure[] {
   }));
 }
 
-function stepsIn({ what, unit, better, values }: TrendFigure, figures: number, stepMin: number): (TrendStep & { size: number })[] {
+type Sized<Change> = Change & { readonly size: number };
+
+interface Changes {
+  readonly steps: readonly Sized<TrendStep>[];
+  readonly drifts: readonly Sized<TrendDrift>[];
+}
+
+function changesIn({ what, unit, better, values }: TrendFigure, figures: number, stepMin: number): Changes {
   const least = DIFFERENCE_MIN[unit];
   // A share counts by its bad part: checks that go from 100 % to 97 % have not changed by a mere 3 %.
   const flip = (value: number): number =>
@@ -91,26 +108,30 @@ function stepsIn({ what, unit, better, values }: TrendFigure, figures: number, s
     Math.abs(plain(after) - plain(before)) >= Math.max(least, stepMin * plain(before));
   const runs = [...values.keys()].filter((run) => values[run] !== null);
   const logarithms = runs.map((run) => Math.log(flip(values[run]!) + least));
-  return stepsOverRuns(logarithms, { figures, matters }).map((step, index, all) => {
-    const before = flip(plain(step.before));
-    const after = flip(plain(step.after));
-    const ends = [-step.margin, step.margin].map((margin) => flip(plain(step.after + margin)) - before);
-    const isBack = (level: number): boolean => (level - step.before) * (step.after - step.before) < 0 || !matters(step.before, level);
-    const isUndone = all.slice(index + 1).some((later) => isBack(later.after));
+  const told = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[]): Sized<TrendChange> => {
+    const before = flip(plain(change.before));
+    const after = flip(plain(change.after));
+    const differences = ends.map((end) => flip(plain(end)) - before);
+    const interval = [Math.min(...differences), Math.max(...differences)] as const;
+    const isWorse = after > before === (better === 'less');
+    return { what, unit, before, after, interval, p: change.p, isWorse, size: Math.abs(change.after - change.before) };
+  };
+  const { steps: found, drift } = courseOverRuns(logarithms, { figures, matters });
+  const isBack = ({ before, after }: Pick<TrendChange, 'before' | 'after'>, level: number): boolean =>
+    (level - before) * (after - before) < 0 || !matters(before, level);
+  const steps = found.map((step, index): Sized<TrendStep> => {
+    const later = [...found.slice(index + 1), ...(drift !== null && drift.from >= step.at ? [drift] : [])];
     return {
-      what,
-      unit,
+      ...told(step, [step.after - step.margin, step.after + step.margin]),
       run: runs[step.at]!,
       runBefore: runs[step.at - 1]!,
-      before,
-      after,
-      interval: [Math.min(...ends), Math.max(...ends)],
-      p: step.p,
-      isWorse: after > before === (better === 'less'),
-      state: isUndone ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
-      size: Math.abs(step.after - step.before),
+      state: later.some(({ after }) => isBack(step, after)) ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
     };
   });
+  if (drift === null) return { steps, drifts: [] };
+  const stepped = sum(found.filter(({ at }) => at > drift.from).map(({ before, after }) => after - before));
+  const state = isBack(drift, drift.after + stepped) ? 'undone' : 'stands';
+  return { steps, drifts: [{ ...told(drift, drift.interval), fromRun: runs[drift.from]!, toRun: runs[drift.to]!, state }] };
 }
 
 const labelled = (runs: readonly FoundRun[]): TrendRun[] =>
@@ -120,13 +141,21 @@ const labelled = (runs: readonly FoundRun[]): TrendRun[] =>
     return { where, runId, startedWallMs: startedWallMs ?? 0, tags, label: own.map((tag) => tag.join('=')).join(' ') || `run ${runId}` };
   });
 
-const startOf = ({ summary }: FoundRun): number => summary.run.startedWallMs ?? 0;
+const startOf = ({ summary, orderedWallMs }: FoundRun): number => summary.run.startedWallMs ?? orderedWallMs ?? 0;
+
+/** Undefined where that left no summary. One of which not even the scenario is known may be of this one. */
+function lastOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadable'>): FoundRun | undefined {
+  const last = found.toSorted((left, right) => startOf(left) - startOf(right)).at(-1);
+  if (last === undefined) return undefined;
+  const own = last.summary.run.scenario;
+  return unreadable.some(({ scenario = own, orderedWallMs = 0 }) => scenario === own && orderedWallMs > startOf(last)) ? undefined : last;
+}
 
 export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keepsTainted }: TrendInit): Trend {
   const once = new Map(found.map((run) => [run.summary.run.runId, run]));
   const ordered = [...once.values()].sort((left, right) => startOf(left) - startOf(right)).slice(-runsMax);
   const newest = ordered.findLast(({ summary }) => flawOf(summary, keepsTainted) === null);
-  const leftOut = [...unreadable];
+  const leftOut = unreadable.map(({ where, why }) => ({ where, why }));
   const runs: FoundRun[] = [];
   for (const run of ordered) {
     const flaw = flawOf(run.summary, keepsTainted);
@@ -135,16 +164,19 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
   }
   const figures = figuresOf(runs);
   const moving = figures.filter(({ values }) => new Set(values).size > 1);
-  const steps = moving.flatMap((figure) => stepsIn(figure, moving.length, stepMin));
+  const changes = moving.map((figure) => changesIn(figure, moving.length, stepMin));
+  const steps = changes.flatMap((each) => each.steps);
+  const drifts = changes.flatMap((each) => each.drifts);
   return {
     trendVersion: 1,
     scenario: found[0]?.summary.run.scenario ?? '',
     method: METHOD,
     runs: labelled(runs),
     leftOut,
-    isNewestLeftOut: newest !== ordered.at(-1),
+    isNewestLeftOut: newest === undefined || newest !== lastOf({ found: ordered, unreadable }),
     figures,
     steps: steps.sort((left, right) => right.run - left.run || right.size - left.size).map(({ size: _, ...step }) => step),
+    drifts: drifts.sort((left, right) => right.size - left.size).map(({ size: _, ...drift }) => drift),
   };
 }
 
@@ -152,10 +184,16 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
 export const regressionsOf = ({ steps, runs }: Trend, withinRuns = runs.length): TrendStep[] =>
   steps.filter(({ isWorse, state, run }) => isWorse && state !== 'undone' && run >= runs.length - withinRuns);
 
+/** The same of drifts that went on into one of them. */
+export const worseningsOf = ({ drifts, runs }: Trend, withinRuns = runs.length): TrendDrift[] =>
+  drifts.filter(({ isWorse, state, toRun }) => isWorse && state !== 'undone' && toRun >= runs.length - withinRuns);
+
+export const hasGotWorse = (trend: Trend, withinRuns?: number): boolean =>
+  regressionsOf(trend, withinRuns).length + worseningsOf(trend, withinRuns).length > 0;
+
 /** As with the budgets of compare, a newest run that could not be judged does not pass: it may be the worst of all. */
-export function gateExit(trend: Trend, found: readonly FoundRun[], withinRuns: number): ExitName {
-  if (regressionsOf(trend, withinRuns).length > 0) return 'thresholdFailed';
+export function gateExit(trend: Trend, history: Pick<TrendInit, 'found' | 'unreadable'>, withinRuns: number): ExitName {
+  if (hasGotWorse(trend, withinRuns)) return 'thresholdFailed';
   if (!trend.isNewestLeftOut) return 'pass';
-  const newest = found.toSorted((left, right) => startOf(left) - startOf(right)).at(-1);
-  return newest?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
+  return lastOf(history)?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
 }

@@ -28,12 +28,9 @@ export interface TrendFigure {
   readonly values: readonly (number | null)[];
 }
 
-export interface TrendStep {
+export interface TrendChange {
   readonly what: string;
   readonly unit: MetricUnit;
-  /** Indices into `runs`: the first on the new level, and the last before it that has the figure. */
-  readonly run: number;
-  readonly runBefore: number;
   readonly before: number;
   readonly after: number;
   /** 95 %, of `after - before`. */
@@ -41,8 +38,22 @@ export interface TrendStep {
   /** Corrected for all places and figures. */
   readonly p: number;
   readonly isWorse: boolean;
+}
+
+export interface TrendStep extends TrendChange {
+  /** Indices into `runs`: the first on the new level, and the last before it that has the figure. */
+  readonly run: number;
+  readonly runBefore: number;
   /** unconfirmed: one run shows it so far. undone: the figure has gone back since. */
   readonly state: 'stands' | 'unconfirmed' | 'undone';
+}
+
+/** A change that came little by little. Steps on the way are not part of `after`. */
+export interface TrendDrift extends TrendChange {
+  /** Indices into `runs`, to about a sixth of the row. */
+  readonly fromRun: number;
+  readonly toRun: number;
+  readonly state: 'stands' | 'undone';
 }
 
 export interface Trend {
@@ -56,4 +67,6 @@ export interface Trend {
   readonly figures: readonly TrendFigure[];
   /** The newest first, and of one run the biggest. */
   readonly steps: readonly TrendStep[];
+  /** The biggest first; at most one a figure. */
+  readonly drifts: readonly TrendDrift[];
 }

@@ -2,30 +2,47 @@
 
 import { formatNumber, formatValue, plural } from '../units.ts';
 import { RUNS_MIN } from './steps.ts';
-import { regressionsOf } from './trend.ts';
-import type { Trend, TrendStep } from './types.ts';
+import { regressionsOf, worseningsOf } from './trend.ts';
+import type { Trend, TrendChange, TrendDrift, TrendStep } from './types.ts';
 
 const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since undone' } as const;
 const LINES_MAX = 10;
 
 /** Shares differ in points, and what was nothing in its unit. */
-function difference({ unit, before }: TrendStep, amount: number): string {
+function difference({ unit, before }: TrendChange, amount: number): string {
   const sign = amount < 0 ? '-' : '+';
   if (unit === 'percent') return `${sign}${formatNumber(Math.abs(100 * amount))} points`;
   return sign + (before === 0 ? formatValue(Math.abs(amount), unit) : `${formatNumber(Math.abs((100 * amount) / before))} %`);
 }
 
-export const sizeWords = (step: TrendStep): string => difference(step, step.after - step.before);
-export const intervalWords = (step: TrendStep): string => step.interval.map((end) => difference(step, end)).join(' to ');
-export const stateWords = ({ isWorse, state }: TrendStep): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
-export const levelWords = ({ before, after, unit }: TrendStep): string => `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
+export const sizeWords = (step: TrendChange): string => difference(step, step.after - step.before);
+export const intervalWords = (step: TrendChange): string => step.interval.map((end) => difference(step, end)).join(' to ');
+export const stateWords = ({ isWorse, state }: TrendStep | TrendDrift): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
+export const levelWords = ({ before, after, unit }: TrendChange): string => `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
+export const stretchWords = ({ runs }: Trend, { fromRun, toRun }: TrendDrift): string =>
+  `from about ${runs[fromRun]!.label} to ${runs[toRun]!.label}`;
+
+const moreWords = ({ length }: readonly TrendChange[], noun: string): string =>
+  length === 0 ? '' : `, and ${plural(length, `more ${noun}`)} for the worse`;
+
+function stepFinding(trend: Trend): string[] {
+  const [step, ...others] = regressionsOf(trend);
+  if (step === undefined) return [];
+  const size = `${sizeWords(step)} (${levelWords(step)}${STATES[step.state]})`;
+  return [`worse since ${trend.runs[step.run]!.label}: ${step.what} ${size}${moreWords(others, 'step')}`];
+}
+
+function driftFinding(trend: Trend): string[] {
+  const [drift, ...others] = worseningsOf(trend);
+  if (drift === undefined) return [];
+  const size = `${sizeWords(drift)} (${levelWords(drift)})`;
+  return [`gradually worse ${stretchWords(trend, drift)}: ${drift.what} ${size}${moreWords(others, 'drift')}`];
+}
 
 export function finding(trend: Trend): string {
   if (trend.runs.length < RUNS_MIN) return `cannot tell before there are ${RUNS_MIN} comparable runs`;
-  const [step, ...others] = regressionsOf(trend);
-  if (step === undefined) return trend.steps.length === 0 ? 'no step found' : 'no step for the worse stands';
-  const more = others.length === 0 ? '' : `, and ${plural(others.length, 'more step')} for the worse`;
-  return `worse since ${trend.runs[step.run]!.label}: ${step.what} ${sizeWords(step)} (${levelWords(step)}${STATES[step.state]})${more}`;
+  const calm = trend.steps.length === 0 ? 'no step found' : 'no step for the worse stands';
+  return [...stepFinding(trend), ...driftFinding(trend)].join('; ') || calm;
 }
 
 export function scope({ runs, leftOut, isNewestLeftOut }: Trend): string {
@@ -40,14 +57,15 @@ function block(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ['', title, ...[...lines.slice(0, LINES_MAX), ...rest].map((line) => `  ${line}`)];
 }
 
+const changeLine = (change: TrendStep | TrendDrift): string =>
+  `${stateWords(change)}: ${change.what} ${levelWords(change)}, ${sizeWords(change)} (${intervalWords(change)})`;
+
 export function trendLines(trend: Trend): string[] {
   const { runs } = trend;
   const builds = [...Map.groupBy(trend.steps, ({ run }) => run)].flatMap(([run, steps]) =>
-    block(
-      `${runs[run]!.label}, after ${runs[steps[0]!.runBefore]!.label} (${runs[run]!.where})`,
-      steps.map((step) => `${stateWords(step)}: ${step.what} ${levelWords(step)}, ${sizeWords(step)} (${intervalWords(step)})`),
-    ),
+    block(`${runs[run]!.label}, after ${runs[steps[0]!.runBefore]!.label} (${runs[run]!.where})`, steps.map(changeLine)),
   );
   const leftOut = trend.leftOut.map(({ where, why }) => `${where}: ${why}`).reverse();
-  return [headline(trend), ...builds, ...block('left out', leftOut)];
+  const drifts = trend.drifts.map((drift) => `${changeLine(drift)}, ${stretchWords(trend, drift)}`);
+  return [headline(trend), ...builds, ...block('gradually', drifts), ...block('left out', leftOut)];
 }
