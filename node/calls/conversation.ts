@@ -197,6 +197,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#watch = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (media.expectsPackets() && received === this.#received) {
+        media.markLost();
         this.#fail(cause, silenceOf(withinMs, media.stranger()));
         return this.#hangUp();
       }

@@ -2,9 +2,8 @@
 // opens, moved and closed as agreements change, directed by hold and mute. How an agreement comes about is the type's
 // signalling. RTP goes only where the run's targets allow, whatever a peer says.
 
-import type { Rng } from '../base/rng.ts';
+import type { EndpointContext } from '../endpoints/endpoint.ts';
 import type { MediaPort, MediaStream, RemoteMedia, SrtpKey } from '../media/engine-types.ts';
-import type { Mile } from '../media/mile.ts';
 import { scriptBitsPerSecond } from '../media/packet-script.ts';
 import type { KindMedia, MediaGroup, MediaKind, MediaPorts } from './media-group.ts';
 import type { CallMedia } from './types.ts';
@@ -26,6 +25,9 @@ export interface AgreedStream {
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
 }
 
+/** The endpoint whose call it is. */
+export type Caller = Pick<EndpointContext, 'rng' | 'mile' | 'scored'>;
+
 interface OpenStream {
   readonly stream: MediaStream;
   agreed: AgreedStream;
@@ -37,8 +39,7 @@ export class CallStreams implements CallMedia {
   readonly ssrcs: Readonly<Record<MediaKind, number>>;
   readonly #group: MediaGroup;
   readonly #ports: MediaPorts;
-  readonly #rng: Rng;
-  readonly #mile: Mile | undefined;
+  readonly #caller: Caller;
   readonly #streams = new Map<MediaKind, OpenStream>();
   /** Null before anything was agreed on. */
   #agreed: readonly AgreedStream[] | null = null;
@@ -50,11 +51,11 @@ export class CallStreams implements CallMedia {
   #startMs = 0;
   #onFirstPacket: (atMs: number) => void = () => {};
 
-  constructor(group: MediaGroup, ports: MediaPorts, rng: Rng, mile?: Mile) {
+  constructor(group: MediaGroup, ports: MediaPorts, caller: Caller) {
+    const { rng } = caller;
     this.#group = group;
     this.#ports = ports;
-    this.#rng = rng;
-    this.#mile = mile;
+    this.#caller = caller;
     this.cname = rng.uint32().toString(36);
     this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
   }
@@ -127,6 +128,10 @@ export class CallStreams implements CallMedia {
     return sum;
   }
 
+  markLost(): void {
+    for (const { stream } of this.#streams.values()) stream.markLost();
+  }
+
   stranger(): string | null {
     return this.#ports.audio?.stranger() ?? this.#ports.video?.stranger() ?? null;
   }
@@ -171,19 +176,20 @@ export class CallStreams implements CallMedia {
 
   #openStream({ kind, codec, ptimeMs, remote, sendPayloadType, receivePayloadTypes, dtmfPayloadType, srtp }: AgreedStream): MediaStream {
     const { scriptFor, series } = this.#group[kind] as KindMedia;
+    const { rng, mile } = this.#caller;
     const script = scriptFor(codec.name, ptimeMs);
     const spacingMs = script === null ? 0 : script.cycleMs / script.packets.length;
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,
       ssrc: this.ssrcs[kind],
-      firstSequence: this.#rng.below(0x10000),
-      firstTimestamp: this.#rng.uint32(),
+      firstSequence: rng.below(0x10000),
+      firstTimestamp: rng.uint32(),
       cname: this.cname,
       script,
       sendPayloadType,
       // Calls that were answered in the same millisecond must not send in the same millisecond for ever.
-      startAtMs: this.#startMs + this.#rng.float() * spacingMs,
+      startAtMs: this.#startMs + rng.float() * spacingMs,
       receive: {
         payloadTypes: receivePayloadTypes,
         clockRateHz: codec.clockRateHz,
@@ -194,7 +200,8 @@ export class CallStreams implements CallMedia {
       dtmfPayloadType,
       srtp,
       series,
-      mile: this.#mile,
+      mile,
+      onMos: (mos) => this.#caller.scored?.(kind, mos),
       onFirstPacket: (atMs) => this.#heard(atMs),
     });
   }

@@ -67,6 +67,8 @@ export interface CallMedia {
   /** Whether something should be coming in now; true as well while that is still being agreed on. */
   expectsPackets(): boolean;
   packetsReceived(): number;
+  /** Nothing has come for too long: that silence is an outage, and is scored as one. */
+  markLost(): void;
   /** Who sent us media that was not agreed on, in words; null: nobody did. */
   stranger(): string | null;
   /** Nothing more is sent; what the peer sends until it knows is still measured. */

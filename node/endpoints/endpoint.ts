@@ -9,6 +9,7 @@ import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Mile } from '../media/mile.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
+import type { ScoredMedia } from '../report/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../report/stats-types.ts';
 
 /** What a check may ask of the machine; paths are relative to the scenario. */
@@ -174,6 +175,8 @@ export interface EndpointContext {
   readonly thrownOut: () => void;
   /** For types that hold a call or session: what a fault dropped, kept out and let back in is counted from this. */
   session?(event: SessionEvent): void;
+  /** For types with media: the MOS or video score of a stream's interval that ends now. Meetings are ranked by it. */
+  scored?(media: ScoredMedia, score: number): void;
 }
 
 export interface GeneratorNotes {

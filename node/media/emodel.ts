@@ -115,3 +115,6 @@ export function mosOf(input: QualityInput): number | null {
   const r = rFactorOf(input);
   return r === null ? null : mosOfRFactor(r);
 }
+
+/** Of an interval in which all was lost: the end of the scale. Null as for `mosOf`, or outages would be all its scores. */
+export const outageMos = (codec: string): number | null => (IMPAIRMENTS.has(codec.toUpperCase()) ? 1 : null);

@@ -30,6 +30,9 @@ import type { Wheel } from './wheel.ts';
 const PACKET_BYTES_MAX = 2_048;
 /** Of a stream that is closed: its peer may have stopped a moment before we heard that the call is over. */
 const LAST_SILENCE_MS = 1000;
+/** Reports come every five seconds, give or take a half (RFC 3550, 6.3.1). */
+const RTCP_OVERDUE_MS = 8000;
+const NEVER = Number.POSITIVE_INFINITY;
 
 /** Outcomes of receiving that are counted as rejections, by kind. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
@@ -83,6 +86,9 @@ export class EngineStream implements MediaStream {
   #isOpen = true;
   #hasSentBye = false;
   #hasFirst = false;
+  #isSending = true;
+  /** When the peer's next RTCP is overdue. None is awaited while we send nothing: a peer that holds may send none. */
+  #rtcpOverdueMs = NEVER;
   #lastTotals: MediaTotals | null = null;
 
   /** `countsIndex`: of `counts` in the engine's list. */
@@ -128,7 +134,14 @@ export class EngineStream implements MediaStream {
     this.#quality =
       receive === null
         ? null
-        : new QualityMeter({ table, row: id, series, codec: receive.codec, expectedBitsPerSecond: receive.expectedBitsPerSecond });
+        : new QualityMeter({
+            table,
+            row: id,
+            series,
+            codec: receive.codec,
+            expectedBitsPerSecond: receive.expectedBitsPerSecond,
+            onMos: init.onMos,
+          });
     this.#start(compiled, countsIndex);
   }
 
@@ -265,6 +278,7 @@ export class EngineStream implements MediaStream {
   /** `isProven`: its sender has the SSRC that this stream's RTP has. */
   receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
     if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
+    this.#rtcpOverdueMs = this.#isSending && packet.type !== 'bye' ? atMs + RTCP_OVERDUE_MS : NEVER;
     let roundTripMs: number | null = null;
     if (packet.type === 'sr' && packet.ssrc === this.demuxStream.ownSsrc) roundTripMs = this.rtcp.takeEcho(packet, atMs);
     else if (packet.type === 'sr') this.rtcp.takeSenderReport(packet, atMs);
@@ -294,7 +308,13 @@ export class EngineStream implements MediaStream {
 
   #facts(atMs: number): IntervalFacts {
     const socketDrops = this.port.rtpSocket.drops();
-    return { atMs, bytes: this.#parts.rows.get(this.id, BYTES_RECEIVED), socketDrops, roundTripMs: this.rtcp.roundTripMs };
+    return {
+      atMs,
+      bytes: this.#parts.rows.get(this.id, BYTES_RECEIVED),
+      socketDrops,
+      roundTripMs: this.rtcp.roundTripMs,
+      isPeerGone: atMs > this.#rtcpOverdueMs,
+    };
   }
 
   sendReport(nowMs: number): void {
@@ -348,6 +368,8 @@ export class EngineStream implements MediaStream {
 
   setSending(isSending: boolean): void {
     if (!this.#isOpen) return;
+    this.#isSending = isSending;
+    if (!isSending) this.#rtcpOverdueMs = NEVER;
     this.#parts.pacer.setSending(this.id, isSending, this.#parts.nowMs());
     this.#parts.network.wake();
   }
@@ -383,6 +405,7 @@ export class EngineStream implements MediaStream {
     this.remote = remote;
     rows.set(this.id, REMOTE, remote.index);
     this.#remoteRtcp = remoteRtcp;
+    this.#rtcpOverdueMs = NEVER;
     demuxStream.address = remote.index;
     demuxStream.rtcpAddress = remoteRtcp.index;
     demuxStream.toldSsrc = ssrc;
@@ -399,6 +422,10 @@ export class EngineStream implements MediaStream {
     this.#hasSentBye = true;
     this.#detour?.endSending();
     if (this.init.mile?.isCut !== true) this.#sendRtcp(this.rtcp.goodbye(this.#reportFacts(nowMs())));
+  }
+
+  markLost(): void {
+    if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost();
   }
 
   totals(): MediaTotals {

@@ -71,6 +71,8 @@ export interface MediaStreamInit {
   readonly mile?: Mile | undefined;
   /** Once: the first valid packet. */
   readonly onFirstPacket?: (atMs: number) => void;
+  /** Each value that goes to `series.mos`. */
+  readonly onMos?: (mos: number) => void;
   readonly onDtmf?: (digit: string, durationMs: number) => void;
 }
 
@@ -91,6 +93,8 @@ export interface MediaStream {
    * about to leave.
    */
   readonly sendBye: () => void;
+  /** The owner takes the present silence for an outage: its intervals get a MOS. */
+  readonly markLost: () => void;
   readonly totals: () => MediaTotals;
   /** Sends RTCP BYE where `sendBye` has not, records the last, unfinished interval, and forgets the stream. */
   readonly close: () => MediaTotals;

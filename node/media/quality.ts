@@ -3,15 +3,18 @@
 //
 // Two things are not blamed on the target. When the kernel dropped packets at our own socket during the interval
 // (SO_RXQ_OVFL), its loss and MOS are not recorded; the generator's health says so instead. And an interval in which
-// nothing came gives bit rate 0, but no loss and no MOS: silence and loss look alike until the next packet, whose
-// number then tells what is missing, and the loss counts in the interval that it arrives in.
+// nothing came gives bit rate 0, but no loss: a pause and an outage look alike until the next packet, whose number then
+// tells what is missing, and the loss counts in the interval that it arrives in. Such intervals get the lowest MOS as
+// soon as they are known to be an outage: by that number, because the peer's RTCP has stopped too, or by the owner's word.
 
-import { mosOf } from './emodel.ts';
+import { mosOf, outageMos } from './emodel.ts';
 import type { MediaSeries } from './engine-types.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 
 /** A shorter rest has too few packets for a share. */
 const REST_MS_MIN = 1_000;
+/** Sound comes at least so often: where fewer packets are missing, the sender had paused. */
+const PACKET_MS_MAX = 60;
 
 export interface QualityInit {
   readonly table: ReceiveTable;
@@ -19,6 +22,7 @@ export interface QualityInit {
   readonly series: MediaSeries;
   readonly codec: string | null;
   readonly expectedBitsPerSecond: number | null;
+  readonly onMos: ((mos: number) => void) | undefined;
 }
 
 export interface IntervalFacts {
@@ -27,6 +31,8 @@ export interface IntervalFacts {
   readonly bytes: number;
   readonly socketDrops: number;
   readonly roundTripMs: number | null;
+  /** It sent RTCP, and that is overdue. */
+  readonly isPeerGone: boolean;
 }
 
 export class QualityMeter {
@@ -37,6 +43,10 @@ export class QualityMeter {
   #bytes = 0;
   #socketDrops = 0;
   #mosMin: number | null = null;
+  /** Intervals in a row in which nothing came, as far as they have no MOS yet. */
+  #silentCount = 0;
+  #silentMs = 0;
+  #isLost = false;
 
   constructor(init: QualityInit) {
     this.#init = init;
@@ -47,7 +57,18 @@ export class QualityMeter {
   }
 
   /** Measuring begins, or begins again after hold. */
-  begin({ atMs, bytes, socketDrops }: IntervalFacts): void {
+  begin(facts: IntervalFacts): void {
+    this.#settleSilence(false);
+    this.#next(facts);
+  }
+
+  /** The present silence is an outage. */
+  markLost(): void {
+    this.#isLost = true;
+    this.#settleSilence(true);
+  }
+
+  #next({ atMs, bytes, socketDrops }: IntervalFacts): void {
     const { table, row } = this.#init;
     this.#startMs = atMs;
     this.#expected = table.expected(row);
@@ -59,7 +80,7 @@ export class QualityMeter {
   /** Records the interval that ends now, and begins the next. */
   end(facts: IntervalFacts): void {
     this.#record(facts);
-    this.begin(facts);
+    this.#next(facts);
   }
 
   /** Records what there is of an interval that ends before its time. */
@@ -67,7 +88,7 @@ export class QualityMeter {
     if (facts.atMs - this.#startMs >= REST_MS_MIN) this.end(facts);
   }
 
-  #record({ atMs, bytes, socketDrops, roundTripMs }: IntervalFacts): void {
+  #record({ atMs, bytes, socketDrops, roundTripMs, isPeerGone }: IntervalFacts): void {
     const { table, row, series, codec, expectedBitsPerSecond } = this.#init;
     const elapsedMs = atMs - this.#startMs;
     if (elapsedMs <= 0) return;
@@ -75,19 +96,39 @@ export class QualityMeter {
       series.bitrateShare.record((((bytes - this.#bytes) >>> 0) * 8000) / elapsedMs / expectedBitsPerSecond);
     const expected = table.expected(row) - this.#expected;
     const received = table.received(row) - this.#received;
-    if (received === 0) return;
+    const hasDropped = socketDrops !== this.#socketDrops;
+    if (received === 0) {
+      if (hasDropped) return;
+      this.#silentCount += 1;
+      this.#silentMs += elapsedMs;
+      if (isPeerGone || this.#isLost) this.#settleSilence(true);
+      return;
+    }
+    this.#settleSilence(!hasDropped && (expected - received) * PACKET_MS_MAX >= this.#silentMs);
+    this.#isLost = false;
     const jitterMs = table.jitterMs(row);
     series.jitterMs.record(jitterMs);
-    if (socketDrops !== this.#socketDrops || expected <= 0) return;
+    if (hasDropped || expected <= 0) return;
     // What came late out of an earlier interval makes up for what is missing of this one.
     const lost = Math.max(0, expected - received);
     if (lost > 0) series.lost.add(true, lost);
     series.lost.add(false, expected - lost);
     series.lossShare.record(lost / expected);
     if (codec === null) return;
-    const mos = mosOf({ codec, lossShare: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs });
+    this.#score(mosOf({ codec, lossShare: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
+  }
+
+  #settleSilence(isOutage: boolean): void {
+    const { codec } = this.#init;
+    if (isOutage && codec !== null) for (let left = this.#silentCount; left > 0; left--) this.#score(outageMos(codec));
+    this.#silentCount = 0;
+    this.#silentMs = 0;
+  }
+
+  #score(mos: number | null): void {
     if (mos === null) return;
-    series.mos.record(mos);
+    this.#init.series.mos.record(mos);
+    this.#init.onMos?.(mos);
     if (this.#mosMin === null || mos < this.#mosMin) this.#mosMin = mos;
   }
 }

@@ -2,7 +2,7 @@
 // counted. Any run may get a fault by hand, so they always do. These rows travel among a window's series and are no
 // metrics: the aggregate keeps them by the second only, and outputs pass them over.
 
-import type { Series } from './stats-types.ts';
+import type { Series, Tags } from './stats-types.ts';
 
 const PREFIX = 'session:';
 
@@ -21,19 +21,36 @@ export const SESSION_ROW = {
 
 export const isSessionRow = ({ metric }: Series): boolean => metric.startsWith(PREFIX);
 
-/** A bit for each meeting: somebody was in it, and somebody in it had an error. */
+/** A bit for each meeting: somebody was in it, somebody in it had an error, and an interval of poor media ended. */
 export interface MeetingBits {
   readonly held: bigint;
   readonly hit: bigint;
+  readonly poor: bigint;
+}
+
+/**
+ * Sound: the MOS at which "many users are dissatisfied" (ITU-T G.107, Annex B). Video: a score that small or slow
+ * pictures stay above as long as they flow.
+ */
+export const POOR_BELOW = { audio: 3.6, video: 2.5 } as const;
+export type ScoredMedia = keyof typeof POOR_BELOW;
+
+/** Of one stream and interval. */
+export interface MeetingScore {
+  readonly meeting: number;
+  readonly media: ScoredMedia;
+  readonly score: number;
 }
 
 export const joinMeetings = (left: MeetingBits | undefined, right: MeetingBits): MeetingBits =>
-  left === undefined ? right : { held: left.held | right.held, hit: left.hit | right.hit };
+  left === undefined ? right : { held: left.held | right.held, hit: left.hit | right.hit, poor: left.poor | right.poor };
 
 /** Meetings of a row: as hexadecimal digits they must fit a tag. */
 const BLOCK = 1024;
-/** Later meetings are not followed: a point of the timeline takes 8 kB with so many. */
+/** Later meetings are not followed: a point of the timeline takes 12 kB with so many. */
 const BLOCKS_MAX = 32;
+/** Of a row. They must fit a tag; further poor meetings have their bit alone. */
+const SCORES_MAX = 16;
 
 function blocksOf(meetings: Iterable<number>): Map<number, bigint> {
   const blocks = new Map<number, bigint>();
@@ -44,12 +61,24 @@ function blocksOf(meetings: Iterable<number>): Map<number, bigint> {
   return blocks;
 }
 
-/** `hit` are among `held`. */
-export function meetingRows(group: string, held: Iterable<number>, hit: Iterable<number>): Series[] {
+/** Nothing where all is well. */
+function poorTags(block: number, all: readonly MeetingScore[]): Tags {
+  const scores = all.filter(({ meeting }) => Math.floor(meeting / BLOCK) === block);
+  const bits = blocksOf(scores.map(({ meeting }) => meeting)).get(block);
+  if (bits === undefined) return {};
+  const lowest = scores.sort((left, right) => left.score - right.score).slice(0, SCORES_MAX);
+  return {
+    poor: bits.toString(16),
+    scores: lowest.map(({ meeting, media, score }) => `${meeting}:${media}:${score.toFixed(2)}`).join(' '),
+  };
+}
+
+/** `hit` and `poor` are among `held`. */
+export function meetingRows(group: string, held: Iterable<number>, hit: Iterable<number>, poor: readonly MeetingScore[] = []): Series[] {
   const hits = blocksOf(hit);
   return [...blocksOf(held)].map(([block, bits]) => ({
     metric: SESSION_ROW.meetings,
-    tags: { group, block: String(block), held: bits.toString(16), hit: (hits.get(block) ?? 0n).toString(16) },
+    tags: { group, block: String(block), held: bits.toString(16), hit: (hits.get(block) ?? 0n).toString(16), ...poorTags(block, poor) },
     data: { kind: 'counter', sum: 1 },
   }));
 }
@@ -59,5 +88,11 @@ export function meetingsOfRow({ tags }: Series): MeetingBits {
   const block = Number(tags.block);
   const isBlock = Number.isInteger(block) && block >= 0 && block < BLOCKS_MAX;
   const bitsOf = (digits = ''): bigint => (isBlock && /^[0-9a-f]+$/.test(digits) ? BigInt(`0x${digits}`) << BigInt(block * BLOCK) : 0n);
-  return { held: bitsOf(tags.held), hit: bitsOf(tags.hit) };
+  return { held: bitsOf(tags.held), hit: bitsOf(tags.hit), poor: bitsOf(tags.poor) };
+}
+
+export function scoresOfRow({ tags: { scores = '' } }: Series): MeetingScore[] {
+  return [...scores.matchAll(/(\d+):(audio|video):(\d\.\d+)/g)]
+    .map(([, meeting, media, score]) => ({ meeting: Number(meeting), media: media as ScoredMedia, score: Number(score) }))
+    .filter(({ meeting }) => meeting < BLOCK * BLOCKS_MAX);
 }

@@ -25,7 +25,7 @@ const STRAGGLE_MS = 1_000;
 const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface SubscriberInit {
-  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onTrouble'>;
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onTrouble'>;
   /** By mid, as `Peer.namePublisher` was told. */
   readonly publishers: ReadonlyMap<string, string | null>;
   readonly rtcp: RtcpOut;
@@ -174,9 +174,7 @@ export class Subscriber {
   /** Tells, once each, what has not begun in time and that everything has stopped. */
   watch(nowMs: number, isEnd: boolean): void {
     const { peer, publishers } = this.#init;
-    let lastMs = Number.NEGATIVE_INFINITY;
     for (const track of this.#tracks) {
-      lastMs = Math.max(lastMs, track.lastMs);
       const waitedMs = nowMs - track.sinceMs;
       if (!track.isUnjudged || waitedMs < (isEnd ? Math.min(IN_VAIN_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
       track.isUnjudged = false;
@@ -189,21 +187,28 @@ export class Subscriber {
         peer.onTrouble('no-key-frame', `packets, but no whole key frame in the ${what}`);
     }
     const hadStopped = this.#hasStopped;
-    this.#hasStopped = Number.isFinite(lastMs) && nowMs - lastMs > STOPPED_MS;
+    this.#hasStopped = this.#isStopped(nowMs);
     if (this.#hasStopped && !hadStopped)
       peer.onTrouble('media-stopped', `nothing has come for ${STOPPED_MS / 1000} s, and nobody said that it would end`);
   }
 
-  endInterval(nowMs: number, isEnd: boolean): void {
-    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd);
+  #isStopped(nowMs: number): boolean {
+    const lastMs = this.#tracks.reduce((latest, track) => Math.max(latest, track.lastMs), Number.NEGATIVE_INFINITY);
+    return Number.isFinite(lastMs) && nowMs - lastMs > STOPPED_MS;
   }
 
-  #endInterval(track: Track, nowMs: number, isEnd: boolean): void {
+  endInterval(nowMs: number, isEnd: boolean): void {
+    const isOutage = this.#isStopped(nowMs);
+    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd, isOutage);
+  }
+
+  #endInterval(track: Track, nowMs: number, isEnd: boolean, isOutage = false): void {
     const { series, peer, onPair } = this.#init;
     const { kind } = track.line;
-    const score = track.endInterval(nowMs, isEnd);
+    const score = track.endInterval(nowMs, isEnd, isOutage);
     if (score === null) return;
     series[kind].score.record(score);
+    peer.onScore?.(kind, score);
     onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });
   }
 

@@ -1,7 +1,7 @@
 // What comes on one m-line: one publisher's sound or video, from one SSRC at a time. It asks for packets and key frames as a
 // browser does, and records the quality of each interval. Whose a packet is, subscriber.ts decides.
 
-import { mosOf } from '../media/emodel.ts';
+import { mosOf, outageMos } from '../media/emodel.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import { read16, read32 } from '../wire/big-endian.ts';
 import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
@@ -174,8 +174,8 @@ export class Track implements ScreenListener {
     return this.rtcp.block({ ssrc: this.ssrc, expected, received, highestSequence: highest, jitterTicks }, nowMs);
   }
 
-  /** Records the interval, and returns its score where it has one. */
-  endInterval(nowMs: number, isEnd: boolean): number | null {
+  /** Records the interval, and returns its score where it has one. Silence has none, unless it is an outage. */
+  endInterval(nowMs: number, isEnd: boolean, isOutage: boolean): number | null {
     const spanMs = nowMs - this.#spanStartMs;
     if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;
     const series = this.#ofKind;
@@ -197,6 +197,7 @@ export class Track implements ScreenListener {
     if (spanMs < SPAN_MS_MIN) return null;
     series.rateBps.record(rateBps);
     if (all > 0) series.jitterMs.record(jitterMs);
+    if (this.screen === null && isOutage) return outageMos(this.#codec.name);
     if (this.screen === null)
       return all === 0
         ? null

@@ -54,6 +54,8 @@ export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRe
   readonly onConnected: () => void;
   /** Once: the first packet of media has come. */
   readonly onMedia?: () => void;
+  /** Of each stream and interval: MOS, or the video score. */
+  readonly onScore?: (kind: MediaKind, score: number) => void;
   readonly onChannel?: (channel: Channel) => void;
   /** Something is wrong and the connection goes on: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback`, `sdp-refused`. */
   readonly onTrouble: (cause: string, detail: string) => void;

@@ -9,6 +9,7 @@ import type { Endpoint, EndpointContext, EndpointShare, LeaveReason, SessionEven
 import { Mile } from '../media/mile.ts';
 import type { Impairment } from '../plan/impairment.ts';
 import type { EndpointLife } from '../plan/plan-types.ts';
+import type { ScoredMedia } from '../report/session-rows.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
 import type { SessionState } from './sessions.ts';
 import type { Timers } from './timers.ts';
@@ -155,6 +156,10 @@ class Life implements RunningLife, EndpointContext {
   session(event: SessionEvent): void {
     const { group, timers } = this.#scope;
     if (!this.#isGone) this.#session = group.sessions.step(this.#session, event, timers.nowMs());
+  }
+
+  scored(media: ScoredMedia, score: number): void {
+    this.#scope.group.sessions.scored(this.life.meetingIndex, media, score);
   }
 
   start(): void {

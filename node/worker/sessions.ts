@@ -1,8 +1,9 @@
 // A group's calls and sessions in one worker, counted from what its endpoints tell: who is in, dropped, was refused or
-// came back, and in which meetings something went wrong. What is made of it is report/impact.
+// came back, and in which meetings something went wrong or media were poor. What is made of it is in report/impact and
+// report/analysis.
 
 import type { SessionEvent } from '../endpoints/endpoint.ts';
-import { meetingRows, SESSION_ROW } from '../report/session-rows.ts';
+import { type MeetingScore, meetingRows, POOR_BELOW, type ScoredMedia, SESSION_ROW } from '../report/session-rows.ts';
 import type { Recorder, Series } from '../report/stats-types.ts';
 
 /** Of one life. A number: it dropped at this time, and is not back. */
@@ -13,6 +14,7 @@ export interface Sessions {
   /** A life comes to its meeting, or goes. Below zero is no meeting. */
   readonly attend: (meeting: number, by: 1 | -1) => void;
   readonly hit: (meeting: number) => void;
+  readonly scored: (meeting: number, media: ScoredMedia, score: number) => void;
   /** Since the last call. */
   readonly takeMeetings: () => Series[];
 }
@@ -26,6 +28,8 @@ export function createSessions(group: string, recorder: Recorder): Sessions {
   const reconnect = recorder.trend(SESSION_ROW.reconnect);
   const attending = new Map<number, number>();
   const hit = new Set<number>();
+  /** The lowest of each meeting and kind of media. */
+  const poor = new Map<string, MeetingScore>();
 
   const move = (from: SessionState, to: SessionState): SessionState => {
     if (from !== 'none') (from === 'up' ? up : out).add(-1);
@@ -52,8 +56,14 @@ export function createSessions(group: string, recorder: Recorder): Sessions {
     hit(meeting) {
       if (attending.has(meeting)) hit.add(meeting);
     },
+    scored(meeting, media, score) {
+      if (score >= POOR_BELOW[media] || !attending.has(meeting)) return;
+      const key = `${meeting} ${media}`;
+      if (score < (poor.get(key)?.score ?? POOR_BELOW[media])) poor.set(key, { meeting, media, score });
+    },
     takeMeetings() {
-      const rows = meetingRows(group, attending.keys(), hit);
+      const rows = meetingRows(group, attending.keys(), hit, [...poor.values()]);
+      poor.clear();
       hit.clear();
       for (const [meeting, lives] of attending) if (lives === 0) attending.delete(meeting);
       return rows;

@@ -139,6 +139,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
           say(`press ${digits}`);
           return hand.nowMs() + KEY_MS * digits.length;
         },
+        markLost: () => {},
         expectsPackets: () => call.isExpecting,
         packetsReceived: () => call.received,
         stranger: () => null,

@@ -20,6 +20,7 @@ function createLab() {
       retarget: ({ port }) => void story.push(`${name} moves to ${port}`),
       sendDtmf: (digits) => digits.length * 100,
       sendBye: () => void story.push(`${name} says goodbye`),
+      markLost: () => void story.push(`${name} is lost`),
       totals: () => totals,
       close() {
         story.push(`${name} closes`);
@@ -39,7 +40,7 @@ function createLab() {
   } as unknown as MediaGroup;
   const port = {} as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, close: () => {} };
-  const streams = new CallStreams(group, ports, createRng(1));
+  const streams = new CallStreams(group, ports, { rng: createRng(1) });
   return { streams, told: () => story.splice(0) };
 }
 

@@ -232,6 +232,17 @@ describe('what does not come', () => {
     ]);
   });
 
+  it.each([
+    ['at all has the lowest MOS', () => LOST, [1, 1]],
+    ['of sound alone may be a pause, and has no MOS', (packet: Buffer) => (typeOf(packet) === 111 ? LOST : 0), []],
+  ])('%s', async (_what, extraMs, scores) => {
+    const { viewer, play, shape } = await connected(camera());
+    play(4_000);
+    shape.extraMs = extraMs;
+    play(12_000);
+    expect(viewer.of('mos').slice(1)).toEqual(scores);
+  });
+
   it('of a publisher who has left is not missed', async () => {
     const { viewer, publisher, play } = await connected(camera());
     play(4_000);

@@ -43,7 +43,10 @@ export class Witness implements GateInit {
     this.#group = group;
     this.#context = context;
     const subscriber = context.values['endpoint.id'] ?? group.group;
-    this.#meter = new PeerMeter(group.recorder, (quality) => onPair({ ...quality, subscriber }));
+    this.#meter = new PeerMeter(group.recorder, (quality) => {
+      context.scored?.(quality.kind, quality.score);
+      onPair({ ...quality, subscriber });
+    });
   }
 
   readonly admits = (hostPort: string): boolean => {

@@ -92,6 +92,7 @@ export class RtpParticipant implements Endpoint {
         srtp,
         series,
         mile: this.#context.mile,
+        onMos: (mos) => this.#context.scored?.('audio', mos),
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),
       });
       this.#streams.push({ stream, port, isReceiving, received: 0 });
@@ -152,6 +153,7 @@ export class RtpParticipant implements Endpoint {
         const received = each.stream.totals().packetsReceived;
         if (each.isReceiving && received === each.received && !silent.has(each.stream)) {
           silent.add(each.stream);
+          each.stream.markLost();
           this.#fail(received === 0 ? 'media-silent' : 'media-lost', silenceOf(waitMs, each.port.stranger()));
         }
         each.received = received;

@@ -175,8 +175,7 @@ export class SipPhone implements Signalling<SipLine>, CallRegistration {
   #newMedia(): SdpMedia {
     const { media, options } = this.#group;
     const { rtcpMux: isMuxed, srtp } = options.media;
-    const { rng, mile } = this.#context;
-    return new SdpMedia({ group: media, ports: this.#ports!, rng, mile, isMuxed, isSecure: srtp === 'sdes' });
+    return new SdpMedia({ group: media, ports: this.#ports!, caller: this.#context, isMuxed, isSecure: srtp === 'sdes' });
   }
 
   cut(): void {

@@ -3,9 +3,8 @@
 
 import type { Rng } from '../../base/rng.ts';
 import { addressOf, MEDIA_KINDS, type MediaGroup, type MediaPorts } from '../../calls/media-group.ts';
-import { CallStreams } from '../../calls/streams.ts';
+import { type Caller, CallStreams } from '../../calls/streams.ts';
 import type { SrtpKey } from '../../media/engine-types.ts';
-import type { Mile } from '../../media/mile.ts';
 import { parseSdp, type SessionDescription, writeSdp } from '../../wire/sdp.ts';
 import { type AgreedMedia, answerOffer, applyAnswer } from '../../wire/sdp-negotiate.ts';
 import { held, type LocalMedia, type LocalSession, makeOffer, receives, sends } from '../../wire/sdp-offer.ts';
@@ -20,8 +19,7 @@ function randomKey(rng: Rng): SrtpKey {
 export interface SdpMediaInit {
   readonly group: MediaGroup;
   readonly ports: MediaPorts;
-  readonly rng: Rng;
-  readonly mile?: Mile | undefined;
+  readonly caller: Caller;
   readonly isMuxed: boolean;
   readonly isSecure: boolean;
 }
@@ -49,8 +47,9 @@ export class SdpMedia {
   /** The description that we sent last. */
   #said: SessionDescription | undefined;
 
-  constructor({ group, ports, rng, mile, isMuxed, isSecure }: SdpMediaInit) {
-    this.streams = new CallStreams(group, ports, rng, mile);
+  constructor({ group, ports, caller, isMuxed, isSecure }: SdpMediaInit) {
+    const { rng } = caller;
+    this.streams = new CallStreams(group, ports, caller);
     this.addressOf = addressOf;
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];

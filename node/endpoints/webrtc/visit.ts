@@ -137,6 +137,7 @@ export class Visit implements Stage {
         this.turns?.begin(peer);
         this.#reached('connection');
       },
+      onScore: (kind, score) => this.#init.context.scored?.(kind, score),
       onMedia: () => {
         this.#hasMedia = true;
         this.#reached('media');

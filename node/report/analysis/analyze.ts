@@ -81,7 +81,7 @@ export function analyze(
     missing: missingOf(run),
     sources,
     failures: failuresOf(summary, aggregate, details),
-    meetings: meetingsOf(summary, timeline, meetingBits, details),
+    meetings: meetingsOf({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
     tainted: taintedOf(summary, aggregate, t0SwarmMs),
     generator: generatorOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
     reproduction: run.reproduction,

@@ -1,9 +1,10 @@
-// What the analysis takes from each window as it passes, because the aggregate does not keep it: who had the errors, in
-// which meetings, and how the generator fared by the second. Sums, maxima and unions only, so order does not show.
+// What the analysis takes from each window as it passes, because the aggregate does not keep it: who had the errors and
+// poor media, in which meetings, and how the generator fared by the second. Sums, extremes and unions only, so order does
+// not show.
 
 import type { Aggregate } from '../aggregate.ts';
-import { meetingsOfRow, SESSION_ROW } from '../session-rows.ts';
-import type { GeneratorHealth, MetricUnit, Window } from '../stats-types.ts';
+import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../session-rows.ts';
+import type { GeneratorHealth, MetricUnit, Series, Window } from '../stats-types.ts';
 import type { Summary } from '../summary-types.ts';
 import type { FailureRow, Failures, OutsideSeries, TaintedStretch } from './types.ts';
 
@@ -12,6 +13,11 @@ export interface Details {
   /** A bit for each meeting in which it had an error. */
   readonly hitByNode: Map<string, bigint>;
   readonly hitByGroup: Map<string, bigint>;
+  /** The same of poor media. */
+  readonly poorByNode: Map<string, bigint>;
+  readonly poorByGroup: Map<string, bigint>;
+  /** By `lowestKey`: the lowest poor score, and the start of the first window that had it. */
+  readonly lowest: Map<string, { readonly score: number; readonly startMs: number }>;
   /** By swarm second: the highest of each of HEALTH. */
   readonly health: Map<number, number[]>;
 }
@@ -23,21 +29,45 @@ const HEALTH: readonly { name: string; unit: MetricUnit; read: (health: Generato
   { name: 'lateness p99', unit: 'ms', read: ({ latenessMsP99 }) => latenessMsP99 },
 ];
 
-export const createDetails = (): Details => ({ errorsByNode: new Map(), hitByNode: new Map(), hitByGroup: new Map(), health: new Map() });
+export const createDetails = (): Details => ({
+  errorsByNode: new Map(),
+  hitByNode: new Map(),
+  hitByGroup: new Map(),
+  poorByNode: new Map(),
+  poorByGroup: new Map(),
+  lowest: new Map(),
+  health: new Map(),
+});
 
-export function addDetails({ errorsByNode, hitByNode, hitByGroup, health }: Details, node: string, window: Window): void {
+export const lowestKey = (meeting: number, media: ScoredMedia): string => `${meeting} ${media}`;
+
+function addBits(byName: Map<string, bigint>, name: string, bits: bigint): void {
+  if (bits !== 0n) byName.set(name, (byName.get(name) ?? 0n) | bits);
+}
+
+function addMeetings(details: Details, node: string, startMs: number, row: Series): void {
+  const { hit, poor } = meetingsOfRow(row);
+  const { group = '' } = row.tags;
+  addBits(details.hitByNode, node, hit);
+  addBits(details.hitByGroup, group, hit);
+  if (poor === 0n) return;
+  addBits(details.poorByNode, node, poor);
+  addBits(details.poorByGroup, group, poor);
+  for (const { meeting, media, score } of scoresOfRow(row)) {
+    const key = lowestKey(meeting, media);
+    const known = details.lowest.get(key);
+    if (known === undefined || (score - known.score || startMs - known.startMs) < 0) details.lowest.set(key, { score, startMs });
+  }
+}
+
+export function addDetails(details: Details, node: string, window: Window): void {
+  const { errorsByNode, health } = details;
   for (const { side, count } of window.errors) {
     const errors = errorsByNode.get(node) ?? { target: 0, generator: 0 };
     errors[side] += count;
     errorsByNode.set(node, errors);
   }
-  for (const series of window.series) {
-    if (series.metric !== SESSION_ROW.meetings) continue;
-    const { hit } = meetingsOfRow(series);
-    const { group = '' } = series.tags;
-    hitByNode.set(node, (hitByNode.get(node) ?? 0n) | hit);
-    hitByGroup.set(group, (hitByGroup.get(group) ?? 0n) | hit);
-  }
+  for (const series of window.series) if (series.metric === SESSION_ROW.meetings) addMeetings(details, node, window.startMs, series);
   if (window.load.length === 0) return;
   const second = Math.floor(window.startMs / 1000);
   const known = health.get(second);

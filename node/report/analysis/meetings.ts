@@ -1,56 +1,115 @@
-// The meetings that fared worst: those in which somebody had an error for the longest time. Windows say of a meeting only
-// that it was held and whether it was hit (session-rows.ts), so causes are those of its groups at that time, and media
-// that was poor without an error does not show here but among the worst pairs.
+// The meetings that fared worst: by the time in which somebody had errors, plus the time in which somebody had poor media.
+// The latter counts once more for each point by which the meeting's lowest score was below poor, so that of two meetings
+// that were poor throughout the worse comes first. Windows do not say which error hit a meeting (session-rows.ts), so
+// causes are those of its groups at that time.
 
-import type { MeetingBits } from '../session-rows.ts';
+import { type MeetingBits, POOR_BELOW } from '../session-rows.ts';
 import type { Summary, TimelineReport } from '../summary-types.ts';
-import { type Details, namesOf, rowsOf } from './details.ts';
-import type { MeetingRow, Meetings } from './types.ts';
+import { type Details, lowestKey, namesOf, rowsOf } from './details.ts';
+import type { MeetingRow, Meetings, PoorMedia } from './types.ts';
 
 const WORST_MAX = 10;
-const TROUBLES_MAX = 20;
+const SPANS_MAX = 20;
+/** A score is of so long a time before it is told. */
+const INTERVAL_MS = 5000;
 
-/** One for each point of the timeline. */
-type Points = readonly (MeetingBits | undefined)[];
+interface MeetingFacts {
+  readonly summary: Summary;
+  readonly timeline: TimelineReport;
+  /** One for each point of the timeline. */
+  readonly points: readonly (MeetingBits | undefined)[];
+  readonly details: Details;
+  readonly t0SwarmMs: number;
+}
 
 function* meetingsIn(bits: bigint): Generator<number> {
   const digits = bits.toString(2);
   for (let at = digits.indexOf('1'); at >= 0; at = digits.indexOf('1', at + 1)) yield digits.length - 1 - at;
 }
 
-function rowOf(
-  meeting: number,
-  summary: Summary,
-  { atMs, stepMs, causes = [] }: TimelineReport,
-  points: Points,
-  details: Details,
-): MeetingRow {
-  const bit = 1n << BigInt(meeting);
-  const isIn = (bits = 0n): boolean => (bits & bit) !== 0n;
-  const whoOf = (hits: ReadonlyMap<string, bigint>): string[] => [...hits.keys()].filter((who) => isIn(hits.get(who))).sort();
-  const groups = whoOf(details.hitByGroup);
-  const troubled = [...points.keys()].filter((index) => isIn(points[index]?.hit));
-  const troubles = rowsOf(troubled, (index) => atMs[index] ?? 0, stepMs).slice(0, TROUBLES_MAX);
+const isIn = (meeting: number, bits = 0n): boolean => (bits & (1n << BigInt(meeting))) !== 0n;
+const whoOf = (meeting: number, byName: ReadonlyMap<string, bigint>): string[] =>
+  [...byName.keys()].filter((name) => isIn(meeting, byName.get(name))).sort();
+
+/** `poor` at every point that a poor interval touches, not only where it ended. */
+function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['points'] {
+  return points.map((point, index) => {
+    const untilMs = (atMs[index] ?? 0) + INTERVAL_MS;
+    let poor = 0n;
+    for (let later = index; (atMs[later] ?? Number.POSITIVE_INFINITY) <= untilMs; later++) poor |= points[later]?.poor ?? 0n;
+    return point && { ...point, poor: poor & point.held };
+  });
+}
+
+/** For how long, and when; `items` are points. */
+function timeOf(meeting: number, what: keyof MeetingBits, { points, timeline: { atMs, stepMs } }: MeetingFacts) {
+  const indexes = [...points.keys()].filter((index) => isIn(meeting, points[index]?.[what]));
+  const rows = rowsOf(indexes, (index) => atMs[index] ?? 0, stepMs).slice(0, SPANS_MAX);
   return {
-    meeting,
-    heldMs: points.filter((point) => isIn(point?.held)).length * stepMs,
-    troubledMs: troubled.length * stepMs,
-    groups,
-    nodes: namesOf(summary, new Set(whoOf(details.hitByNode))),
-    troubles: troubles.map(({ from, to, items }) => {
-      const meanwhile = causes.filter(({ group, perS }) => groups.includes(group) && items.some((index) => (perS[index] ?? 0) > 0));
-      return { fromMs: from, toMs: to + stepMs, causes: [...new Set(meanwhile.map(({ cause }) => cause))] };
-    }),
+    sumMs: indexes.length * stepMs,
+    spans: rows.map(({ from, to, items }) => ({ fromMs: Math.max(0, from), toMs: to + stepMs, items })),
   };
 }
 
-export function meetingsOf(summary: Summary, timeline: TimelineReport, points: Points, details: Details): Meetings {
-  const hits = new Map<number, number>();
-  for (const point of points) for (const meeting of meetingsIn(point?.hit ?? 0n)) hits.set(meeting, (hits.get(meeting) ?? 0) + 1);
-  const worst = [...hits].sort(([left, leftHits], [right, rightHits]) => rightHits - leftHits || left - right).slice(0, WORST_MAX);
+function lowestOf(meeting: number, { details, t0SwarmMs }: MeetingFacts): PoorMedia['lowest'] {
+  return (['audio', 'video'] as const).flatMap((media) => {
+    const lowest = details.lowest.get(lowestKey(meeting, media));
+    return lowest === undefined ? [] : { media, score: lowest.score, atMs: Math.round(lowest.startMs - t0SwarmMs) };
+  });
+}
+
+function mediaOf(meeting: number, facts: MeetingFacts): PoorMedia {
+  const { summary, details } = facts;
+  const { sumMs, spans } = timeOf(meeting, 'poor', facts);
   return {
-    held: [...meetingsIn(points.reduce((all, point) => all | (point?.held ?? 0n), 0n))].length,
-    troubled: hits.size,
-    worst: worst.map(([meeting]) => rowOf(meeting, summary, timeline, points, details)),
+    poorMs: sumMs,
+    groups: whoOf(meeting, details.poorByGroup),
+    nodes: namesOf(summary, new Set(whoOf(meeting, details.poorByNode))),
+    lowest: lowestOf(meeting, facts),
+    spans: spans.map(({ fromMs, toMs }) => ({ fromMs, toMs })),
+  };
+}
+
+function rowOf(meeting: number, facts: MeetingFacts): MeetingRow {
+  const { summary, timeline, details } = facts;
+  const groups = whoOf(meeting, details.hitByGroup);
+  const causes = (timeline.causes ?? []).filter(({ group }) => groups.includes(group));
+  const troubled = timeOf(meeting, 'hit', facts);
+  const media = mediaOf(meeting, facts);
+  return {
+    meeting,
+    heldMs: timeOf(meeting, 'held', facts).sumMs,
+    troubledMs: troubled.sumMs,
+    groups,
+    nodes: namesOf(summary, new Set(whoOf(meeting, details.hitByNode))),
+    troubles: troubled.spans.map(({ fromMs, toMs, items }) => {
+      const meanwhile = causes.filter(({ perS }) => items.some((index) => (perS[index] ?? 0) > 0));
+      return { fromMs, toMs, causes: [...new Set(meanwhile.map(({ cause }) => cause))] };
+    }),
+    ...(media.poorMs > 0 && { media }),
+  };
+}
+
+function pointsByMeeting(what: keyof MeetingBits, { points }: MeetingFacts): Map<number, number> {
+  const counts = new Map<number, number>();
+  for (const point of points) for (const meeting of meetingsIn(point?.[what] ?? 0n)) counts.set(meeting, (counts.get(meeting) ?? 0) + 1);
+  return counts;
+}
+
+export function meetingsOf(told: MeetingFacts): Meetings {
+  const facts = { ...told, points: backdated(told) };
+  const hit = pointsByMeeting('hit', facts);
+  const poor = pointsByMeeting('poor', facts);
+  const harms = new Map(hit);
+  for (const [meeting, count] of poor) {
+    const depth = Math.max(0, ...lowestOf(meeting, facts).map(({ media, score }) => POOR_BELOW[media] - score));
+    harms.set(meeting, (hit.get(meeting) ?? 0) + count * (1 + depth));
+  }
+  const worst = [...harms].sort(([left, leftHarm], [right, rightHarm]) => rightHarm - leftHarm || left - right).slice(0, WORST_MAX);
+  return {
+    held: [...meetingsIn(facts.points.reduce((all, point) => all | (point?.held ?? 0n), 0n))].length,
+    troubled: hit.size,
+    ...(poor.size > 0 && { poor: poor.size }),
+    worst: worst.map(([meeting]) => rowOf(meeting, facts)),
   };
 }

@@ -1,6 +1,7 @@
 // The analysis of one run as plain data: what `report` writes as JSON, and all that its page is made of. Times are
-// milliseconds from T0. Within a version fields are only added.
+// milliseconds from T0. Within a version fields are only added. Its JSON Schema is tools/console/schemas/analysis.ts.
 
+import type { ScoredMedia } from '../session-rows.ts';
 import type { MetricUnit, Tags } from '../stats-types.ts';
 import type { Summary, TimelineReport } from '../summary-types.ts';
 import type { HeatColumns } from '../timeline-report.ts';
@@ -78,7 +79,20 @@ export interface Span {
   readonly toMs: number;
 }
 
-/** A meeting in which somebody had an error. */
+/** What somebody in a meeting received with a score below POOR_BELOW. */
+export interface PoorMedia {
+  /** In whole steps of the timeline. */
+  readonly poorMs: number;
+  /** Where those were who received it. */
+  readonly groups: readonly string[];
+  readonly nodes: readonly string[];
+  /** Of sound and of video, as far as it was among the lowest of its worker in some second. */
+  readonly lowest: readonly { readonly media: ScoredMedia; readonly score: number; readonly atMs: number }[];
+  /** The first twenty. */
+  readonly spans: readonly Span[];
+}
+
+/** A meeting in which somebody had an error or poor media. */
 export interface MeetingRow {
   /** Its index in the plan, from 0. */
   readonly meeting: number;
@@ -90,12 +104,15 @@ export interface MeetingRow {
   readonly nodes: readonly string[];
   /** The first twenty. Causes are of these groups at that time, in any meeting. */
   readonly troubles: readonly (Span & { readonly causes: readonly string[] })[];
+  readonly media?: PoorMedia;
 }
 
 export interface Meetings {
   readonly held: number;
+  /** With errors, and with poor media; a meeting may be among both. */
   readonly troubled: number;
-  /** The ten that were troubled longest. */
+  readonly poor?: number;
+  /** Ten at most, the worst first (meetings.ts). */
   readonly worst: readonly MeetingRow[];
 }
 

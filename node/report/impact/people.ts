@@ -56,7 +56,7 @@ const numbersOf = (bits: bigint): string[] => [...bits.toString(2)].reverse().fl
 
 /** `hasFailures`: errors or drops left their bands. Else those that meetings had are their usual ones. */
 export function meetingsOf({ during }: Counted, hasFailures: boolean): Impact['meetings'] {
-  const { held, hit } = during.reduce((all, { point }) => joinMeetings(point.meetings, all), { held: 0n, hit: 0n });
+  const { held, hit } = during.reduce((all, { point }) => joinMeetings(point.meetings, all), { held: 0n, hit: 0n, poor: 0n });
   const felt = numbersOf(hasFailures ? hit : 0n);
   const spared = numbersOf(hasFailures ? held & ~hit : held);
   return {

@@ -1,12 +1,13 @@
-// Who had errors, when and why: by cause, endpoint type, region and node, and meeting by meeting. The target's errors
-// and the generator's own are never added up.
+// Who had errors, when and why: by cause, endpoint type, region and node, and meeting by meeting, there with poor media.
+// The target's errors and the generator's own are never added up.
 
-import type { FailureRow, MeetingRow } from '../analysis/types.ts';
+import type { FailureRow, MeetingRow, PoorMedia } from '../analysis/types.ts';
 import { listOf } from '../impact/words.ts';
+import { POOR_BELOW } from '../session-rows.ts';
 import { formatCount, formatDuration, plural } from '../units.ts';
 import { type Content, html } from './html.ts';
-import { facts, fold, grid, longTable, note, prose, table, titled } from './parts.ts';
-import { during, type RunView, sumOf, timeChart } from './run-view.ts';
+import { type Fact, facts, fold, grid, longTable, note, prose, table, titled } from './parts.ts';
+import { clock, during, type RunView, sumOf, timeChart } from './run-view.ts';
 
 function breakdown(what: string, all: readonly FailureRow[]): Content {
   const rows = all.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
@@ -27,21 +28,47 @@ export function failuresSection(view: RunView): Content {
   ];
 }
 
-function meetingFold({ meeting, heldMs, troubledMs, groups, nodes, troubles }: MeetingRow): Content {
+const SCORE = { audio: 'MOS', video: 'video score' } as const;
+
+function errorsPart({ groups, nodes, troubles }: MeetingRow): Content {
   const rows = troubles.map(({ fromMs, toMs, causes }) => [during(fromMs, toMs), causes.join(', ')]);
-  return fold(`Meeting ${meeting}: errors in ${formatDuration(troubledMs)} of ${formatDuration(heldMs)}`, [
+  return [
     facts([
       ['Groups with errors', listOf(groups)],
       ['On nodes', listOf(nodes)],
     ]),
     table(['when', 'causes in these groups at that time, in any meeting'], rows),
+  ];
+}
+
+const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): Content =>
+  facts([
+    ['Poor media', spans.map(({ fromMs, toMs }) => during(fromMs, toMs)).join(', ')],
+    ...lowest.map(({ media, score, atMs }): Fact => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${clock(atMs)}`]),
+    ['Received by', listOf(groups)],
+    ['On nodes', listOf(nodes)],
+  ]);
+
+function meetingFold(row: MeetingRow): Content {
+  const { meeting, heldMs, troubledMs, media } = row;
+  const times = [
+    ...(troubledMs > 0 ? [`errors in ${formatDuration(troubledMs)}`] : []),
+    ...(media === undefined ? [] : [`poor media in ${formatDuration(media.poorMs)}`]),
+  ];
+  const scores = (media?.lowest ?? []).map((lowest) => `, ${SCORE[lowest.media]} down to ${lowest.score.toFixed(2)}`);
+  return fold(`Meeting ${meeting}: ${times.join(' and ')} of ${formatDuration(heldMs)}${scores.join('')}`, [
+    media !== undefined && mediaPart(media),
+    troubledMs > 0 && errorsPart(row),
   ]);
 }
 
-export function meetingsSection({ meetings: { held, troubled, worst } }: RunView): Content {
+export function meetingsSection({ meetings: { held, troubled, poor = 0, worst } }: RunView): Content {
   if (held === 0) return null;
+  const withPoor = poor > 0 && `, ${formatCount(poor)} with poor media`;
   return [
-    html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors.</p>`,
-    titled('Troubled longest', worst.map(meetingFold)),
+    html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors${withPoor}.</p>`,
+    titled('The worst', worst.map(meetingFold)),
+    poor > 0 &&
+      note(`Poor: somebody received sound with a MOS below ${POOR_BELOW.audio}, or video with a score below ${POOR_BELOW.video}.`),
   ];
 }
