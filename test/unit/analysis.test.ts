@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
+import { Ajv2020 } from 'ajv/dist/2020.js';
 import { HistogramLogReader } from 'hdr-histogram-js';
 import { afterAll, describe, expect, it } from 'vitest';
 import { csvField } from '../../node/base/csv-field.ts';
@@ -9,11 +10,12 @@ import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
 import { reproductionOf } from '../../node/commands/parts/reproduction.ts';
 import { keepStarted } from '../../node/commands/parts/started.ts';
 import { analyze } from '../../node/report/analysis/analyze.ts';
-import { addDetails, createDetails } from '../../node/report/analysis/details.ts';
 import { csvLines, hlogLines } from '../../node/report/analysis/formats.ts';
-import { meetingRows } from '../../node/report/session-rows.ts';
+import { createStatistics } from '../../node/report/stats.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
+import { createSessions } from '../../node/worker/sessions.ts';
+import { analysisSchema, describeAnalysis } from '../../tools/console/schemas/analysis.ts';
 import { sampleFacts } from '../support/sample-run.ts';
 import { makeWindow } from '../support/windows.ts';
 
@@ -25,8 +27,16 @@ const sample = sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 11_000, seconds: 10, m
 const nodes = [{ ...sample.nodes[1], node: 'a', name: 'anna', labels: { region: 'eu' }, windowLast: 10 }];
 writeFileSync(join(folder, RUN_FILES.facts), JSON.stringify({ factsVersion: 1, facts: { ...sample, nodes }, claimsLost: [] }));
 
-/** Ten seconds of a node, the fourth and fifth with trouble. */
-const recordsOf = (node: string, offMs = 0): Uint8Array[] =>
+function meetingRows(hit: readonly number[], mosByMeeting: Readonly<Record<number, number>> = {}) {
+  const sessions = createSessions('viewers', createStatistics());
+  for (const meeting of [0, 2, 7, ...Object.keys(mosByMeeting).map(Number)]) sessions.attend(meeting, 1);
+  for (const meeting of hit) sessions.hit(meeting);
+  for (const [meeting, mos] of Object.entries(mosByMeeting)) sessions.scored(Number(meeting), 'audio', mos);
+  return sessions.takeMeetings();
+}
+
+/** Ten seconds of a node, the fourth and fifth with trouble, the last two with these scores. */
+const recordsOf = (node: string, offMs = 0, mosByMeeting = {}): Uint8Array[] =>
   Array.from({ length: 10 }, (_, index) => {
     const number = index + 1;
     const hit = { 4: [7], 5: [2, 7] }[number] ?? [];
@@ -39,16 +49,15 @@ const recordsOf = (node: string, offMs = 0): Uint8Array[] =>
       load: [{ active: 5 }],
       ...trouble,
     });
-    const series = [...window.series, ...meetingRows('viewers', [0, 2, 7], hit)];
+    const series = [...window.series, ...meetingRows(hit, number > 8 ? mosByMeeting : {})];
     return windowRecord(node, { number, payload: encodeWindow({ ...window, series }) });
   });
 
 async function read(parts: readonly Uint8Array[]) {
   writeFileSync(join(folder, RUN_FILES.windows), Buffer.concat(parts));
-  const details = createDetails();
-  const run = await rebuildReport(folder, { onWindow: (node, window) => addDetails(details, node, window) });
+  const run = await rebuildReport(folder);
   if (!run.ok) throw new Error(run.problems[0]?.message);
-  return { run: run.value, analysis: analyze(run.value, details) };
+  return { run: run.value, analysis: analyze(run.value, run.value.details) };
 }
 
 const records = recordsOf('a');
@@ -71,6 +80,34 @@ describe('the analysis', () => {
       tainted: [{ ...span, windows: 2, reasons: ['busy'] }],
       spectra: [{ metric: 'http_req_duration', count: 20 }],
     });
+  });
+
+  it('ranks meetings by poor media too, in whatever order windows come', async () => {
+    const scored = recordsOf('a', 0, { 0: 1.5, 2: 3.5, 7: 4.4 });
+    const { meetings } = (await read(scored)).analysis;
+    expect(meetings).toMatchObject({ troubled: 2, poor: 2, worst: [{ meeting: 0, troubledMs: 0 }, { meeting: 2 }, { meeting: 7 }] });
+    expect(meetings.worst[0]?.media).toEqual({
+      poorMs: 7000,
+      groups: ['viewers'],
+      nodes: ['anna'],
+      lowest: [{ media: 'audio', score: 1.5, atMs: 8000 }],
+      spans: [{ fromMs: 3000, toMs: 10_000 }],
+    });
+    expect((await read(scored.toReversed())).analysis.meetings).toEqual(meetings);
+  });
+
+  it('counts all of thousands of poor meetings, finds the worst, and keeps them out of summary and timeline', async () => {
+    const { meetings, summary, timeline } = (await read(recordsOf('a', 0, { ...Array(2000).fill(3.5), 1999: 1, 0: 4, 2: 4, 7: 4 })))
+      .analysis;
+    expect([meetings.poor, meetings.worst.length, meetings.worst[0]?.meeting]).toEqual([1997, 10, 1999]);
+    expect([summary, timeline]).toEqual([sound.summary, sound.timeline]);
+  });
+
+  it('is as its JSON Schema says, which leaves room for later fields', async () => {
+    const written = JSON.parse(JSON.stringify((await read(recordsOf('a', 0, { 0: 2 }).slice(1))).analysis));
+    expect(analysisSchema.safeParse(written).error).toBeUndefined();
+    const isValid = new Ajv2020({ validateSchema: false, code: { optimize: false } }).compile(describeAnalysis());
+    expect([written, { ...written, later: 1 }, { ...written, meetings: {} }].map((each) => isValid(each))).toEqual([true, true, false]);
   });
 
   it('hides the secrets of addresses', () => {

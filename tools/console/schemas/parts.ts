@@ -19,6 +19,8 @@ export type Told<S extends z.ZodType> = Frozen<z.output<S>>;
 /** Identity, not assignability: a field that only one of them has, optional or not, makes them differ. */
 type IsSame<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 
+type Proof<T, S extends z.ZodType> = IsSame<Frozen<T>, Told<S>> extends true ? [] : ['the schema differs from the type'];
+
 /** Schemas with a name: `components/schemas` of the description. */
 export const answerSchemas = z.registry<{ id: string }>();
 /** Those that requests carry; unknown fields are refused in these. */
@@ -51,13 +53,14 @@ export function request<S extends z.ZodType>(id: string, meaning: string, schema
  */
 export const schemaOf =
   <T>() =>
-  <S extends z.ZodType>(
-    id: string,
-    meaning: string,
-    schema: S,
-    ..._proof: IsSame<Frozen<T>, Frozen<z.output<S>>> extends true ? [] : ['the schema differs from the type']
-  ): S =>
+  <S extends z.ZodType>(id: string, meaning: string, schema: S, ..._proof: Proof<T, S>): S =>
     named(id, meaning, schema);
+
+/** The proof of `schemaOf` alone, for what is no part of the API. */
+export const provenAs =
+  <T>() =>
+  <S extends z.ZodType>(schema: S, ..._proof: Proof<T, S>): S =>
+    schema;
 
 export const text = (meaning: string) => z.string().describe(meaning);
 export const flag = (meaning: string) => z.boolean().describe(meaning);

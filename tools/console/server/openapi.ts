@@ -4,13 +4,12 @@
 
 import { z } from 'zod';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
+import { type Json, leaveOpen, shorten, withoutNoise } from '../schemas/json-schema.ts';
 import { liveMessage } from '../schemas/live.ts';
 import { answerSchemas, requestSchemas } from '../schemas/parts.ts';
 import { REFUSED, type RefusedStatus, refusal } from '../schemas/problems.ts';
 import type { RouteRow } from './route.ts';
 import { COOKIE } from './visitor.ts';
-
-type Json = { [key: string]: unknown };
 
 const DESCRIPTION = `What the console's page uses, for scripts. tools/console/API.md has examples.
 
@@ -22,31 +21,13 @@ Version 1 only grows: routes, fields of answers, codes of problems and fields th
 
 const uri = (id: string): string => `#/components/schemas/${id}`;
 
-/** The bounds of safe integers are true of every whole number in JSON, and say nothing. */
-function withoutNoise(schema: Json): void {
-  if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum;
-  if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum;
-}
-
-/** Something plain or null is one type of two, which is half as long to read as a choice of two schemas. */
-function shorten(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(shorten);
-  if (typeof value !== 'object' || value === null) return value;
-  const schema = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, shorten(inner)])) as Json;
-  const [plain, nothing, ...others] = Array.isArray(schema.anyOf) ? (schema.anyOf as Json[]) : [];
-  const isPlain = typeof plain?.type === 'string' && plain.enum === undefined && plain.const === undefined;
-  if (plain === undefined || !isPlain || nothing?.type !== 'null' || others.length > 0) return schema;
-  const { anyOf: _choice, ...rest } = schema;
-  return { ...plain, ...rest, type: [plain.type, 'null'] };
-}
-
 function componentsOf(registry: typeof answerSchemas, io: 'input' | 'output'): Record<string, Json> {
   const { schemas } = z.toJSONSchema(registry, {
     io,
     uri,
     override({ jsonSchema }) {
       withoutNoise(jsonSchema as Json);
-      if (io === 'output' && jsonSchema.additionalProperties === false) delete jsonSchema.additionalProperties;
+      if (io === 'output') leaveOpen(jsonSchema as Json);
     },
   });
   return Object.fromEntries(
