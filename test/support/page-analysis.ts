@@ -81,6 +81,7 @@ export function analysisOf({ points = 10, stepMs = 1000, nodes = 1, metrics = 2,
     tainted: atMs
       .filter((_, index) => index % 20 === 0)
       .map((fromMs) => ({ fromMs, toMs: fromMs + 1000, windows: 1, nodes: [text], reasons: [text] })),
+    quality: series,
     generator: series.slice(0, 4),
     reproduction: { command: text, seed: text, bundleHash: null },
   };

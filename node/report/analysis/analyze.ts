@@ -6,12 +6,14 @@ import { valueAtPercentile } from '../histogram.ts';
 import { latencyMetrics } from '../places.ts';
 import { withoutSecrets } from '../secrets.ts';
 import type { TypeMetrics } from '../stats-types.ts';
+import type { MetricSummary, Summary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
 import { heatColumns, keysOf, type PlannedAt, type Stretch, timelineReport } from '../timeline-report.ts';
 import { changesOf, markersOf } from './changes.ts';
 import { type Details, failuresOf, generatorOf, taintedOf } from './details.ts';
 import { meetingsOf } from './meetings.ts';
 import { missingOf, type ReadRun } from './missing.ts';
+import { qualityOf } from './quality.ts';
 import type { Analysis, Marker, Reproduction, SourceReading, Spectrum } from './types.ts';
 
 export interface AnalyzedRun extends ReadRun {
@@ -35,10 +37,18 @@ function percentilesFor(count: number): number[] {
   return [...percentiles, 100];
 }
 
+/** Each as a whole, without its lines by tag. */
+const metricsOf = ({ categories }: Summary): MetricSummary[] =>
+  categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0);
+
+/** The main latency of a phone is its registration, which not all have; that of its calls matters as much. */
+function heatMetrics({ types, summary }: AnalyzedRun): string[] {
+  const setups = metricsOf(summary).flatMap(({ metric }) => (metric.endsWith('_call_setup') ? metric : []));
+  return [...new Set([...latencyMetrics(types), ...setups])];
+}
+
 function spectraOf({ summary, aggregate }: ReadRun): Spectrum[] {
-  const trends = summary.categories
-    .flatMap(({ metrics }) => metrics)
-    .filter(({ kind, tags }) => kind === 'trend' && Object.keys(tags).length === 0);
+  const trends = metricsOf(summary).filter(({ kind }) => kind === 'trend');
   return trends.flatMap(({ metric, unit, groups }) =>
     [ALL_GROUPS, ...groups.map(({ group }) => group)].flatMap((group) => {
       const selected = select(aggregate, metric, group === ALL_GROUPS ? {} : { group });
@@ -74,13 +84,14 @@ export function analyze(
     analysisVersion: 1,
     summary,
     timeline,
-    heat: heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs, stretch),
+    heat: heatColumns(aggregate, heatMetrics(run), t0SwarmMs, stretch),
     spectra: spectraOf(run),
     changes: changesOf(summary, timeline, markers),
     markers,
     missing: missingOf(run),
     sources,
     failures: failuresOf(summary, aggregate, details),
+    quality: qualityOf(metricsOf(summary), aggregate.timeline, keys, t0SwarmMs),
     meetings: meetingsOf({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
     tainted: taintedOf(summary, aggregate, t0SwarmMs),
     generator: generatorOf(details, keys, aggregate.timeline.stepS, timeline.atMs),

@@ -6,12 +6,11 @@
 import { type MeetingBits, POOR_BELOW } from '../session-rows.ts';
 import type { Summary, TimelineReport } from '../summary-types.ts';
 import { type Details, lowestKey, namesOf, rowsOf } from './details.ts';
+import { INTERVAL_MS } from './quality.ts';
 import type { MeetingRow, Meetings, PoorMedia } from './types.ts';
 
 const WORST_MAX = 10;
 const SPANS_MAX = 20;
-/** A score is of so long a time before it is told. */
-const INTERVAL_MS = 5000;
 
 interface MeetingFacts {
   readonly summary: Summary;

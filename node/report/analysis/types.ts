@@ -144,6 +144,8 @@ export interface Analysis {
   readonly missing: readonly Missing[];
   readonly sources: readonly SourceReading[];
   readonly failures: Failures;
+  /** Means and shares of media by group, over five seconds at least: a stream is judged that often. */
+  readonly quality: readonly OutsideSeries[];
   readonly meetings: Meetings;
   readonly tainted: readonly TaintedStretch[];
   /** Of the load node that was worst in each, at each point of the timeline: processor, memory, loop delay, lateness. */

@@ -52,8 +52,8 @@ const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): Content =>
 function meetingFold(row: MeetingRow): Content {
   const { meeting, heldMs, troubledMs, media } = row;
   const times = [
-    ...(troubledMs > 0 ? [`errors in ${formatDuration(troubledMs)}`] : []),
-    ...(media === undefined ? [] : [`poor media in ${formatDuration(media.poorMs)}`]),
+    ...(troubledMs > 0 ? [`errors for ${formatDuration(troubledMs)}`] : []),
+    ...(media === undefined ? [] : [`poor media for ${formatDuration(media.poorMs)}`]),
   ];
   const scores = (media?.lowest ?? []).map((lowest) => `, ${SCORE[lowest.media]} down to ${lowest.score.toFixed(2)}`);
   return fold(`Meeting ${meeting}: ${times.join(' and ')} of ${formatDuration(heldMs)}${scores.join('')}`, [

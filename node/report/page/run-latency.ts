@@ -2,15 +2,16 @@
 // as its whole spectrum, on HdrHistogram's axis, where each further nine takes the same room. Requests and all other
 // metrics follow as tables.
 
+import { isMedia } from '../analysis/quality.ts';
 import type { MetricSummary, RequestSummary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
 import { formatCount, formatMs, formatRate } from '../units.ts';
 import { unitAxis } from './axis.ts';
 import { COLORS, chart } from './chart.ts';
 import { heatMap } from './heat-map.ts';
-import { type Content, html } from './html.ts';
+import { type Content, type Html, html } from './html.ts';
 import { fold, grid, leftOut, longTable, note, table, titled } from './parts.ts';
-import { groupsChart, isMedia, metricTables } from './run-metrics.ts';
+import { metricTables } from './run-metrics.ts';
 import { gallery, type RunView, timeChart } from './run-view.ts';
 
 const OPEN_MAX = 1;
@@ -53,6 +54,11 @@ function inDetail(view: RunView, one: MetricSummary): Content {
       spectrumChart(view, one),
     ]),
   ];
+}
+
+function groupsChart(view: RunView, { metric, unit, help }: MetricSummary): Html | null {
+  const lines = view.timeline.metrics.filter((one) => one.metric === metric).map(({ group, p95 }) => view.line(group, p95 ?? []));
+  return timeChart(view, `${metric}, p95`, unit, lines, help);
 }
 
 const requestRow = ({ name, type, group, count, ratePerS, failed, judged, p50, p95, p99, max }: RequestSummary): Content[] => [

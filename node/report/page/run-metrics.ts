@@ -1,17 +1,12 @@
-// Metrics of any kind as tables and charts, and the section on media quality. What is media follows from unit and name,
-// as in direction.ts, since a stored summary has nothing else.
+// Metrics of any kind as tables, and the section on media quality.
 
-import { betterOf } from '../direction.ts';
+import { isMedia } from '../analysis/quality.ts';
 import { seriesLabel } from '../series.ts';
 import type { MetricSummary } from '../summary-types.ts';
 import { formatCount, formatPercent, formatValue } from '../units.ts';
 import type { Content, Html } from './html.ts';
 import { badge, fold, table, titled } from './parts.ts';
 import { gallery, type RunView, timeChart } from './run-view.ts';
-
-const MEDIA = /^(sip_rtp|webrtc|hls)_(lost|loss|unrepaired|frozen|freeze_|stall|jitter|rtt|bitrate|frame_|latency|gap)/;
-
-export const isMedia = ({ metric, unit }: MetricSummary): boolean => unit === 'mos' || MEDIA.test(metric);
 
 export function metricTables(metrics: readonly MetricSummary[]): Content {
   const trends: string[][] = [];
@@ -37,12 +32,11 @@ export function metricTables(metrics: readonly MetricSummary[]): Content {
   ];
 }
 
-/** A trend or a rate, with a line for each group. Where more is better, p95 would show the lucky ones. */
-export function groupsChart(view: RunView, one: MetricSummary): Html | null {
-  const figure = one.kind === 'rate' ? 'share' : betterOf(one.metric, one) === 'more' ? 'p50' : 'p95';
-  const columns = view.timeline.metrics.filter(({ metric }) => metric === one.metric);
-  const lines = columns.map((column) => view.line(column.group, column[figure] ?? []));
-  return timeChart(view, `${one.metric}, ${figure}`, figure === 'share' ? 'percent' : one.unit, lines, one.help);
+/** With a line for each group. */
+function qualityChart(view: RunView, { metric, kind, unit, help }: MetricSummary): Html | null {
+  const series = view.quality.filter(({ name }) => name === metric);
+  const lines = series.map(({ tags, atMs, values }) => ({ name: tags.group ?? '', x: atMs, y: values }));
+  return timeChart(view, `${metric}, ${kind === 'rate' ? 'share' : 'mean'}`, series[0]?.unit ?? unit, lines, help);
 }
 
 export function mediaSection(view: RunView): Content {
@@ -56,7 +50,7 @@ export function mediaSection(view: RunView): Content {
     ...[browsers, light, differenceMax].map((value) => formatValue(value, unit)),
   ]);
   return [
-    gallery(media, (one) => groupsChart(view, one)),
+    gallery(media, (one) => qualityChart(view, one)),
     metricTables(media),
     fold('The worst pairs, by their worst five seconds', table(['publisher', 'subscriber', 'media', '>score, 1 to 5'], pairs)),
     titled('Light participants beside real browsers', table(['result', 'metric', '>browsers', '>light', '>may differ by'], beside)),

@@ -20,7 +20,7 @@ const LOOKS = {
 } as const;
 const MISSING_OPEN = 5;
 /** What goes on while endpoints stay, unlike joins, which end with the ramp. */
-const ANSWERS = /^([a-z0-9]+_req(uest)?_duration|ws_rtt)$/;
+const ANSWERS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt)$/;
 
 const outOf = (part: number, whole: number, format = formatCount): Content => html`${format(part)} <small>of ${format(whole)}</small>`;
 

@@ -117,6 +117,7 @@ export const analysisSchema = provenAs<Analysis>()(
       nodes: texts('their names'),
       reasons: texts('why'),
     }),
+    quality: rows('means and shares of media by group, over five seconds at least', series),
     generator: rows('processor, memory, loop delay and lateness, of the load node that was worst in each', series),
     reproduction: z
       .strictObject({

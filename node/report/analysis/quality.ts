@@ -1,0 +1,49 @@
+// Media quality over time. A stream is judged every five seconds, so a single second holds only the streams whose turn it
+// is, and a line through seconds would show who joined when. Here a point spans a turn of all. What is media follows from
+// unit and name, as in direction.ts, since a stored summary has nothing else.
+
+import { UNITS_PER_VALUE } from '../histogram.ts';
+import { sum } from '../numbers.ts';
+import type { MetricSummary } from '../summary-types.ts';
+import { type Point, rollupKey, type Timeline } from '../timeline.ts';
+import { mergedRate, mergedTrend } from '../timeline-merged.ts';
+import type { OutsideSeries } from './types.ts';
+
+/** A score tells of so long before it. */
+export const INTERVAL_MS = 5000;
+
+const MEDIA = /^([a-z0-9]+_rtp|webrtc|hls)_(lost|loss|unrepaired|frozen|freeze_|stall|jitter|rtt|bitrate|frame_|latency|gap)/;
+
+type Measured = Pick<MetricSummary, 'metric' | 'kind' | 'unit'>;
+
+export const isMedia = ({ metric, unit }: Measured): boolean => unit === 'mos' || MEDIA.test(metric);
+
+/** The mean of a trend, the share of a rate. */
+function meanOver(points: readonly (Point | undefined)[], rollup: string): number | null {
+  const trends = points.flatMap((point) => mergedTrend(point, [rollup]) ?? []);
+  const rates = points.flatMap((point) => mergedRate(point, [rollup]) ?? []);
+  const samples = sum([...trends.map(({ count }) => count), ...rates.map(({ total }) => total)]);
+  const amount = sum([...trends.map(({ sumUnits }) => sumUnits / UNITS_PER_VALUE), ...rates.map(({ pass }) => pass)]);
+  return samples === 0 ? null : amount / samples;
+}
+
+/** A series for each group of each trend and rate of media. `keys`: the points of the timeline to show, ascending. */
+export function qualityOf(metrics: readonly Measured[], timeline: Timeline, keys: readonly number[], t0SwarmMs: number): OutsideSeries[] {
+  const stepMs = timeline.stepS * 1000;
+  const width = Math.ceil(INTERVAL_MS / stepMs);
+  const turns = [...Map.groupBy(keys, (key) => Math.floor((key - keys[0]!) / width)).values()];
+  const atMs = turns.map((turn) => Math.round((turn[0]! + turn.length / 2) * stepMs - t0SwarmMs));
+  const points = turns.map((turn) => turn.map((key) => timeline.points.get(key)));
+  const shown = metrics.filter((one) => isMedia(one) && (one.kind === 'trend' || one.kind === 'rate'));
+  return shown.flatMap(({ metric, kind, unit }) => {
+    const prefix = rollupKey(metric, '');
+    const rollups = [...timeline.rollups].filter((rollup) => rollup.startsWith(prefix)).sort();
+    return rollups.map((rollup) => ({
+      name: metric,
+      tags: { group: rollup.slice(prefix.length) },
+      unit: kind === 'rate' ? 'percent' : unit,
+      atMs,
+      values: points.map((turn) => meanOver(turn, rollup)),
+    }));
+  });
+}
