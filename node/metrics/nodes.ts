@@ -1,36 +1,71 @@
-// What each node that carried load took of its machine, from the health that every window has: the node's process and
-// its workers, not other programs there. It needs no series of its own, so that runs of every release have it.
+// Each node that carried load, and its machine. `node_*` is what its own processes took, from the health that the windows
+// of every release have; `machine_*` is the whole machine, from the rows of report/machine-rows.ts. Which nodes fared
+// worst is known only at the end, so all are kept: in a large swarm, in fewer steps.
 
-import type { GeneratorHealth, MetricUnit } from '../report/stats-types.ts';
-import { addSample, createExtremes, type Extremes, pointsOf } from './kit/extremes.ts';
+import { MACHINE_ROW } from '../report/machine-rows.ts';
+import type { MetricUnit, Window } from '../report/stats-types.ts';
+import { addSample, createExtremes, type Extremes, narrowed, peakOf, pointsOf } from './kit/extremes.ts';
+import { READING_BOUNDS } from './kit/reading.ts';
 import type { WindowSource } from './metric.ts';
 
-const FIGURES: readonly { name: string; unit: MetricUnit; of: (health: GeneratorHealth) => number }[] = [
-  { name: 'node_cpu_cores', unit: 'count', of: ({ cpuCores }) => cpuCores },
-  { name: 'node_memory', unit: 'bytes', of: ({ memoryMb }) => memoryMb * 2 ** 20 },
-  { name: 'node_loop_delay', unit: 'ms', of: ({ loopDelayMsMax }) => loopDelayMsMax },
+/** Beyond so many nodes a line has so many steps: 700 nodes take 12 MB, and not 41. */
+const LARGE_SWARM = { nodes: 200, stepsMax: 60 } as const;
+
+/** A share, or an amount a second; NaN without the row. */
+function rowOf({ series, durationMs }: Window, row: string): number {
+  const data = series.findLast(({ metric }) => metric === row)?.data;
+  if (data?.kind === 'rate') return data.pass / data.total;
+  return data?.kind === 'counter' ? (data.sum * 1000) / durationMs : Number.NaN;
+}
+
+const FIGURES: readonly { name: string; unit: MetricUnit; of: (window: Window) => number }[] = [
+  { name: 'node_cpu_cores', unit: 'count', of: ({ health }) => health.cpuCores },
+  { name: 'node_memory', unit: 'bytes', of: ({ health }) => health.memoryMb * 2 ** 20 },
+  { name: 'node_loop_delay', unit: 'ms', of: ({ health }) => health.loopDelayMsMax },
+  { name: 'machine_cpu', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.busy) },
+  { name: 'machine_cpu_steal', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.steal) },
+  { name: 'machine_memory', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.memory) },
+  { name: 'machine_net_in', unit: 'bps', of: (window) => 8 * rowOf(window, MACHINE_ROW.in) },
+  { name: 'machine_net_out', unit: 'bps', of: (window) => 8 * rowOf(window, MACHINE_ROW.out) },
+  { name: 'machine_net_drops_per_second', unit: 'count', of: (window) => rowOf(window, MACHINE_ROW.drops) },
 ];
 
-export const metricSource: WindowSource = {
+function addNode(byNode: Map<string, Extremes[]>, node: string): Extremes[] {
+  const { nodes, stepsMax } = LARGE_SWARM;
+  if (byNode.size === nodes) {
+    for (const lines of byNode.values()) for (const [index, line] of lines.entries()) lines[index] = narrowed(line, stepsMax);
+  }
+  const lines = FIGURES.map(() => (byNode.size < nodes ? createExtremes() : createExtremes(stepsMax)));
+  byNode.set(node, lines);
+  return lines;
+}
+
+export const metricSource: WindowSource<Map<string, Extremes[]>> = {
   kind: 'windows',
   name: 'nodes',
-  watch() {
-    const byNode = new Map<string, Extremes[]>();
+  watch(byNode = new Map()) {
     return {
-      onWindow(node, { startMs, health, load }) {
-        if (load.length === 0) return;
-        let lines = byNode.get(node);
-        if (lines === undefined) {
-          lines = FIGURES.map(createExtremes);
-          byNode.set(node, lines);
+      state: byNode,
+      onWindow(node, window) {
+        if (window.load.length === 0) return;
+        const lines = byNode.get(node) ?? addNode(byNode, node);
+        for (let index = 0; index < FIGURES.length; index++) {
+          const value = FIGURES[index]!.of(window);
+          if (Number.isFinite(value)) addSample(lines[index]!, window.startMs, value);
         }
-        for (let index = 0; index < FIGURES.length; index++) addSample(lines[index]!, startMs, FIGURES[index]!.of(health));
       },
       tell(findings, { nodes }) {
-        for (const node of nodes) {
-          for (const [index, extremes] of (byNode.get(node.node) ?? []).entries()) {
-            const { name, unit } = FIGURES[index]!;
-            const add = findings.line({ name, unit, tags: { node: node.name } });
+        // Chosen here: a reading holds fewer lines than a large swarm has.
+        const { linesInChart } = READING_BOUNDS;
+        if (byNode.size > linesInChart)
+          findings.lack(`each chart shows the ${linesInChart} of ${byNode.size} nodes with its highest peaks`);
+        for (const [index, { name, unit }] of FIGURES.entries()) {
+          const lines = nodes.flatMap((node) => {
+            const extremes = byNode.get(node.node)?.[index];
+            return extremes?.cellsUsed ? [{ node: node.name, extremes, peak: peakOf(extremes) }] : [];
+          });
+          for (const { node, extremes } of lines.sort((left, right) => right.peak - left.peak).slice(0, linesInChart)) {
+            const add = findings.line({ name, unit, tags: { node } });
             for (const [atMs, value] of pointsOf(extremes)) add(atMs, value);
           }
         }

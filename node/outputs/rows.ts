@@ -4,6 +4,7 @@
 
 import { isLoadLevel, METRIC } from '../report/builtin-metrics.ts';
 import { createHistogram, mergeEncoded, valueAtPercentile } from '../report/histogram.ts';
+import { isMachineRow } from '../report/machine-rows.ts';
 import { isPair } from '../report/pairs.ts';
 import { isSessionRow } from '../report/session-rows.ts';
 import type { Series, SeriesData, Window } from '../report/stats-types.ts';
@@ -64,10 +65,11 @@ function derived({ load, errors }: Window): Series[] {
 export function rowsOf({ source, window }: MergedWindow): Row[] {
   const { name: node, vendor, region } = source;
   const place = { node, ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };
-  return [...derived(window), ...window.series.filter((series) => !isLoadLevel(series) && !isPair(series) && !isSessionRow(series))].map(
-    ({ metric, tags, data }) => {
-      const figures = figuresOf(data);
-      return { metric, kind: data.kind, tags: { ...tags, ...place }, value: figures.value, figures };
-    },
-  );
+  return [
+    ...derived(window),
+    ...window.series.filter((series) => !isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series)),
+  ].map(({ metric, tags, data }) => {
+    const figures = figuresOf(data);
+    return { metric, kind: data.kind, tags: { ...tags, ...place }, value: figures.value, figures };
+  });
 }

@@ -5,6 +5,7 @@
 
 import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from './histogram.ts';
+import { isMachineRow } from './machine-rows.ts';
 import { boundsOf, type Label, labelsOf, outsideName } from './metric-names.ts';
 import { isPair } from './pairs.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
@@ -208,7 +209,8 @@ export function absorbWindow(all: MetricFamilies, window: Window): void {
   addCounter(all, OWN.socketDrops, {}, health.socketDrops);
   absorbLoad(all, window);
   for (const { group, side, cause, count } of window.errors) addCounter(all, METRIC.errors, { group, side, cause }, count);
-  for (const series of window.series) if (!isLoadLevel(series) && !isPair(series) && !isSessionRow(series)) absorbSeries(all, series);
+  for (const series of window.series)
+    if (!isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series)) absorbSeries(all, series);
 }
 
 /** Sum of a histogram in the unit outside. */

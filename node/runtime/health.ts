@@ -37,6 +37,16 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}
   const workers = new Map<number, WorkerHealth>();
   let cpu = process.cpuUsage();
   let takenAtMs = startMs;
+  let residentMb = 0;
+
+  const ownMb = (): number => {
+    try {
+      residentMb = process.memoryUsage.rss() / BYTES_PER_MB;
+    } catch {
+      // No descriptor is left to read it with. The last figure stands, for the window must close.
+    }
+    return residentMb;
+  };
 
   const ownCores = (nowMs: number): number => {
     const spent = process.cpuUsage(cpu);
@@ -59,7 +69,7 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}
       delays.reset();
       const health: GeneratorHealth = {
         cpuCores: ownCores(nowMs) + sum((one) => one.cpuCores),
-        memoryMb: process.memoryUsage.rss() / BYTES_PER_MB + sum((one) => one.memoryMb),
+        memoryMb: ownMb() + sum((one) => one.memoryMb),
         loopDelayMsMax: Math.max(
           Number.isFinite(ownDelayMs) ? ownDelayMs : 0,
           highest((one) => one.loopDelayMsMax),

@@ -1,11 +1,21 @@
 // When a node distrusts its own second (P8): each limit alone marks the window with its reason, a healthy second is not
 // marked, and what one worker says is neither lost among the others nor carried into the next second.
 
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { createHealthMonitor, HEALTH_LIMITS } from '../../node/runtime/health.ts';
 import type { WorkerHealth } from '../../node/worker/protocol.ts';
 
 const WELL: WorkerHealth = { cpuCores: 0.5, memoryMb: 80, loopDelayMsMax: 3, latenessMsP99: 1, socketDrops: 0, tainted: [] };
+
+it('keeps the last memory figure while no descriptor is left to read it with', () => {
+  const monitor = createHealthMonitor(0, { watchesLoop: false });
+  const { memoryMb } = monitor.take(1000);
+  const rss = vi.spyOn(process.memoryUsage, 'rss').mockImplementationOnce(() => {
+    throw new Error('EMFILE');
+  });
+  expect(monitor.take(2000).memoryMb).toBe(memoryMb);
+  rss.mockRestore();
+});
 
 it.each<[reason: string, ill: Partial<WorkerHealth>]>([
   ['endpoints started late', { latenessMsP99: HEALTH_LIMITS.latenessMsP99Max + 1 }],

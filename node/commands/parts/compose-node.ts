@@ -30,6 +30,7 @@ import { openRunFolder } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { createSpendMeter } from '../../runtime/spend-meter.ts';
 import { createWorkerSpawner } from '../../runtime/worker-process.ts';
+import { createMachineMeter } from '../../scout/meters/load-machine.ts';
 import { createEntryCodec } from '../../wire/entry-codec.ts';
 import { createMessageCodec } from '../../wire/message-codec.ts';
 import { isSignedOrder } from '../../wire/order-codec.ts';
@@ -222,7 +223,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     readScenario: readScenarioLater,
     extrasFolder: init.extrasFolder ?? undefined,
     renderSummary: summaryText,
-    ownSeries: init.price === null ? () => [] : createSpendMeter({ price: init.price, wallNowMs, sentBytes: readSentBytes }),
+    ownSeries: ownSeriesOf(init),
     artifacts: init.artifacts,
     outputs: init.outputs,
     ...init.host,
@@ -234,6 +235,14 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return exit;
   });
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
+}
+
+function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries'] {
+  const meters: NodeProcessInit['ownSeries'][] = [
+    ...(price === null ? [] : [createSpendMeter({ price, wallNowMs, sentBytes: readSentBytes })]),
+    ...(role === 'load' ? [createMachineMeter()] : []),
+  ];
+  return (durationMs) => meters.flatMap((meter) => meter(durationMs));
 }
 
 const RELAY_LOOK_MS = 100;

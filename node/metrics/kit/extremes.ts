@@ -2,7 +2,7 @@
 // times (min/max downsampling). The step doubles when there are too many. The order of samples does not show. Steps
 // are rows of one typed array, by time: as objects, those of a large swarm take hundreds of megabytes.
 
-/** Two points each. A swarm of 700 nodes has 2,100 lines. */
+/** Two points each. */
 const STEPS_MAX = 200;
 
 /** The cells of a row. */
@@ -20,7 +20,11 @@ export interface Extremes {
   readonly cells: Float64Array;
 }
 
-export const createExtremes = (): Extremes => ({ stepMs: 250, cellsUsed: 0, cells: new Float64Array((STEPS_MAX + 1) * ROW) });
+export const createExtremes = (stepsMax = STEPS_MAX): Extremes => ({
+  stepMs: 250,
+  cellsUsed: 0,
+  cells: new Float64Array((stepsMax + 1) * ROW),
+});
 
 /** Makes it where there is none. Searches from the end, where nearly all samples belong. */
 function rowOf(extremes: Extremes, atMs: number): number {
@@ -53,7 +57,7 @@ function put(extremes: Extremes, atMs: number, value: number): void {
 /** Both numbers are finite. */
 export function addSample(extremes: Extremes, atMs: number, value: number): void {
   put(extremes, atMs, value);
-  while (extremes.cellsUsed > STEPS_MAX * ROW) {
+  while (extremes.cellsUsed === extremes.cells.length) {
     const points = pointsOf(extremes);
     extremes.cellsUsed = 0;
     extremes.stepMs *= 2;
@@ -72,6 +76,13 @@ export function pointsOf({ cells, cellsUsed }: Extremes): Point[] {
     if (leastAtMs > greatestAtMs) points.push([leastAtMs, cells[row + LEAST]!]);
   }
   return points;
+}
+
+/** As if it had been made with these fewer steps. */
+export function narrowed(extremes: Extremes, stepsMax: number): Extremes {
+  const narrow = { ...createExtremes(stepsMax), stepMs: extremes.stepMs };
+  for (const [atMs, value] of pointsOf(extremes)) addSample(narrow, atMs, value);
+  return narrow;
 }
 
 export const peakOf = (extremes: Extremes): number => Math.max(...pointsOf(extremes).map(([, value]) => value));

@@ -1,0 +1,56 @@
+// The whole machine under a load node, as rows of its windows (report/machine-rows.ts): three files of /proc a second.
+// What cannot be read makes no row, and neither does the first look at a counter.
+
+import { MACHINE_ROW } from '../../report/machine-rows.ts';
+import type { Series } from '../../report/stats-types.ts';
+import { ownKernel } from './kernel.ts';
+import { growthOf, type Kernel, type Readings } from './meter.ts';
+import { coresIn, interfacesIn, numberAfter } from './proc-text.ts';
+
+const KIB_PER_MIB = 1024;
+
+/** A part that is larger than its whole would have the window refused. */
+const share = (metric: string, pass: number, total: number): Series[] =>
+  pass >= 0 && pass <= total && total > 0 ? [{ metric, tags: {}, data: { kind: 'rate', pass, total } }] : [];
+
+function processorRows(text: string, grown: Readings['grown']): Series[] {
+  const [ticks] = coresIn(text.slice(0, text.indexOf('\n')));
+  if (ticks === undefined) return [];
+  const busy = grown('busy', ticks.busy);
+  const steal = grown('steal', ticks.steal);
+  const all = busy + (steal || 0) + grown('idle', ticks.idle);
+  return [...share(MACHINE_ROW.busy, busy, all), ...share(MACHINE_ROW.steal, steal, all)];
+}
+
+function memoryRows(text: string): Series[] {
+  const mib = (name: string): number => Math.round(numberAfter(text, name) / KIB_PER_MIB);
+  return share(MACHINE_ROW.memory, mib('MemTotal:') - mib('MemAvailable:'), mib('MemTotal:'));
+}
+
+/** Each of the interface that has most: a sum would count twice what goes through a bond, a bridge or a tunnel. */
+function networkRows(text: string, grown: Readings['grown']): Series[] {
+  const interfaces = interfacesIn(text).filter(({ name }) => name !== 'lo');
+  const most = (metric: string, field: 'inBytes' | 'outBytes' | 'drops'): Series[] => {
+    const amounts = interfaces.map((counts) => grown(`${field} ${counts.name}`, counts[field])).filter(Number.isFinite);
+    return amounts.length === 0 ? [] : [{ metric, tags: {}, data: { kind: 'counter', sum: Math.max(...amounts) } }];
+  };
+  return [...most(MACHINE_ROW.in, 'inBytes'), ...most(MACHINE_ROW.out, 'outBytes'), ...most(MACHINE_ROW.drops, 'drops')];
+}
+
+/** Each call answers for the time since the last. */
+export function createMachineMeter({ read }: Pick<Kernel, 'read'> = ownKernel): () => Series[] {
+  let counters = new Map<string, number>();
+  return () => {
+    const before = counters;
+    counters = new Map();
+    const grown = (key: string, value: number): number => {
+      counters.set(key, value);
+      return growthOf(before.get(key) ?? Number.NaN, value);
+    };
+    return [
+      ...processorRows(read('/proc/stat'), grown),
+      ...memoryRows(read('/proc/meminfo')),
+      ...networkRows(read('/proc/net/dev'), grown),
+    ];
+  };
+}
