@@ -12,6 +12,8 @@ export interface Level {
   readonly factor: number;
   readonly rampMs: number;
   readonly holdMs: number;
+  /** Left out: as the scenario has it. */
+  readonly shardEndpoints?: number | undefined;
 }
 
 function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: Level): object {
@@ -32,6 +34,7 @@ export function writeLevel(text: string, scenario: ValidScenario, level: Level):
     },
   });
   for (const key of ['total', 'deadline', 'faults', 'steady', 'steadyOver']) document.delete(key);
+  if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
   for (const group of scenario.groups)
     document.setIn(['groups', group.name, 'load'], document.createNode(loadOf(group, level), { flow: true }));
   for (const { metric, selectorText } of scenario.thresholds)

@@ -32,7 +32,7 @@ import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/fin
 import { foreignMachines } from './parts/foreign-machines.ts';
 import { type GateFlags, gateOptions, type RunGate } from './parts/gate-flags.ts';
 import { holdLaunch } from './parts/hold-launch.ts';
-import { agreeToCost, costOfLaunch } from './parts/launch-cost.ts';
+import { agreeToCost, costOfLaunch, type LaunchedPlan } from './parts/launch-cost.ts';
 import { hostArgument, type LaunchHost, loopbackWarning } from './parts/launch-host.ts';
 import { isFar, type MachineRequest, NO_HOST, orderOf, partsOf } from './parts/launch-orders.ts';
 import { BUNDLE_PORT, MESH_PORT, portsLine, serveProgram } from './parts/launch-ports.ts';
@@ -50,7 +50,7 @@ import { runGateOf } from './parts/run-gate.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
 
-interface WrittenFlags extends RunFlags, MachineFlags, GateFlags {
+export interface WrittenFlags extends RunFlags, MachineFlags, GateFlags {
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;
@@ -72,6 +72,14 @@ const STOP_MS_MAX = 20_000;
 const DRAIN_MS_OF_TERM = 4_000;
 const LOOPBACK = '127.0.0.1';
 
+/** A run whose load this process steers, as a search does: the seed then coordinates for good. */
+interface Steered {
+  readonly prepared: PreparedRun;
+  /** The most that it may come to, which is what cost is agreed for. */
+  readonly atMost: LaunchedPlan;
+  readonly conduct: typeof conductRun;
+}
+
 /** What is known before anything runs. */
 interface Launch {
   readonly prepared: PreparedRun;
@@ -85,12 +93,19 @@ interface Launch {
   readonly runFolder: string;
   readonly extras: Extras;
   readonly gate: RunGate;
+  readonly steered: Steered | undefined;
   readonly artifacts: ArtifactsChoice | undefined;
   readonly outputs: OutputsChoice | undefined;
 }
 
-async function launch(file: string, written: WrittenFlags, extras: Extras, words: readonly string[]): Promise<void> {
-  const prepared = await prepareRun(file, written, extras);
+export async function launch(
+  file: string,
+  written: WrittenFlags,
+  extras: Extras,
+  words: readonly string[],
+  steered?: Steered,
+): Promise<void> {
+  const prepared = steered === undefined ? await prepareRun(file, written, extras) : ok(steered.prepared);
   const load = prepared.ok ? await machinesFor(prepared.value, written) : parseLaunchRequests(written.on);
   const seeds = written.seedOn.length === 0 ? ok([]) : parseLaunchRequests(written.seedOn);
   const requests = bothOf(load, seeds);
@@ -115,7 +130,7 @@ async function launch(file: string, written: WrittenFlags, extras: Extras, words
   const isRented = requests.value.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
   if (flags.host?.isLoopback && isRented) err(loopbackWarning(flags.host));
   const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxWall, maxCostUsd: flags.maxCost };
-  const cost = costOfLaunch(prepared.value, requests.value, flags.reserveAddresses === true, limits);
+  const cost = costOfLaunch(steered?.atMost ?? prepared.value, requests.value, flags.reserveAddresses === true, limits);
   const disagreed = await agreeToCost(cost, flags);
   if (disagreed.length > 0) return finishWithProblems(disagreed);
   const outputs = await openOutputs(flags, { keepsRun: true });
@@ -143,6 +158,7 @@ async function launch(file: string, written: WrittenFlags, extras: Extras, words
     requests: requests.value,
     clouds: clouds.value,
     gate: gate.value,
+    steered,
     artifacts: artifacts.value,
     outputs: outputs.value,
   };
@@ -237,6 +253,7 @@ async function withSeed(
     announce: host === undefined ? [] : [`${host.inMesh}/tcp/${flags.meshPort}`],
     expectNodes: countOf(requests) - seeds,
     witnesses: 1 + seeds,
+    isLedBySeed: plan.steered !== undefined,
     formMsMax: flags.joinWithin,
     ticketMs: lifeMs,
     version: bundle.version,
@@ -327,7 +344,8 @@ async function withFleet(plan: Launch, seed: Seed, parts: readonly FleetPart[], 
       if (left.length === 0) err(`all ${instances.length} machines have ended`);
     },
   };
-  const exit = await conductRun({ seed, prepared, folder: runFolder, flags, runId: record.runId, made });
+  const conduct = plan.steered?.conduct ?? conductRun;
+  const exit = await conduct({ seed, prepared, folder: runFolder, flags, runId: record.runId, made });
   if (!isInVain) for (const line of missing?.lines() ?? []) err(line);
   if (left.length > 0) return finishWithProblems(left, exitWithLeft(exit, left));
   finish(await plan.gate(exit, runFolder));

@@ -1,27 +1,38 @@
 // `quilt-swarm size SCENARIO --up-to LOAD`: the highest load at which the thresholds hold, searched in one run of a swarm
-// on this machine. It overloads the target on purpose, so the bound has no default. Steps are told on standard error as
-// they end; the answer goes to standard output, and as size.json and size.html into the run folder.
+// on this machine, of nodes that join, or of rented ones. It overloads the target on purpose, so the bound has no default.
+// Steps are told on standard error; the answer goes to standard output, and as size.json and size.html into the run folder.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import { err, out } from '../adapters/terminal.ts';
-import type { ExitName } from '../base/errors.ts';
+import { type ExitName, ok, type Problem } from '../base/errors.ts';
+import { SHARDS_MAX } from '../plan/plan.ts';
+import { sum } from '../report/numbers.ts';
 import { sizePage } from '../report/page/size-page.ts';
 import { answersOf, exitOf } from '../report/size/answers.ts';
 import type { Sizing } from '../report/size/types.ts';
 import { loadText, sizingText } from '../report/size/words.ts';
+import { type WrittenFlags as LaunchFlags, launch, command as launchVerb } from './launch.ts';
+import type { ConductInit } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import { finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
-import { durationArgument, nodesFor, nodesOption, runFolderOption, workersOption } from './parts/node-options.ts';
+import { durationArgument, joinWithinOption, nodesFor, nodesOption, runFolderOption, workersOption } from './parts/node-options.ts';
 import { runFlags, startWith } from './parts/run-flags.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
 import { conductSearch, type Searched } from './parts/size-conduct.ts';
+import { type JoinedFlags, runJoined } from './parts/size-joined.ts';
 import { generatorSize, machinesAt, stretched } from './parts/size-machines.ts';
 import { type PreparedSearch, prepareSearch, type SearchFlags } from './parts/size-prepare.ts';
 import { runPrepared, command as runVerb, type WrittenFlags } from './run.ts';
 
-type Flags = WrittenFlags & SearchFlags & { readonly need?: number; readonly mix: readonly string[] };
+type Flags = WrittenFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
+
+interface OwnFlags {
+  readonly need?: number;
+  readonly expectNodes?: number;
+}
 
 const LOAD_MAX = 100_000_000;
 
@@ -31,7 +42,7 @@ function loadArgument(text: string): number {
   return load;
 }
 
-async function tell(search: PreparedSearch, { steps, ending, left }: Searched, folder: string, flags: Flags): Promise<ExitName> {
+async function tell(search: PreparedSearch, { steps, ending, split, left }: Searched, folder: string, flags: Flags): Promise<ExitName> {
   const answers = answersOf(steps, flags.need);
   const hasRunFailed = ending === 'swarm-failed' && left.exit !== 'stoppedByOperator' && left.exit !== 'pass';
   const sizing: Sizing = {
@@ -42,7 +53,7 @@ async function tell(search: PreparedSearch, { steps, ending, left }: Searched, f
     ending,
     ...answers,
     steps,
-    generator: await generatorSize(search, steps, flags.need ?? answers.carries?.load ?? 0, flags.mix),
+    generator: await generatorSize(search, { steps, split }, flags.need ?? answers.carries?.load ?? 0, flags.mix),
     notes: [...search.notes, ...(hasRunFailed ? [`The run ended: ${left.message}`] : [])],
   };
   const json = JSON.stringify(sizing);
@@ -58,37 +69,70 @@ async function tell(search: PreparedSearch, { steps, ending, left }: Searched, f
 }
 
 async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
-  const prepared = await prepareSearch(file, flags, extras);
+  const rented = flags.on.length === 0 ? ok([]) : parseLaunchRequests(flags.on);
+  if (!rented.ok) return finishWithProblems(rented.problems);
+  const prepared = await prepareSearch(file, flags, extras, flags.expectNodes ?? sum(rented.value.map(({ count }) => count)));
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const search = prepared.value;
   const { rules, unit } = search;
   const priced = flags.mix.length === 0 ? null : await machinesAt(search.run, flags.mix);
   if (priced?.ok === false) return finishWithProblems(priced.problems);
   const say = (text: string): void => (flags.quiet ? undefined : err(text));
-  const nodes = flags.nodes ?? nodesFor(stretched(search.run, rules.upTo / rules.from).plan);
   // Who starts this folder's run again gets the scenario as it was written.
   const words = [file, ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
-  return runPrepared(
-    {
-      file,
-      words,
-      extras,
-      prepared: search.run,
-      async conduct({ seed, made, folder }) {
-        say(
-          `searching from ${rules.from} up to ${loadText(rules.upTo, unit)}, each on ${rules.holdS} steady seconds; Ctrl-C gives what is known`,
-        );
-        return tell(search, await conductSearch(seed, made, search, say), folder, flags);
-      },
-    },
-    { ...flags, nodes },
-  );
+  const conduct = async (init: ConductInit): Promise<ExitName> => {
+    say(
+      `searching from ${rules.from} up to ${loadText(rules.upTo, unit)}, each on ${rules.holdS} steady seconds; Ctrl-C gives what is known`,
+    );
+    return tell(search, await conductSearch(init, search, say), init.folder, flags);
+  };
+  const planned = { file, words, extras, prepared: search.run, conduct };
+  if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);
+  const { plan } = stretched(search.run, rules.upTo / rules.from);
+  if (flags.on.length === 0) return runPrepared(planned, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
+  // Here --mix only says where to price the answer; and no machine is of use without the search in this process.
+  const launchFlags = { ...flags, mix: [], onCoordinatorLoss: 'terminate' } as const;
+  return launch(file, launchFlags, extras, [...words, ...launchWords(flags)], { ...planned, atMost: { scenario: search.highest, plan } });
+}
+
+function launchWords({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses }: Flags): string[] {
+  const valued = { '--host': host?.inUrl, '--mesh-port': meshPort, '--bundle-port': bundlePort, '--image': image, '--max-cost': maxCost };
+  return [
+    ...on.flatMap((machines) => ['--on', machines]),
+    ...Object.entries(valued).flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)])),
+    ...(reserveAddresses === true ? ['--reserve-addresses'] : []),
+  ];
+}
+
+const OF_A_LAUNCH = ['--on', '--host', '--mesh-port', '--bundle-port', '--image', '--reserve-addresses', '--max-cost', '--yes'];
+const OF_THIS_MACHINE = ['--nodes', '--workers', '--scout'];
+/** Flags that only some swarms have, with the flags that choose those swarms. */
+const ONLY_WITH: Readonly<Record<string, readonly string[]>> = {
+  ...Object.fromEntries(OF_A_LAUNCH.map((flag) => [flag, ['--on']])),
+  '--listen': ['--expect-nodes'],
+  '--announce': ['--expect-nodes'],
+  '--join-within': ['--expect-nodes', '--on'],
+};
+const NOT_WITH: Readonly<Record<string, readonly string[]>> = { '--expect-nodes': [...OF_THIS_MACHINE, '--on'], '--on': OF_THIS_MACHINE };
+
+/** Of what was typed: the environment may hold settings for other verbs. */
+function swarmProblems(verb: Command): Problem[] {
+  const typed = verb.options.filter((option) => verb.getOptionValueSource(option.attributeName()) === 'cli').map(({ long }) => long ?? '');
+  const isTyped = (flag: string): boolean => typed.includes(flag);
+  const hint = 'the nodes are on this machine (--nodes), or join (--expect-nodes), or are rented (--on)';
+  return typed
+    .flatMap((flag) => [
+      ...(ONLY_WITH[flag]?.some(isTyped) === false ? [`${flag} needs ${ONLY_WITH[flag].join(' or ')}`] : []),
+      ...(NOT_WITH[flag] ?? []).filter(isTyped).map((other) => `${other} does not go with ${flag}`),
+    ])
+    .map((message) => ({ code: 'QUILT_SIZE', message, hint }));
 }
 
 export function command(): Command {
   const shared = runFlags();
   const collect = (text: string, all: readonly string[]): string[] => [...all, text];
-  return new Command('size')
+  const launches = launchVerb();
+  const verb: Command = new Command('size')
     .description('search the highest load at which the thresholds hold; this overloads the target')
     .argument('<scenario>', 'scenario file, or the address of a service', scenarioArgument)
     .requiredOption('--up-to <load>', 'never more than this: users, or arrivals a second where all groups have a rate', loadArgument)
@@ -108,14 +152,22 @@ export function command(): Command {
     .addOption(shared.with.option)
     .addOption(nodesOption())
     .addOption(workersOption())
+    .option('--expect-nodes <count>', 'instead of nodes here: print a ticket, and wait for so many to join', wholeNumber(1, SHARDS_MAX))
+    .option('--listen <multiaddr>', 'where they can reach this machine', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address for the ticket instead, e.g. the public one')
+    .addOption(joinWithinOption())
     .addOption(runFolderOption())
     .option('--quiet', 'no steps, only the answer')
-    .option('--json', 'the answer as JSON on standard output')
+    .option('--json', 'the answer as JSON on standard output, after a ticket')
     .action((file: string, own: Flags) => {
+      const problems = swarmProblems(verb);
+      if (problems.length > 0) return finishWithProblems(problems);
       // What a run has beside these is as by default.
-      const flags = { ...runVerb().opts(), ...own };
+      const flags = { ...launches.opts(), ...runVerb().opts(), ...own };
       return startWith(flags, (extras) => size(file, flags, extras));
     });
+  for (const option of launches.options) if (OF_A_LAUNCH.includes(option.long ?? '')) verb.addOption(option);
+  return verb;
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -5,12 +5,18 @@ import type { Extras } from '../../node/commands/parts/extras.ts';
 import { generatorSize } from '../../node/commands/parts/size-machines.ts';
 import { prepareSearch, type SearchFlags } from '../../node/commands/parts/size-prepare.ts';
 import { levelAt } from '../../node/plan/shape.ts';
-import { sum } from '../../node/report/size/settling.ts';
+import { sum } from '../../node/report/numbers.ts';
 import type { Step } from '../../node/report/size/types.ts';
 
 const extras: Extras = { folder: null, parts: [], close() {} };
-const prepare = (name: string, flags: Partial<SearchFlags> = {}) =>
-  prepareSearch(`scenarios/${name}.yaml`, { variable: {}, tag: {}, upTo: 320, precision: 5, hold: 10_000, for: 60_000, ...flags }, extras);
+const steps = [{ load: 100, outcome: 'held', cpuCores: 0.5 } as Step];
+const prepare = (name: string, flags: Partial<SearchFlags> = {}, nodes?: number) =>
+  prepareSearch(
+    `scenarios/${name}.yaml`,
+    { variable: {}, tag: {}, upTo: 320, precision: 5, hold: 10_000, for: 60_000, ...flags },
+    extras,
+    nodes,
+  );
 
 it.each(['demo', 'churn', 'spike', 'webinar', 'rush-hour', 'outage-day', 'soak'])(
   'holds %s level, and finds machines for it',
@@ -22,11 +28,25 @@ it.each(['demo', 'churn', 'spike', 'webinar', 'rush-hour', 'outage-day', 'soak']
     for (const atMs of [3000, 60_000]) expect(sum(counted.map(({ load }) => levelAt(load.segments, atMs)))).toBeCloseTo(20);
     expect(thresholds.filter(({ abortOnFail }) => abortOnFail)).toEqual([]);
     expect(timetable?.faults ?? []).toEqual([]);
-    const size = await generatorSize(search.value, [{ load: 100, outcome: 'held', cpuCores: 0.5 } as Step], 2000, ['aws:us-east-1']);
+    const size = await generatorSize(search.value, { steps, split: null }, 2000, ['aws:us-east-1']);
     expect(sum(size?.types.map(({ cores }) => cores) ?? [])).toBeCloseTo(10);
     expect(size?.machines[0]?.on).toMatch(/^--on aws:us-east-1:/);
   },
 );
+
+it('gives each type its measured share', async () => {
+  const search = await prepare('smoke');
+  if (!search.ok) throw new Error(JSON.stringify(search.problems));
+  const shares = new Map(Object.entries({ http: { value: 0.25, low: 0.2, high: 0.3 }, websocket: { value: 0.75, low: 0.7, high: 0.8 } }));
+  const size = await generatorSize(search.value, { steps, split: { shares } }, 2000, ['aws:us-east-1']);
+  expect(Object.fromEntries(size!.types.map(({ type, cores }) => [type, cores]))).toEqual({ http: 2.5, websocket: 7.5 });
+});
+
+it('cuts the first load finely enough for all nodes, or says that it cannot', async () => {
+  const search = await prepare('churn', { upTo: 3200 }, 100);
+  expect(search.ok && search.value.run.plan.shards.length).toBeGreaterThan(100);
+  expect(await prepare('churn', {}, 100)).toMatchObject({ problems: [{ message: expect.stringContaining('100 nodes') }] });
+});
 
 it('names all that is wrong with the flags at once', async () => {
   const problems = ['--from 500.5 does not go with --up-to 320', 'this load is counted in users', '--hold is 1s'];

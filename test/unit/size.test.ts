@@ -6,8 +6,9 @@ import { createRng } from '../../node/base/rng.ts';
 import { sizePage } from '../../node/report/page/size-page.ts';
 import { answersOf, exitOf, generatorCores } from '../../node/report/size/answers.ts';
 import { advance, createSearch, type SearchPorts } from '../../node/report/size/search.ts';
-import type { Second, Sizing } from '../../node/report/size/types.ts';
+import type { Second, Sizing, Split } from '../../node/report/size/types.ts';
 import { fitUsl } from '../../node/report/size/usl.ts';
+import { beginWeighing, type WeighingPorts, weigh } from '../../node/report/size/weighing.ts';
 import { sizingText } from '../../node/report/size/words.ts';
 
 type Twist = (load: number, atS: number) => Partial<Second>;
@@ -114,6 +115,48 @@ describe('the search', () => {
     expect(page).toMatch(/Capacity of &(lt|#60);b.*That is 3 copies of what was tested.*<svg/s);
     expect(page).not.toContain('NaN');
   });
+});
+
+describe('weighing types', () => {
+  /** Of a hundred users, a caller costs thirty times what a reader does. */
+  function weighed(callers: number, noise: number, twist: Twist = () => ({})): Split {
+    const rng = createRng(3);
+    const loads = new Map<string, number>();
+    let atS = 0;
+    const order = (load: number, types = ['sip', 'http']) => {
+      for (const type of types) loads.set(type, load);
+      return { beginS: atS, fullS: atS + 1 };
+    };
+    const ports: WeighingPorts = { judge: () => [], order, raise: (type, load) => order(load, [type]) };
+    const groups = [
+      { type: 'sip', share: callers / 100, isWhole: true, cores: 0.03 },
+      { type: 'http', share: 1 - callers / 100, isWhole: true, cores: 0.001 },
+    ];
+    const weighing = beginWeighing({ from: 10, upTo: 100, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 }, groups, 100, ports);
+    for (; weighing.split === null; atS++) {
+      const cpuCores = groups.reduce(
+        (all, { type, share, cores }) => all + cores * Math.ceil(share * loads.get(type)!),
+        0.2 + noise * rng.float(),
+      );
+      const second = { throughputPerS: 1, latencyMs: 1, active: 1, started: 0, absent: 0, cpuCores, tainted: [] };
+      weigh(weighing, atS, { ...second, ...twist(loads.get('sip')!, atS) }, ports);
+    }
+    return weighing.split;
+  }
+
+  it('finds their shares, whatever idle nodes use and however users are rounded', () => {
+    const [exact, noisy] = [weighed(5, 0), weighed(5, 0.02)].map((split) => ('shares' in split ? split.shares.get('sip') : undefined));
+    expect(exact?.value).toBeCloseTo(150 / 245, 6);
+    expect(noisy?.low).toBeLessThan(150 / 245);
+    expect(noisy?.high).toBeGreaterThan(150 / 245);
+  });
+
+  it.each<[string, Parameters<typeof weighed>]>([
+    ['too few users', [1, 0]],
+    ['lost in the noise', [5, 1]],
+    ['lost in the noise', [5, 0, (_, atS) => ({ cpuCores: 1 + atS / 100 })]],
+    ['with sip raised, worker stalled', [5, 0, (load) => ({ tainted: load === 100 ? ['worker stalled'] : [] })]],
+  ])('says when it cannot: %s', (why, given) => expect(weighed(...given)).toEqual({ why: expect.stringContaining(why) }));
 });
 
 describe('the law', () => {

@@ -2,9 +2,10 @@
 // replaced by the processor time that the search measured, and machine-mix.ts chooses as it does for a launch.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
+import type { Shard } from '../../plan/plan-types.ts';
+import { sum } from '../../report/numbers.ts';
 import { generatorCores } from '../../report/size/answers.ts';
-import { sum } from '../../report/size/settling.ts';
-import type { GeneratorSize, Step } from '../../report/size/types.ts';
+import type { GeneratorSize, Split, Step } from '../../report/size/types.ts';
 import type { LaunchedPlan } from './launch-cost.ts';
 import { machinesFor, wordsOf } from './machine-mix.ts';
 import { currentPrices } from './price-tables.ts';
@@ -16,18 +17,19 @@ const usualPlaces = (): string[] =>
     isOwn || !first ? [] : [`${provider}:${first.region}`],
   );
 
-/** With `factor` times the endpoints, which cost `cores` in all; left out: what they declare. */
-export function stretched({ scenario, plan }: LaunchedPlan, factor: number, cores?: number): LaunchedPlan {
-  const carrying = plan.shards.filter(({ kind }) => kind === 'endpoints');
-  const declared = carrying.map(({ groupIndex, activeMax }) => scenario.groups[groupIndex]!.costMillicores * activeMax);
-  const costFactor = cores === undefined ? factor : (cores * 1000) / sum(declared);
-  const shards = carrying.map((shard, at) => ({
-    ...shard,
-    activeMax: Math.ceil(shard.activeMax * factor),
-    costMillicores: declared[at]! * costFactor,
-  }));
+/** With `factor` times the endpoints, at the costs that they declare. */
+export function stretched({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
+  const shards = plan.shards
+    .filter(({ kind }) => kind === 'endpoints')
+    .map((shard) => ({
+      ...shard,
+      activeMax: Math.ceil(shard.activeMax * factor),
+      costMillicores: scenario.groups[shard.groupIndex]!.costMillicores * shard.activeMax * factor,
+    }));
   return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };
 }
+
+const costOf = (shards: readonly Shard[]): number => sum(shards.map(({ costMillicores }) => costMillicores));
 
 export const machinesAt = (planned: LaunchedPlan, mix: readonly string[]): ReturnType<typeof machinesFor> =>
   machinesFor(planned, { on: [], mix, spotShare: 0, machinesMax: INSTANCES_MAX });
@@ -35,17 +37,23 @@ export const machinesAt = (planned: LaunchedPlan, mix: readonly string[]): Retur
 /** Null: no step held. */
 export async function generatorSize(
   { run, rules }: PreparedSearch,
-  steps: readonly Step[],
+  { steps, split }: { readonly steps: readonly Step[]; readonly split: Split | null },
   load: number,
   mix: readonly string[],
 ): Promise<GeneratorSize | null> {
   const cores = generatorCores(steps, load);
   if (cores === null) return null;
-  const planned = stretched(run, load / rules.from, cores);
-  const types = [...Map.groupBy(planned.plan.shards, ({ type }) => type)].map(([type, shards]) => ({
-    type,
-    cores: sum(shards.map(({ costMillicores }) => costMillicores)) / 1000,
-  }));
+  const { scenario, plan } = stretched(run, load / rules.from);
+  const types: GeneratorSize['types'][number][] = [];
+  const costFactors = new Map<string, number>();
+  for (const [type, own] of Map.groupBy(plan.shards, (shard) => shard.type)) {
+    const share = split !== null && 'shares' in split ? split.shares.get(type) : undefined;
+    const ownCores = cores * (share?.value ?? costOf(own) / costOf(plan.shards));
+    types.push({ type, cores: ownCores, ...(share && { share }) });
+    costFactors.set(type, (ownCores * 1000) / costOf(own));
+  }
+  const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(shard.type)! }));
+  const planned = { scenario, plan: { ...plan, shards } };
   const machines: GeneratorSize['machines'][number][] = [];
   for (const places of mix.length > 0 ? [mix] : usualPlaces().map((place) => [place])) {
     const place = places.join(', ');
@@ -56,5 +64,5 @@ export async function generatorSize(
         : { place, on: null, problem: found.problems.map(({ message }) => message).join('; ') },
     );
   }
-  return { load, cores, types, machines };
+  return { load, cores, types, ...(split !== null && 'why' in split && { whyDeclared: split.why }), machines };
 }

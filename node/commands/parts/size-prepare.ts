@@ -7,13 +7,14 @@ import { isAddress } from '../../../scenarios/quick.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { meanOf } from '../../plan/arrivals.ts';
+import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { peakOf } from '../../plan/shape.ts';
 import { BUILTIN_METRICS } from '../../report/builtin-metrics.ts';
+import { sum } from '../../report/numbers.ts';
 import { requestRules } from '../../report/request-tally.ts';
 import { roundLoad, type SearchRules } from '../../report/size/search.ts';
 import { type Criteria, isAboutCapacity, type Reading } from '../../report/size/seconds.ts';
-import { sum } from '../../report/size/settling.ts';
 import type { Sizing } from '../../report/size/types.ts';
 import type { Extras } from './extras.ts';
 import { type PreparedRun, prepareRead, type ScenarioFlags } from './prepare-run.ts';
@@ -30,6 +31,8 @@ export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
 export interface PreparedSearch {
   /** Planned at the first load. */
   readonly run: PreparedRun;
+  /** The scenario at the bound. */
+  readonly highest: ValidScenario;
   readonly unit: Sizing['unit'];
   readonly rules: SearchRules;
   readonly criteria: Criteria;
@@ -48,6 +51,17 @@ const FACTOR_MAX = 100;
 const HOLD_S_MIN = 4;
 const HOLD_S_MAX = 300;
 const PATIENCE_HOLDS = 6;
+/** Shards are cut at the first load and only grow: with fewer, nodes and their workers get uneven parts. */
+const SHARDS_PER_NODE = 16;
+
+const carrying = ({ shards }: Plan): Shard[] => shards.filter(({ kind }) => kind === 'endpoints');
+
+/** Endpoints of a shard, where the plan's own are too large for so many nodes. */
+function finerShards({ scenario, plan }: PreparedRun, nodes: number): number | undefined {
+  const sizes = carrying(plan).map(({ activeMax }) => activeMax);
+  if (scenario.shardEndpoints !== null || sizes.length >= nodes * SHARDS_PER_NODE) return undefined;
+  return Math.max(1, Math.min(...sizes, Math.floor(plan.activeMax / (nodes * SHARDS_PER_NODE))));
+}
 
 function problemsOf({ from, upTo, holdS, isWhole }: SearchRules, { thresholds }: Criteria, lengthMs: number): Problem[] {
   const problems: Problem[] = [];
@@ -74,8 +88,8 @@ function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, cri
   return notes;
 }
 
-/** Problems: QUILT_SIZE, and those of the scenario, as it is and at the bound. */
-export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras): Promise<Result<PreparedSearch>> {
+/** `nodes`: of a swarm of several machines. Problems: QUILT_SIZE, and those of the scenario, as it is and at the bound. */
+export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
   const read = await readScenarioFile(file, flags.variable, extras.folder);
   if (!read.ok) return read;
   const { scenario, types, variables } = read.value;
@@ -93,20 +107,38 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   if (problems.length > 0) return fail(...problems);
 
   const peak = sum(groups.map(({ load }) => (load.unit === unit ? peakOf(load.segments) : 0)));
-  const readAt = async (load: number) => {
-    const text = writeLevel(read.value.text, scenario, { factor: load / peak, rampMs: RAMP_MS, holdMs: lengthMs });
+  const readAt = async (load: number, shardEndpoints?: number) => {
+    const text = writeLevel(read.value.text, scenario, { factor: load / peak, rampMs: RAMP_MS, holdMs: lengthMs, shardEndpoints });
     const level = await readScenario({ text, file, folder: isAddress(file) ? '.' : dirname(file), variables, extrasFolder: extras.folder });
     if (level.ok) return ok({ ...read.value, ...level.value, text });
     // Without lines: they are of a text that the person has not written.
     const at = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
     return fail(...level.problems.map(({ code, message, hint }): Problem => ({ code, file, message: `${at}: ${message}`, hint })));
   };
+  const prepareFirst = async (shardEndpoints?: number): Promise<Result<PreparedRun>> => {
+    const first = await readAt(from, shardEndpoints);
+    return first.ok ? prepareRead(file, first.value, flags.tag, extras) : first;
+  };
   const highest = await readAt(upTo);
-  const first = highest.ok ? await readAt(from) : highest;
-  if (!first.ok) return first;
-  const run = await prepareRead(file, first.value, flags.tag, extras);
+  if (!highest.ok) return highest;
+  const usual = await prepareFirst();
+  const finer = usual.ok ? finerShards(usual.value, nodes) : undefined;
+  const run = finer === undefined ? usual : await prepareFirst(finer);
   if (!run.ok) return run;
+  if (carrying(run.value.plan).length < nodes) {
+    const message = `the first load of ${from} has too few shards for ${nodes} nodes: some would carry nothing at any load`;
+    return fail({ code: 'QUILT_SIZE', message, hint: 'give a higher --from, or fewer nodes' });
+  }
   const userGroups = new Set(groups.filter(({ load }) => load.unit === 'endpoints').map(({ name }) => name));
   const reading = { rules: requestRules(types), userGroups };
-  return ok({ run: run.value, unit, rules, criteria, reading, lengthMs, notes: notesOf(scenario, criteria) });
+  return ok({
+    run: run.value,
+    highest: highest.value.scenario,
+    unit,
+    rules,
+    criteria,
+    reading,
+    lengthMs,
+    notes: notesOf(scenario, criteria),
+  });
 }

@@ -3,8 +3,8 @@
 // only when it describes them.
 
 import type { ExitName } from '../../base/errors.ts';
+import { mean, sum } from '../numbers.ts';
 import { bracketOf } from './search.ts';
-import { mean, sum } from './settling.ts';
 import type { Sizing, Step } from './types.ts';
 import { fitUsl } from './usl.ts';
 

@@ -3,9 +3,10 @@
 // what has held until the thresholds hold again, so that no step is blamed for the backlog of another. It assumes that
 // what breaks at one load breaks at every higher one.
 
+import { mean } from '../numbers.ts';
 import type { ThresholdResult } from '../summary-types.ts';
 import { formatMeasured } from '../units.ts';
-import { driftOf, mean } from './settling.ts';
+import { driftOf } from './settling.ts';
 import type { Ending, Outcome, Second, Step } from './types.ts';
 
 export interface SearchRules {
@@ -48,9 +49,9 @@ export interface Search {
 }
 
 /** A late generator makes figures worse, never better: a load may hold in spite of a few such seconds. */
-const TAINTED_SHARE_MAX = 0.2;
+export const TAINTED_SHARE_MAX = 0.2;
 /** With more users gone, thresholds hold for another load than the one that is named. */
-const ABSENT_SHARE_MAX = 0.05;
+export const ABSENT_SHARE_MAX = 0.05;
 /** What fails at an eighth of the first load does not fail of load. */
 const STEPS_DOWN_MAX = 3;
 

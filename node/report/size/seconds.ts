@@ -5,12 +5,12 @@ import type { NodeId } from '../../core/messages.ts';
 import { absorb, createAggregate } from '../aggregate.ts';
 import { METRIC } from '../builtin-metrics.ts';
 import { FAULT_METRICS } from '../fault-metrics.ts';
+import { sum } from '../numbers.ts';
 import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../request-tally.ts';
 import type { MetricDeclaration, RequestRows, Window } from '../stats-types.ts';
 import type { ThresholdResult } from '../summary-types.ts';
 import { evaluateThresholds } from '../threshold-eval.ts';
 import { holds, type Threshold } from '../threshold-syntax.ts';
-import { sum } from './settling.ts';
 import type { Second } from './types.ts';
 
 export interface NodeWindow {

@@ -2,6 +2,7 @@
 // more than its noise explains. Noise is taken from the differences of successive seconds (von Neumann 1941), by their
 // median, so that neither a trend nor the burst after a step passes for noise.
 
+import { mean, sum } from '../numbers.ts';
 import type { Second } from './types.ts';
 
 /** Larger, and a queue that grows slowly passes for steady. */
@@ -10,9 +11,6 @@ const LATENCY_MS_MIN = 2;
 const STANDARD_ERRORS = 3;
 /** The median distance of two normal values, in standard deviations. */
 const MEDIAN_DISTANCE = 0.954;
-
-export const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
-export const mean = (values: readonly number[]): number => sum(values) / Math.max(1, values.length);
 
 function directionOf(values: readonly number[], tolerance: number): 'rises' | 'falls' | null {
   const half = Math.floor(values.length / 2);

@@ -64,12 +64,17 @@ export interface Need {
   readonly isExtrapolated: boolean;
 }
 
+/** The part that each endpoint type has in the generator's processor time, or why that cannot be told. */
+export type Split = { readonly shares: ReadonlyMap<string, Estimate> } | { readonly why: string };
+
 export interface GeneratorSize {
   readonly load: number;
   /** Busy cores like those that were measured. */
   readonly cores: number;
-  /** The sum is measured; several types share it as their declared costs do. */
-  readonly types: readonly { readonly type: string; readonly cores: number }[];
+  /** `share`: of several types, where it was measured. */
+  readonly types: readonly { readonly type: string; readonly cores: number; readonly share?: Estimate }[];
+  /** Why it was not: several types then share the measured sum as their declared costs do. */
+  readonly whyDeclared?: string;
   /** `on`: the words for `launch`; null with the `problem`. */
   readonly machines: readonly { readonly place: string; readonly on: string | null; readonly problem?: string }[];
 }

@@ -4,7 +4,7 @@
 // t), because a few steps say little of their own scatter.
 
 import { createRng } from '../../base/rng.ts';
-import { sum } from './settling.ts';
+import { sum } from '../numbers.ts';
 import type { Estimate, Fit, Step } from './types.ts';
 
 type Point = Pick<Step, 'load' | 'throughputPerS'>;

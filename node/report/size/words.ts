@@ -23,6 +23,7 @@ const ENDING_WORDS: Readonly<Record<Exclude<Ending, 'done'>, string>> = {
 export const loadText = (load: number, unit: Sizing['unit']): string => `${formatNumber(load)} ${UNIT_WORDS[unit]}`;
 const short = (value: number): string => (value > 0 && value < 0.001 ? value.toExponential(1) : String(Number(value.toPrecision(3))));
 const estimateText = ({ value, low, high }: Estimate): string => `${short(value)} (${short(low)} to ${short(high)})`;
+const shareText = ({ value, low, high }: Estimate): string => `${formatPercent(value)} (${formatPercent(low)} to ${formatPercent(high)})`;
 
 export function stepLine({ load, outcome, why, throughputPerS, latencyMs }: Step, unit: Sizing['unit']): string {
   const figures = latencyMs === null ? '' : `${short(throughputPerS).padStart(7)} good requests/s  mean ${formatMs(latencyMs).padEnd(8)}`;
@@ -37,7 +38,8 @@ export function headline({ carries, limit, unit }: Sizing): string {
 
 function limitText({ load, outcome, why }: Step, unit: Sizing['unit']): string {
   const at = `At ${loadText(load, unit)}`;
-  if (outcome === 'generator') return `${at} the generator was the limit (${why}). That says nothing of the target: use a larger machine.`;
+  if (outcome === 'generator')
+    return `${at} the generator was the limit (${why}). That says nothing of the target: use more or larger machines.`;
   if (outcome === 'unsettled') return `${at} the thresholds held, but there was no steady state: ${why}.`;
   if (outcome === 'unjudged') return `${at} a threshold could not be judged: ${why}. Give a longer --hold, or leave it out.`;
   return `${at}: ${why}.`;
@@ -81,12 +83,16 @@ export function fitLines({ fit, unit }: Sizing): string[] {
 
 export function generatorLines({ generator, carries, unit }: Sizing): string[] {
   if (generator === null || carries === null) return [];
-  const { load, cores, types, machines } = generator;
-  const shares = types.map((each) => `${each.type} ${short(each.cores)}`).join(', ');
-  const parts = types.length > 1 ? `by their declared costs: ${shares}` : types[0]?.type;
+  const { load, cores, types, whyDeclared, machines } = generator;
+  const parts = types.length > 1 ? types.map((each) => `${each.type} ${short(each.cores)}`).join(', ') : types[0]?.type;
+  const shares = types.flatMap(({ type, share }) => (share === undefined ? [] : `${type} ${shareText(share)}`));
   const basis = `${load > carries.load ? 'extrapolated from' : 'measured'} ${short(carries.cpuCores)} at ${formatNumber(carries.load)}`;
   return [
-    `${loadText(load, unit)} keep ${short(cores)} cores like this machine's busy (${parts}); ${basis}.`,
+    `${loadText(load, unit)} keep ${short(cores)} cores like those of this search busy (${parts}); ${basis}.`,
+    ...(shares.length === 0 ? [] : [`Measured one type at a time: ${shares.join(', ')}; 95 % intervals.`]),
+    ...(whyDeclared === undefined
+      ? []
+      : [`The types share that by their declared costs, as theirs could not be measured: ${whyDeclared}.`]),
     ...machines.map(({ place, on, problem }) => (on === null ? `${place}: ${problem}` : `launch ${on}`)),
   ];
 }

@@ -1,0 +1,110 @@
+// What each endpoint type costs the generator. Types share worker processes and grow together in a search, so its steps
+// cannot tell them apart. After it, all go down to a base; one type at a time goes up to the load that held; and the base
+// is measured once more, since a machine's speed wanders. What a type adds to the base gives its share. Work that one
+// type makes for another, as a sender for listeners, counts for the one that was raised.
+
+import { mean, sum } from '../numbers.ts';
+import { studentT } from '../student.ts';
+import { ABSENT_SHARE_MAX, type Change, type SearchPorts, type SearchRules, TAINTED_SHARE_MAX } from './search.ts';
+import { driftOf } from './settling.ts';
+import type { Estimate, Second, Split } from './types.ts';
+
+export interface WeighingPorts extends SearchPorts {
+  /** Orders the groups of one type to their part of this load, until the next `order`. */
+  raise(type: string, load: number): Change;
+}
+
+export interface WeighedGroup {
+  readonly type: string;
+  /** Its users, or arrivals a second, at a load of one. */
+  readonly share: number;
+  readonly isWhole: boolean;
+}
+
+export interface Weighing {
+  readonly rules: SearchRules;
+  readonly load: number;
+  /** `raised`: the part of a type's endpoints that the base lacks. */
+  readonly types: readonly { readonly type: string; readonly raised: number }[];
+  /** Busy cores by the second: of the base, of each type, of the base again. */
+  readonly cores: number[][];
+  change: Change;
+  stretch: Second[];
+  split: Split | null;
+}
+
+/** Of the load that held. Not nothing: listeners need somebody who sends. */
+const BASE_SHARE = 0.25;
+/** Endpoints that come or leave cost more than those that stay. */
+const CALM_S = 2;
+/** A share that may be further off than this is no measurement. */
+const MARGIN_MAX = 0.25;
+
+/** `load`: the highest that held. */
+export function beginWeighing(rules: SearchRules, groups: readonly WeighedGroup[], load: number, ports: WeighingPorts): Weighing {
+  const types = [...Map.groupBy(groups, ({ type }) => type)].map(([type, own]) => {
+    const amountAt = (all: number): number => sum(own.map(({ share, isWhole }) => (isWhole ? Math.ceil(share * all) : share * all)));
+    return { type, raised: 1 - amountAt(load * BASE_SHARE) / amountAt(load) };
+  });
+  const fixed = types.find(({ raised }) => raised === 0);
+  const split = fixed === undefined ? null : { why: `${fixed.type} has too few users to vary their number` };
+  return { rules, load, types, cores: [], change: ports.order(load * BASE_SHARE), stretch: [], split };
+}
+
+function varianceOfMean(values: readonly number[]): number {
+  const middle = mean(values);
+  return sum(values.map((value) => (value - middle) ** 2)) / (values.length - 1) / values.length;
+}
+
+/** Intervals by the delta method. Each mean is as unsure as its seconds say, and at least as the two bases differ. */
+function splitOf({ types, cores, rules }: Weighing): Split {
+  const [first, last] = [cores[0]!, cores.at(-1)!];
+  const wander = (mean(first) - mean(last)) ** 2 / 2;
+  const varianceOf = (values: readonly number[]): number => Math.max(wander, varianceOfMean(values));
+  const base = (mean(first) + mean(last)) / 2;
+  const costs = types.map(({ raised }, index) => Math.max(0, mean(cores[index + 1]!) - base) / raised);
+  const total = sum(costs);
+  const shares = new Map<string, Estimate>();
+  for (const [index, { type }] of types.entries()) {
+    const value = costs[index]! / total;
+    const slopes = types.map(({ raised }, other) => (Number(other === index) - value) / (raised * total));
+    const ofTypes = sum(slopes.map((slope, other) => slope ** 2 * varianceOf(cores[other + 1]!)));
+    const ofBase = (sum(slopes) ** 2 * (varianceOf(first) + varianceOf(last))) / 4;
+    const margin = studentT(0.05, rules.holdS - 1) * Math.sqrt(ofTypes + ofBase);
+    if (!(margin <= MARGIN_MAX)) return { why: 'what they add is lost in the noise; give a longer --hold' };
+    shares.set(type, { value, low: Math.max(0, value - margin), high: Math.min(1, value + margin) });
+  }
+  return { shares };
+}
+
+/** Why this stretch does not show what the endpoints usually cost; null when it does. */
+function flawOf({ stretch, load, cores }: Weighing, untilS: number, ports: WeighingPorts): string | null {
+  const tainted = stretch.flatMap((second) => second.tainted.slice(0, 1));
+  if (tainted.length > TAINTED_SHARE_MAX * stretch.length) return tainted[0]!;
+  if (mean(stretch.map(({ absent }) => absent)) > Math.max(1, ABSENT_SHARE_MAX * load)) return 'users had failed or were done';
+  if (ports.judge(untilS - stretch.length, untilS).some(({ state }) => state === 'fail'))
+    return cores.length === 0 ? 'the target did not recover' : 'a threshold broke';
+  return driftOf(stretch);
+}
+
+/** Takes the second `atS` from T0, until there is a `split`. */
+export function weigh(weighing: Weighing, atS: number, second: Second, ports: WeighingPorts): void {
+  const { rules, load, types, cores, change, stretch } = weighing;
+  if (atS < change.fullS + CALM_S) return;
+  if (stretch.push(second) > rules.holdS) stretch.shift();
+  if (stretch.length < rules.holdS) return;
+  const flaw = flawOf(weighing, atS + 1, ports);
+  if (flaw !== null) {
+    const raised = types[cores.length - 1]?.type ?? 'no type';
+    if (atS + 1 - change.fullS >= rules.patienceS) weighing.split = { why: `with ${raised} raised, ${flaw}` };
+    return;
+  }
+  const next = types[cores.length];
+  cores.push(stretch.filter(({ tainted }) => tainted.length === 0).map(({ cpuCores }) => cpuCores));
+  weighing.stretch = [];
+  if (cores.length === types.length + 2) weighing.split = splitOf(weighing);
+  else {
+    const lowered = ports.order(load * BASE_SHARE);
+    weighing.change = next === undefined ? lowered : ports.raise(next.type, load);
+  }
+}
