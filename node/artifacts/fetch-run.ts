@@ -17,7 +17,7 @@ export interface FetchOrder {
   readonly store: ArtifactStore;
   readonly runId: string;
   /** By the source's path within its node's folder. */
-  readonly isWanted: (source: string) => boolean;
+  readonly isWanted: (source: string, node: string) => boolean;
   /** Empty; gets one file a source and generation. */
   readonly folder: string;
   readonly signal: AbortSignal;
@@ -70,7 +70,7 @@ export async function fetchRun(order: FetchOrder): Promise<StoreResult<FetchedRu
   const files: FetchedFile[] = [];
   for (const [node, { segments }] of lists.value) {
     const wanted = Map.groupBy(
-      segments.filter(({ source }) => isWanted(source)),
+      segments.filter(({ source }) => isWanted(source, node)),
       ({ source, generation }) => `${source}#${String(generation).padStart(8, '0')}`,
     );
     for (const [, ofFile] of [...wanted].sort(([one], [other]) => (one < other ? -1 : 1))) {

@@ -5,9 +5,9 @@
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
 import { analyze } from '../report/analysis/analyze.ts';
-import { addDetails, createDetails } from '../report/analysis/details.ts';
 import { flawsOf } from '../report/analysis/missing.ts';
 import { timelineReport } from '../report/timeline-report.ts';
+import { formatCount } from '../report/units.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { latestRun, localTarget } from './parts/control-client.ts';
@@ -33,6 +33,8 @@ interface Flags extends OpenFlags, SourceFlags {
   readonly mark?: readonly Mark[];
   readonly json?: boolean;
   readonly timeline?: boolean;
+  readonly raw?: boolean;
+  readonly schema?: boolean;
   readonly color: boolean;
 }
 
@@ -40,6 +42,10 @@ interface Flags extends OpenFlags, SourceFlags {
 const isGoing = async (folder: string): Promise<boolean> => (await localTarget(folder).ask({ ask: 'status' })).ok;
 
 async function report(folder: string | undefined, flags: Flags): Promise<void> {
+  if (flags.schema) {
+    const { describeAnalysis } = await import('../../tools/console/schemas/analysis.ts');
+    return out(JSON.stringify(describeAnalysis(), null, 2));
+  }
   const chosen = folder ?? latestRun();
   if (chosen === null) {
     return finishWithProblems([
@@ -48,20 +54,15 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   }
   const sources = await openSources(flags);
   if (!sources.ok) return finishWithProblems(sources.problems);
-  const details = createDetails();
-  const rebuilt = await openRun(chosen, flags, {
-    onWindow(node, window) {
-      addDetails(details, node, window);
-      sources.value.onWindow(node, window);
-    },
-  });
+  const rebuilt = await openRun(chosen, flags, { raw: flags.raw });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
-  const { summary, aggregate, isWhole, t0SwarmMs, plannedAt } = rebuilt.value;
+  const { summary, aggregate, isWhole, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
   if (!isWhole && !flags.timeline && (await isGoing(chosen))) {
     const hint = 'quilt-swarm status shows it; --timeline what it has measured so far';
     return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run of ${chosen} is still going`, hint }]);
   }
   if (!isWhole) err(`${chosen} has no ${RUN_FILES.facts}: this report is made from its windows alone`);
+  if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows are taken from a checkpoint: --raw reads them again`);
   for (const { text } of flawsOf(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
   else showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color) });
@@ -71,7 +72,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const namesSources = (flags.source ?? []).length > 0 || flags.sources !== undefined;
   if (!wantsUsualPage && files.length === 0 && !namesSources) return;
   const runFolder = isStoreAddress(chosen) ? null : chosen;
-  const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs });
+  const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
   const analysis = analyze(rebuilt.value, details, readings, placeMarks(marks, summary.run));
   if (wantsUsualPage) writeUsualPage(runFolder, analysis, rebuilt.value);
   const problems = files.flatMap((file) => writeReportFile(file, analysis, rebuilt.value) ?? []);
@@ -87,6 +88,8 @@ export function command(): Command {
     .option('--timeline', 'the run by the second, as JSON columns')
     .option('--out <format=file>', 'write the analysis as html, json, csv or hlog; may be repeated', fileArgument)
     .option('--mark <time=text>', 'mark a deployment: 1m30s=v2, 2026-03-01T14:05:00Z=v2; may be repeated', markArgument)
+    .option('--schema', 'print the JSON Schema of --out json')
+    .option('--raw', 'read every window, also where a large run has a checkpoint')
     .option('--no-color', 'no colour')
     .action(report);
   for (const option of [...s3Options(), ...sourceOptions()]) reports.addOption(option);

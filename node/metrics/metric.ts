@@ -90,10 +90,13 @@ export interface PulledSource {
 }
 
 /** Reads the run's own windows, unasked. Its times are swarm time. */
-export interface WindowSource {
+export interface WindowSource<State = unknown> {
   readonly kind: 'windows';
   readonly name: string;
-  watch(): {
+  /** Goes on from the `state` of an earlier watch, which a checkpoint has kept. */
+  watch(state?: State): {
+    /** All that `onWindow` has gathered, as plain data (report/run-fold.ts). */
+    readonly state: State;
     onWindow(node: string, window: Window): void;
     tell(findings: Findings, summary: Pick<Summary, 'nodes'>): void;
   };

@@ -1,15 +1,15 @@
 // What scouts measured on the hosts under test, from their windows, folded as the summary's table of hosts is
 // (report/host-tracks.ts). Counters are by the second. A figure that was zero all the time makes no line.
 
-import { addToHostTracks, createHostTracks, HEARD, meanOfTrack, sortedTracks } from '../report/host-tracks.ts';
+import { addToHostTracks, createHostTracks, HEARD, type HostTracks, meanOfTrack, sortedTracks } from '../report/host-tracks.ts';
 import type { WindowSource } from './metric.ts';
 
-export const metricSource: WindowSource = {
+export const metricSource: WindowSource<HostTracks> = {
   kind: 'windows',
   name: 'scouts',
-  watch() {
-    const all = createHostTracks();
+  watch(all = createHostTracks()) {
     return {
+      state: all,
       onWindow(_node, window) {
         if (window.load.length === 0) addToHostTracks(all, window);
       },

@@ -10,12 +10,13 @@ import { isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { createHistogram, type Histogram, mergeEncoded } from './histogram.ts';
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { traceRegion, traceSession } from './impact/traces.ts';
+import { isMachineRow } from './machine-rows.ts';
 import { type Mishap, noteMishaps, STILL_MS_MIN } from './mishaps.ts';
 import { absorbPair, isPair, type PairSummary } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
 import { addToPlaces, type PlaceRules, type Places } from './places.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
-import { OVERFLOW_TAGS, seriesKey } from './series.ts';
+import { OVERFLOW_TAGS, rememberedKeys, seriesKey } from './series.ts';
 import { isSessionRow, SESSION_ROW } from './session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from './stats-types.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
@@ -179,7 +180,7 @@ function nodeOf(aggregate: Aggregate, node: NodeId): NodeFold {
 /** How a claim of a node is named in facts.json. */
 export const claimKey = (claimId: string, node: NodeId): string => `${claimId} ${node}`;
 
-function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): boolean {
+export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): boolean {
   const key = claimKey(claimId, node);
   const judged = aggregate.claimsJudged.get(key);
   if (judged !== undefined) return judged.isWinner;
@@ -197,14 +198,18 @@ export function hasStaleClaims(aggregate: Aggregate, isWinnerNow: AggregateInit[
   return false;
 }
 
+const kindKey = rememberedKeys((kind: string, key) => `${kind}:${key}`);
+/** By the tags as an object, which decoded windows share. */
+const knownSeriesKey = rememberedKeys((tags: Tags, metric) => seriesKey(metric, tags));
+
 function foldOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesFold {
   const seriesMax = aggregate.init.seriesMax ?? AGGREGATE_BOUNDS.seriesMax;
   let kept = { metric, tags };
-  let key = `${data.kind}:${seriesKey(metric, tags)}`;
+  let key = kindKey(data.kind, knownSeriesKey(tags, metric));
   if (!aggregate.series.has(key) && aggregate.series.size >= seriesMax) {
     // First the tags go, then (a program that invents metric names) the name too.
     kept = { metric: aggregate.series.size < seriesMax + AGGREGATE_BOUNDS.overflowSeriesMax ? metric : 'overflow', tags: OVERFLOW_TAGS };
-    key = `${data.kind}:${seriesKey(kept.metric, kept.tags)}`;
+    key = kindKey(data.kind, seriesKey(kept.metric, kept.tags));
     aggregate.seriesOverflowed += 1;
   }
   const found = aggregate.series.get(key);
@@ -228,6 +233,7 @@ function createFold(metric: string, tags: Tags, kind: Series['data']['kind']): S
 }
 
 function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
+  if (isMachineRow(series)) return;
   if (isPair(series)) return absorbPair(aggregate.worstPairs, series);
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))

@@ -366,9 +366,7 @@ const ORDINARY = -1;
  * Returns false, at the first doubt, for anything that `encode` would not have written.
  */
 function walk(bytes: Uint8Array, visitOf: VisitOf): boolean {
-  // Nearly always there is but one part: no list is made for it.
-  const payloadBytes = (bytes[4]! << 24) | (bytes[5]! << 16) | (bytes[6]! << 8) | bytes[7]!;
-  if (payloadBytes === bytes.length - HEADER_BYTES) return walkPart(bytes, visitOf(ORDINARY));
+  if (isOnePart(bytes)) return walkPart(bytes, visitOf(ORDINARY));
   const parts = splitLayers(bytes);
   if (parts.length < 2 || parts.reduce((sum, { length }) => sum + length, 0) !== bytes.length) return false;
   let last = ORDINARY;
@@ -381,40 +379,81 @@ function walk(bytes: Uint8Array, visitOf: VisitOf): boolean {
 }
 
 function walkPart(bytes: Uint8Array, visit: Visit): boolean {
-  if (bytes.length < HEADER_BYTES) return false;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (view.getInt32(0) !== COOKIE || view.getInt32(4) !== bytes.length - HEADER_BYTES || view.getInt32(12) !== DIGITS) return false;
-  // The highest trackable value fits in 32 bits, so its upper half is zero.
-  if (view.getUint32(24) !== 0 || view.getUint32(28) !== HIGHEST_UNITS) return false;
-  let index = 0;
-  let at = HEADER_BYTES;
-  while (at < bytes.length) {
-    let word = 0;
-    let scale = 1;
-    for (let length = 1; ; length++) {
-      if (at >= bytes.length || length > WORD_BYTES_MAX) return false;
-      const byte = bytes[at++]!;
-      word += (byte & 0x7f) * scale;
-      if (byte < 0x80) break;
-      scale *= 0x80;
-    }
-    if (word > Number.MAX_SAFE_INTEGER) return false;
-    if (word % 2 === 1) {
-      index += (word + 1) / 2;
-    } else {
-      if (index >= SLOTS) return false;
-      if (word > 0) visit(index, word / 2);
-      index += 1;
-    }
-  }
-  return index <= SLOTS;
+  const length = unpack(bytes);
+  for (let at = 0; at < length; at++) visit(unpackedIndexes[at]!, unpackedCounts[at]!);
+  return length >= 0;
 }
+
+const int32At = (bytes: Uint8Array, at: number): number =>
+  (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+
+/** Nearly always so. Checking and merging these is much of a coordinator's work, and goes without a call for each counter. */
+const isOnePart = (bytes: Uint8Array): boolean => bytes.length >= HEADER_BYTES && int32At(bytes, 4) === bytes.length - HEADER_BYTES;
+
+/** The counters that are not zero, of the part that was unpacked last. */
+const unpackedIndexes = new Int32Array(SLOTS);
+const unpackedCounts = new Float64Array(SLOTS);
+
+/** How many counters it found; -1 when the bytes are no part. */
+function unpack(bytes: Uint8Array): number {
+  if (!isOnePart(bytes) || int32At(bytes, 0) !== COOKIE || int32At(bytes, 12) !== DIGITS) return -1;
+  // The highest trackable value fits in 32 bits, so its upper half is zero.
+  if (int32At(bytes, 24) !== 0 || int32At(bytes, 28) >>> 0 !== HIGHEST_UNITS) return -1;
+  const end = bytes.length;
+  let found = 0;
+  let index = 0;
+  for (let at = HEADER_BYTES; at < end; ) {
+    let byte = bytes[at++]!;
+    // Zig-zag: the lowest bit tells a run of zeros from a count.
+    const isZeros = (byte & 1) === 1;
+    let value = (byte & 0x7f) >> 1;
+    for (let length = 1, scale = 0x40; byte >= 0x80; length++, scale *= 0x80) {
+      if (at >= end || length >= WORD_BYTES_MAX) return -1;
+      byte = bytes[at++]!;
+      value += (byte & 0x7f) * scale;
+      if (value * 2 > Number.MAX_SAFE_INTEGER) return -1;
+    }
+    if (isZeros) index += value;
+    if (index >= SLOTS) return -1;
+    if (!isZeros && value > 0) {
+      unpackedIndexes[found] = index;
+      unpackedCounts[found++] = value;
+    }
+    index += 1;
+  }
+  return found;
+}
+
+function countPart(bytes: Uint8Array): number {
+  const length = unpack(bytes);
+  let total = 0;
+  for (let at = 0; at < length; at++) total += unpackedCounts[at]!;
+  return length < 0 || total > Number.MAX_SAFE_INTEGER ? -1 : total;
+}
+
+function addCount(pages: Pages, index: number, count: number): void {
+  const page = pages[index >> PAGE_BITS] ?? pageOf(pages, index);
+  page[index & PAGE_MASK]! += count;
+}
+
+function mergePart(pages: Pages, bytes: Uint8Array): boolean {
+  const length = unpack(bytes);
+  for (let at = 0; at < length; at++) addCount(pages, unpackedIndexes[at]!, unpackedCounts[at]!);
+  return length >= 0;
+}
+
+const mergeParts = (into: Histogram, bytes: Uint8Array): boolean =>
+  walk(bytes, (layer) => {
+    const pages = layer === ORDINARY ? into.pages : layerOf(into, layer);
+    return (index, count) => addCount(pages, index, count);
+  });
 
 /**
  * The number of values in an encoded histogram, or -1 when the bytes are not one. Strangers' bytes pass here before
  * they are merged.
  */
 export function encodedCount(bytes: Uint8Array): number {
+  if (isOnePart(bytes)) return countPart(bytes);
   let total = 0;
   const addOrdinary: Visit = (_index, count) => {
     total += count;
@@ -446,13 +485,7 @@ export interface Extremes {
 
 /** Adds an encoded histogram without building one. The bytes must have passed `encodedCount`. */
 export function mergeEncoded(into: Histogram, bytes: Uint8Array, extremes: Extremes): void {
-  const isWellFormed = walk(bytes, (layer) => {
-    const pages = layer === ORDINARY ? into.pages : layerOf(into, layer);
-    return (index, count) => {
-      const page = pages[index >> PAGE_BITS] ?? pageOf(pages, index);
-      page[index & PAGE_MASK]! += count;
-    };
-  });
+  const isWellFormed = isOnePart(bytes) ? mergePart(into.pages, bytes) : mergeParts(into, bytes);
   assert(isWellFormed, 'an encoded histogram was not checked before it was merged');
   into.count += extremes.count;
   into.sumUnits += toUnits(extremes.sum);

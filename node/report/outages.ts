@@ -51,7 +51,7 @@ interface Moment extends Counted {
 }
 
 const longestOf = ({ open, packed }: Extract<PointCell, { kind: 'trend' }>): number =>
-  Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, packed?.extremes.max ?? 0);
+  Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, ...packed.map(({ extremes }) => extremes.max));
 
 /** A group's requests of all kinds, point by point. */
 function momentsOf(points: readonly (readonly [number, Point])[], rules: RequestRules, group: string): Moment[] {

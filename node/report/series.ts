@@ -15,6 +15,24 @@ export function seriesKey(metric: string, tags: Tags): string {
   return key;
 }
 
+/** Beyond so many, remembering begins anew. */
+const KEYS_MAX = 20_000;
+
+/** `make`, giving the very same string again: a new one is copied and hashed before a map can look it up. */
+export function rememberedKeys<First>(make: (first: First, second: string) => string): typeof make {
+  const known = new Map<First, Map<string, string>>();
+  let count = 0;
+  return (first, second) => {
+    const found = known.get(first)?.get(second);
+    if (found !== undefined) return found;
+    count += 1;
+    if (count % KEYS_MAX === 0) known.clear();
+    const key = make(first, second);
+    known.set(first, (known.get(first) ?? new Map()).set(second, key));
+    return key;
+  };
+}
+
 /** k6's notation: http_req_duration{group:viewers,status:200}. */
 export function seriesLabel(metric: string, tags: Tags): string {
   const parts = Object.keys(tags)

@@ -5,6 +5,7 @@
 // its point again.
 
 import { createHistogram, type Extremes, encode, extremesOf, type Histogram, merge, mergeEncoded } from './histogram.ts';
+import { rememberedKeys } from './series.ts';
 import { joinMeetings, type MeetingBits } from './session-rows.ts';
 import type { ErrorCount, GroupLoad, SeriesData } from './stats-types.ts';
 
@@ -19,10 +20,15 @@ export const TIMELINE_BOUNDS = {
 
 /** Points this much older than the newest are encoded. */
 const OPEN_POINTS = 32;
+/**
+ * When the step doubles, the encoded histograms of neighbours are only put side by side, and those of so many points are
+ * made one with each new point. All at once would stop the coordinator of a large swarm for longer than its lease.
+ */
+const JOINS_A_POINT = 4;
 
 type Packed = { readonly bytes: Uint8Array; readonly extremes: Extremes };
 export type PointCell =
-  | { readonly kind: 'trend'; open: Histogram | null; packed: Packed | null }
+  | { readonly kind: 'trend'; open: Histogram | null; packed: readonly Packed[] }
   | { readonly kind: 'counter'; sum: number }
   | { readonly kind: 'rate'; pass: number; total: number };
 
@@ -53,6 +59,8 @@ export interface Timeline {
   /** By floor(swarm second / stepS). */
   points: Map<number, Point>;
   newest: number;
+  /** Points that may have several encoded histograms in a cell. */
+  unjoined: Point[];
   readonly rollups: Set<string>;
   rollupsRefused: number;
   /** Keys of the cells that count errors by cause. */
@@ -67,28 +75,30 @@ export const createTimeline = (bounds: Partial<{ pointsMax: number; rollupsMax: 
   stepS: 1,
   points: new Map(),
   newest: Number.NEGATIVE_INFINITY,
+  unjoined: [],
   rollups: new Set(),
   rollupsRefused: 0,
   causes: new Set(),
   traces: new Set(),
 });
 
-export const rollupKey = (metric: string, group: string): string => `${metric}\u001f${group}`;
+export const rollupKey = rememberedKeys((metric: string, group) => `${metric}\u001f${group}`);
 const createPoint = (): Point => ({ cells: new Map(), load: new Map(), isPacked: false });
 
 function openHistogram(cell: Extract<PointCell, { kind: 'trend' }>): Histogram {
   if (cell.open === null) {
     cell.open = createHistogram();
-    if (cell.packed !== null) mergeEncoded(cell.open, cell.packed.bytes, cell.packed.extremes);
-    cell.packed = null;
+    for (const { bytes, extremes } of cell.packed) mergeEncoded(cell.open, bytes, extremes);
+    cell.packed = [];
   }
   return cell.open;
 }
 
 function packPoint(point: Point): void {
   for (const cell of point.cells.values()) {
-    if (cell.kind !== 'trend' || cell.open === null) continue;
-    cell.packed = { bytes: encode(cell.open), extremes: extremesOf(cell.open) };
+    if (cell.kind !== 'trend' || (cell.open === null && cell.packed.length < 2)) continue;
+    const histogram = openHistogram(cell);
+    cell.packed = [{ bytes: encode(histogram), extremes: extremesOf(histogram) }];
     cell.open = null;
   }
   point.isPacked = true;
@@ -98,25 +108,25 @@ function packPoint(point: Point): void {
 export function addTrendCell(into: Histogram, cell: PointCell): void {
   if (cell.kind !== 'trend') return;
   if (cell.open !== null) merge(into, cell.open);
-  else if (cell.packed !== null) mergeEncoded(into, cell.packed.bytes, cell.packed.extremes);
+  else for (const { bytes, extremes } of cell.packed) mergeEncoded(into, bytes, extremes);
 }
 
 export function addCell(point: Point, key: string, data: SeriesData): void {
   const found = point.cells.get(key);
   switch (data.kind) {
     case 'trend': {
-      const cell: PointCell = found ?? { kind: 'trend', open: null, packed: null };
+      const cell: PointCell = found ?? { kind: 'trend', open: null, packed: [] };
       if (cell.kind !== 'trend') return;
       mergeEncoded(openHistogram(cell), data.histogram, data);
       point.isPacked = false;
-      point.cells.set(key, cell);
+      if (found === undefined) point.cells.set(key, cell);
       return;
     }
     case 'counter': {
       const cell: PointCell = found ?? { kind: 'counter', sum: 0 };
       if (cell.kind !== 'counter') return;
       cell.sum += data.sum;
-      point.cells.set(key, cell);
+      if (found === undefined) point.cells.set(key, cell);
       return;
     }
     case 'rate': {
@@ -124,7 +134,7 @@ export function addCell(point: Point, key: string, data: SeriesData): void {
       if (cell.kind !== 'rate') return;
       cell.pass += data.pass;
       cell.total += data.total;
-      point.cells.set(key, cell);
+      if (found === undefined) point.cells.set(key, cell);
       return;
     }
     case 'gauge':
@@ -140,12 +150,13 @@ function loadCell(point: Point, group: string): PointLoad {
   return made;
 }
 
+/** Both are packed. */
 function mergePoints(into: Point, from: Point): void {
   if (from.meetings !== undefined) into.meetings = joinMeetings(into.meetings, from.meetings);
   for (const [key, cell] of from.cells) {
     const target = into.cells.get(key);
     if (target === undefined) into.cells.set(key, cell);
-    else if (cell.kind === 'trend' && target.kind === 'trend') addTrendCell(openHistogram(target), cell);
+    else if (cell.kind === 'trend' && target.kind === 'trend') target.packed = [...target.packed, ...cell.packed];
     else if (cell.kind === 'counter' && target.kind === 'counter') target.sum += cell.sum;
     else if (cell.kind === 'rate' && target.kind === 'rate') {
       target.pass += cell.pass;
@@ -168,16 +179,16 @@ export function packTimeline({ points }: Timeline): void {
 }
 
 function doubleStep(timeline: Timeline): void {
+  packTimeline(timeline);
   const points = new Map<number, Point>();
   for (const [key, point] of timeline.points) {
     const wider = Math.floor(key / 2);
     const target = points.get(wider);
     if (target === undefined) points.set(wider, point);
     else mergePoints(target, point);
-    // At once: all points open together take gigabytes.
-    packPoint(target ?? point);
   }
   timeline.points = points;
+  timeline.unjoined = [...points.values()];
   timeline.stepS *= 2;
   timeline.newest = Math.floor(timeline.newest / 2);
 }
@@ -188,6 +199,7 @@ export function pointAt(timeline: Timeline, atMs: number): Point {
   if (found !== undefined) return found;
   const made = createPoint();
   timeline.points.set(key, made);
+  for (const point of timeline.unjoined.splice(0, JOINS_A_POINT)) packPoint(point);
   if (key > timeline.newest) {
     timeline.newest = key;
     for (const [other, point] of timeline.points) if (!point.isPacked && other < key - OPEN_POINTS) packPoint(point);

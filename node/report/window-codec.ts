@@ -8,6 +8,7 @@ import * as dagCbor from '@ipld/dag-cbor';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { encodedCount, isLayer, joinBytes, splitLayers } from './histogram.ts';
+import { decodeCbor } from './plain-cbor.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, SeriesData, Tags, Window } from './stats-types.ts';
 
 /** Bump with any change of the layout, and keep a fixture of the old one in test/golden. */
@@ -104,12 +105,35 @@ const isText = (value: unknown): value is string => typeof value === 'string' &&
 const isRows = (value: unknown): value is readonly unknown[] => Array.isArray(value) && value.length <= BOUNDS.rowsMax;
 const isTexts = (value: unknown): value is readonly string[] => isRows(value) && value.every(isText);
 
+/** The same tags come in every window, and are made once: a tree of their names and values in turn. */
+interface KnownTags {
+  tags: Tags | null;
+  readonly next: Map<string, KnownTags>;
+}
+const knownTags: KnownTags = { tags: null, next: new Map() };
+/** Beyond so many the tree begins anew. */
+const BRANCHES_MAX = 20_000;
+let branchCount = 0;
+
+function branchOf({ next }: KnownTags, text: string): KnownTags {
+  const found = next.get(text);
+  if (found !== undefined) return found;
+  branchCount += 1;
+  if (branchCount % BRANCHES_MAX === 0) knownTags.next.clear();
+  const made: KnownTags = { tags: null, next: new Map() };
+  next.set(text, made);
+  return made;
+}
+
 function readTags(flat: readonly string[]): Tags | null {
   if (flat.length % 2 !== 0 || flat.length > 2 * BOUNDS.tagsMax) return null;
+  const known = flat.reduce(branchOf, knownTags);
+  if (known.tags !== null) return known.tags;
   // Not assigned key by key to {}: a tag may be called __proto__.
   const pairs: [string, string][] = [];
   for (let at = 0; at < flat.length; at += 2) pairs.push([flat[at]!, flat[at + 1]!]);
-  return Object.fromEntries(pairs);
+  known.tags = Object.fromEntries(pairs);
+  return known.tags;
 }
 
 function readData(kind: unknown, values: readonly unknown[]): SeriesData | null {
@@ -127,16 +151,16 @@ function readData(kind: unknown, values: readonly unknown[]): SeriesData | null 
 
 function readSeries(row: unknown): Series | null {
   if (!Array.isArray(row)) return null;
-  const [metric, flatTags, kind, ...values] = row as unknown[];
+  const [metric, flatTags, kind] = row as unknown[];
   if (!isText(metric) || !isTexts(flatTags)) return null;
   const tags = readTags(flatTags);
-  const data = readData(kind, values);
+  const data = readData(kind, row.slice(3));
   return tags === null || data === null ? null : { metric, tags, data };
 }
 
 /** Puts layers back behind the histogram of the row before them; what does not fit stays, to be refused. */
 function joinLayers(rows: unknown): unknown {
-  if (!isRows(rows)) return rows;
+  if (!isRows(rows) || !rows.some((row) => Array.isArray(row) && row[0] === METRIC.outOfRange)) return rows;
   const joined: unknown[] = [];
   for (const row of rows) {
     const layer = Array.isArray(row) && row[0] === METRIC.outOfRange ? row[HISTOGRAM_FIELD] : undefined;
@@ -191,7 +215,7 @@ export function decodeWindow(bytes: Uint8Array): Result<Window> {
   if (bytes.length > BOUNDS.bytesMax) return refuse(`${bytes.length} bytes, at most ${BOUNDS.bytesMax} are read`);
   let fields: unknown;
   try {
-    fields = dagCbor.decode(bytes);
+    fields = decodeCbor(bytes);
   } catch {
     return refuse('not dag-cbor');
   }

@@ -25,6 +25,7 @@ import { abortingThreshold, type EvaluationFacts, evaluateSettled, evaluateThres
 import { completeUntilMs, type HeatColumns, heatColumns, timelineReport } from '../report/timeline-report.ts';
 import { formatMeasured, formatUsd } from '../report/units.ts';
 import { decodeWindow } from '../report/window-codec.ts';
+import { CheckpointKeeper } from './checkpoint-keeper.ts';
 import { isClaimWinner } from './claim-winner.ts';
 import type { RuntimeClock, RuntimeLog, RuntimeStore } from './components.ts';
 import { type LoadedRun, metricsOf } from './load-run.ts';
@@ -132,6 +133,7 @@ export const createCollector = (init: CollectorInit): Collector => new Collectin
 class Collecting implements Collector {
   readonly #init: CollectorInit;
   #aggregate: Aggregate;
+  readonly #keeper: CheckpointKeeper;
   #collecting: Promise<void> | null = null;
   #report: RunReport | null = null;
   #placeMetrics: ReadonlySet<string> | null = null;
@@ -145,6 +147,13 @@ class Collecting implements Collector {
   constructor(init: CollectorInit) {
     this.#init = init;
     this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
+    this.#keeper = new CheckpointKeeper({ ...init, aggregate: this.#aggregate, windowsPlanned: () => this.#windowsPlanned() });
+  }
+
+  #windowsPlanned(): number | null {
+    const { config, chain } = this.#init.state;
+    const run = this.#init.run();
+    return run === null ? null : (Math.max(config.expectNodes, chain.roster.size) * run.plan.durationMs) / WINDOW_MS;
   }
 
   readonly #isWinner = (claimId: string, node: NodeId): boolean => isClaimWinner(this.#init.state, claimId, node);
@@ -184,18 +193,22 @@ class Collecting implements Collector {
       const window = decodeWindow(frame.payload);
       // The number that was acknowledged is the frame's; a node that lies about its own windows spoils only these.
       if (window.ok) this.#fold(node, { ...window.value, number: frame.number });
-      else this.#init.log.warn({ node, number: frame.number, problems: window.problems }, 'window not readable');
+      else {
+        this.#keeper.addUnreadable();
+        this.#init.log.warn({ node, number: frame.number, problems: window.problems }, 'window not readable');
+      }
     }
     this.#init.runFolder.appendWindows(node, fresh);
   }
 
   #fold(node: NodeId, window: Window): void {
-    absorb(this.#aggregate, node, window);
+    if (absorb(this.#aggregate, node, window) === 'absorbed') this.#keeper.add(node, window);
     this.#init.onMerged(node, window);
   }
 
   async #foldStore(): Promise<void> {
     const { store } = this.#init;
+    await this.#keeper.prepare();
     for (const node of await store.windowNodes()) this.add(node, await store.windows(node, 1, Number.MAX_SAFE_INTEGER));
   }
 
@@ -232,6 +245,7 @@ class Collecting implements Collector {
       return emit({ type: 'abort-wanted', reason: 'cost-limit', message });
     }
     if (state.chain.phase !== 'running') return;
+    void this.#keeper.writeIfDue();
     const { thresholds } = run.scenario;
     const facts = this.#evaluation(run);
     if (facts.elapsedMs < JUDGED_FROM_MS) return;
@@ -259,6 +273,7 @@ class Collecting implements Collector {
     const { state, clock, version, notes, lostAtMs, runFolder, renderSummary } = this.#init;
     await this.#collecting;
     if (hasStaleClaims(this.#aggregate, this.#isWinner)) {
+      this.#keeper.giveUp();
       this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
       await this.#foldStore();
     }
@@ -276,6 +291,7 @@ class Collecting implements Collector {
     runFolder.writeFacts(this.#saved);
     if (facts.t0SwarmMs !== null) runFolder.writeTimeline(timelineReport(aggregate, facts.t0SwarmMs, {}, plannedOf(state, run)));
     if (facts.t0SwarmMs !== null) runFolder.writeHeat(heatColumns(aggregate, latencyMetrics(run.types), facts.t0SwarmMs));
+    await this.#keeper.finish();
     return this.#report;
   }
 

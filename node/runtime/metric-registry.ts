@@ -1,7 +1,7 @@
 // The metric sources that this build has: whatever files lie in node/metrics (registry-scan.ts). A file is named after
 // its source, so no two can claim one; a file that exports something else is a programmer's error.
 
-import type { MetricSource } from '../metrics/metric.ts';
+import type { MetricSource, WindowSource } from '../metrics/metric.ts';
 import { scan } from './registry-scan.ts';
 
 export async function loadMetricSources(): Promise<MetricSource[]> {
@@ -12,3 +12,5 @@ export async function loadMetricSources(): Promise<MetricSource[]> {
     return metricSource;
   });
 }
+
+export const loadWindowSources = async (): Promise<WindowSource[]> => (await loadMetricSources()).filter((each) => each.kind === 'windows');

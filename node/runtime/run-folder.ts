@@ -29,6 +29,10 @@ export const RUN_FILES = {
   scenario: 'scenario.yaml',
   plan: 'plan.json',
   windows: 'windows.bin',
+  /** Of a large run: its windows, folded (checkpoint-file.ts). */
+  checkpoint: 'checkpoint.bin',
+  /** The same, written on the way or by a report. By its name it goes to no artifact store, which would keep every one. */
+  localCheckpoint: 'checkpoint.local',
   summary: 'summary.json',
   summaryText: 'summary.txt',
   /** What the summary was made from beside the windows; `report` makes it again from both. */
@@ -174,9 +178,9 @@ export function openRunFolder(path: string): RunFolder {
  * All windows of a run folder in the order they arrived; the same (node, number) may come twice after a change of
  * coordinator.
  */
-export function* readWindows(folder: string, onDamage?: (bytes: number) => void): Generator<StoredWindow, void, undefined> {
+export function* readWindows(folder: string): Generator<StoredWindow, void, undefined> {
   const path = join(folder, RUN_FILES.windows);
-  if (existsSync(path)) yield* readWindowFile(path, onDamage);
+  if (existsSync(path)) yield* readWindowFile(path);
 }
 
 /** `2026-11-23T14-05-09-smoke`: sorts by time, and is a file name everywhere. */

@@ -3,8 +3,8 @@
 // Records have no checksum; whether a payload is a window is for window-codec.ts to say.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { decode } from '@ipld/dag-cbor';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
+import { decodeCbor } from '../report/plain-cbor.ts';
 
 export interface StoredWindow {
   readonly node: NodeId;
@@ -20,7 +20,7 @@ const LIST_OF_THREE = 0x83;
 
 function recordOf(bytes: Uint8Array): StoredWindow | null {
   try {
-    const [node, number, payload] = decode<unknown[]>(bytes);
+    const [node, number, payload] = decodeCbor(bytes) as unknown[];
     const isRecord = typeof node === 'string' && typeof number === 'number' && payload instanceof Uint8Array;
     return isRecord ? { node, frame: { number, payload } } : null;
   } catch {
@@ -28,17 +28,27 @@ function recordOf(bytes: Uint8Array): StoredWindow | null {
   }
 }
 
-/** `onDamage` is told at the end how many bytes were in no record, if any. */
-export function* readWindowFile(path: string, onDamage?: (bytes: number) => void): Generator<StoredWindow, void, undefined> {
+export interface ReadOptions {
+  readonly fromByte?: number;
+  readonly toByte?: number;
+  /** Told at the end how many bytes were in no record, if any. */
+  readonly onDamage?: (bytes: number) => void;
+  /** Told now and then how many bytes are read. */
+  readonly onProgress?: (bytes: number) => void;
+}
+
+export function* readWindowFile(path: string, options: ReadOptions = {}): Generator<StoredWindow, void, undefined> {
+  const { fromByte = 0, toByte, onDamage, onProgress } = options;
   const fd = openSync(path, 'r');
   try {
-    const { size } = fstatSync(fd);
-    let [piece, pieceAt, at, goodBytes] = [Buffer.alloc(0), 0, 0, 0];
+    const size = toByte ?? fstatSync(fd).size;
+    let [piece, pieceAt, at, goodBytes] = [Buffer.alloc(0), 0, fromByte, fromByte];
     /** Where `at` is in a piece that holds so many bytes from there. A new piece each time: payloads may be views of it. */
     const reach = (bytes: number): number => {
       if (at + bytes > pieceAt + piece.length) {
         [piece, pieceAt] = [Buffer.alloc(Math.max(bytes, PIECE_BYTES)), at];
         readSync(fd, piece, 0, piece.length, at);
+        if (at > fromByte) onProgress?.(at - fromByte);
       }
       return at - pieceAt;
     };

@@ -1,86 +1,75 @@
-// report-long: time, memory and size of the page of `report`, in a process of its own. The aim is for 700 nodes, 3 hours
-// and 40 metrics: 7.56 million windows. Two cuts through that are run: all the time with few nodes, and all nodes for a
-// short time. The figure is NOT measured at full size: it is the first cut, and the other windows at the pace of the
-// second. Windows are drawn, not simulated: 10 trends of 50 log-normal samples, 20 counters, 5 rates, 5 gauges.
+// report-long: time, memory and size of the page of `report`, in a process of its own, for 700 nodes, 3 hours and 40
+// metrics: 7.56 million windows, all of them folded and written by the coordinator's own code. What of the run is
+// simulated and what drawn is said in report-long/. The baseline is `report --raw` of a run a hundredth as long, times a
+// hundred; there both ways must give the same page. --quick has only a short run, and its two times as they are.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createRng, type Rng } from '../../node/base/rng.ts';
-import { createStatistics } from '../../node/report/stats.ts';
-import type { Series } from '../../node/report/stats-types.ts';
 import { formatBytes } from '../../node/report/units.ts';
-import { encodeWindow } from '../../node/report/window-codec.ts';
-import { openRunFolder, RUN_FILES } from '../../node/runtime/run-folder.ts';
+import { RUN_FILES } from '../../node/runtime/run-folder.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { sourceEntry } from './kit/swarm-kit.ts';
+import { coordinate, tell } from './report-long/coordinated.ts';
+import { PLAYED_NODES, simulate } from './report-long/simulated.ts';
 
-export const about = 'the report of 700 nodes, 3 hours and 40 metrics, worked out from a long and a wide part of it';
+export const about = 'the report of 700 nodes, 3 hours and 40 metrics, against reading every window again; needs 32 GB of disk';
+export const minutesMax = 180;
 
 const NODES = 700;
 const SECONDS = 3 * 3600;
-const TELL_USAGE = `data:text/javascript,import { writeSync } from 'node:fs';
-  process.on('exit', () => writeSync(3, JSON.stringify(process.resourceUsage())));`;
-const health = { cpuCores: 1, memoryMb: 200, loopDelayMsMax: 5, latenessMsP99: 1, socketDrops: 0, tainted: [] };
-const load = [{ group: 'visitors', owned: 100, active: 100, started: 1, finished: 1, failed: 0, claims: ['0.0'] }];
+/** On disk, with room for checkpoints. */
+const WINDOW_BYTES = 4200;
+const MEMORY_BYTES_MAX = 1e9;
+const PAGE_BYTES_MAX = 15e6;
+/** Not maxRSS: a child inherits that of its parent. */
+const TELL_USAGE = `data:text/javascript,import { readFileSync, writeSync } from 'node:fs';
+  const peakKb = () => Number.parseInt(readFileSync('/proc/self/status', 'utf8').split('VmHWM:')[1]);
+  process.on('exit', () => writeSync(3, JSON.stringify({ ...process.cpuUsage(), peakKb: peakKb() })));`;
 
-function drawSeries(rng: Rng): readonly Series[] {
-  const statistics = createStatistics();
-  const recorder = statistics.tagged({ group: 'visitors' });
-  const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
-  for (let index = 0; index < 10; index++) {
-    const trend = recorder.trend(index === 0 ? 'http_req_duration' : `step_${index}_duration`);
-    for (let sample = 0; sample < 50; sample++) trend.record(30 * Math.exp(normal() / 2));
-  }
-  for (let index = 0; index < 20; index++) recorder.counter(`counter_${index}`).add(1 + rng.below(100));
-  for (let index = 0; index < 5; index++) {
-    recorder.rate(`rate_${index}`).add(rng.float() < 0.99, 50);
-    recorder.gauge(`gauge_${index}`).set(1 + rng.below(100));
-  }
-  return statistics.snapshot().series;
+function report(title: string, folder: string, ...flags: string[]): { wallS: number; memoryBytes: number; page: Buffer } {
+  const words = ['--import', TELL_USAGE, sourceEntry, 'report', folder, ...flags];
+  const beganMs = performance.now();
+  const { status, stderr, output } = spawnSync(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] });
+  const wallS = (performance.now() - beganMs) / 1000;
+  if (status !== 0 || stderr.includes('is not used')) throw new Error(`report failed: ${stderr}`);
+  const { user, system, peakKb } = JSON.parse(String(output[3])) as NodeJS.CpuUsage & { peakKb: number };
+  const page = readFileSync(join(folder, 'report.html'));
+  const time = `${wallS.toFixed(1)} s, ${((user + system) / 1e6).toFixed(1)} core-seconds`;
+  tell(`  ${title}: ${time}, ${formatBytes(peakKb * 1024)} of memory, a page of ${formatBytes(page.length)}`);
+  return { wallS, memoryBytes: peakKb * 1024, page };
 }
 
-function writeLongRun(folder: string, nodes: number, seconds: number): void {
-  const rng = createRng(1);
-  const pool = Array.from({ length: 200 }, () => drawSeries(rng));
-  const run = openRunFolder(folder);
-  for (let number = 1; number <= seconds; number++) {
-    const payloads = new Map<number, Uint8Array>();
-    for (let node = 0; node < nodes; node++) {
-      const drawn = rng.below(pool.length);
-      const window = { number, startMs: number * 1000, durationMs: 1000, series: pool[drawn]!, errors: [], health, load };
-      const payload = payloads.get(drawn) ?? encodeWindow(window);
-      payloads.set(drawn, payload);
-      run.appendWindows(`node-${node}`, [{ number, payload }]);
-    }
-  }
-  run.close();
-}
-
-/** Seconds of processor time. */
-function measure(nodes: number, seconds: number): number {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-report-long-'));
-  try {
-    writeLongRun(folder, nodes, seconds);
-    const words = ['--import', TELL_USAGE, sourceEntry, 'report', folder];
-    const { status, stderr, output } = spawnSync(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] });
-    if (status !== 0) throw new Error(`report failed: ${stderr}`);
-    const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(String(output[3])) as NodeJS.ResourceUsage;
-    const busyS = (userCPUTime + systemCPUTime) / 1e6;
-    const sizeOf = (name: string): string => formatBytes(statSync(join(folder, name)).size);
-    const took = `${busyS.toFixed(1)} core-seconds, ${formatBytes(maxRSS * 1024)} of memory, a page of ${sizeOf('report.html')}`;
-    process.stdout.write(`${nodes} nodes for ${seconds} s, ${sizeOf(RUN_FILES.windows)}: ${took}\n`);
-    return busyS;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+async function runAndReport(folder: string, seconds: number, beforeVerdict?: () => void): Promise<ReturnType<typeof report>> {
+  tell(`${NODES} nodes for ${seconds} s`);
+  await coordinate(folder, simulate(NODES / PLAYED_NODES, seconds), beforeVerdict);
+  for (const name of [RUN_FILES.windows, RUN_FILES.checkpoint]) tell(`  ${name}: ${formatBytes(statSync(join(folder, name)).size)}`);
+  const reported = report('report', folder);
+  if (reported.memoryBytes > MEMORY_BYTES_MAX || reported.page.length > PAGE_BYTES_MAX)
+    throw new Error('memory or page are beyond the aim');
+  return reported;
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const [fewNodes, fewSeconds] = quick ? [1, 20] : [7, 108];
-  const longS = measure(fewNodes, SECONDS);
-  const windowS = measure(NODES, fewSeconds) / (NODES * fewSeconds);
-  const figure = longS + windowS * (NODES - fewNodes) * SECONDS;
-  return { figure, unit: 'core-seconds, extrapolated', baseline: null, reach: 60, better: 'lower' };
+  const partSeconds = quick ? 32 : SECONDS / 100;
+  const neededBytes = NODES * (quick ? partSeconds : SECONDS) * WINDOW_BYTES;
+  const { bavail, bsize } = statfsSync(tmpdir());
+  if (bavail * bsize < neededBytes) throw new Error(`${tmpdir()} needs ${formatBytes(neededBytes)} free: name another place in TMPDIR`);
+  const root = mkdtempSync(join(tmpdir(), 'quilt-report-long-'));
+  // Tens of gigabytes must not stay, however it ends.
+  process.once('exit', () => rmSync(root, { recursive: true, force: true }));
+  for (const signal of ['SIGINT', 'SIGTERM']) {
+    process.once(signal, () => {
+      throw new Error(`ended by ${signal}`);
+    });
+  }
+  const [partFolder, wholeFolder] = [join(root, 'part'), join(root, 'whole')];
+  const part = await runAndReport(partFolder, partSeconds);
+  const raw = report('report --raw', partFolder, '--raw');
+  if (!raw.page.equals(part.page)) throw new Error('checkpoint and raw windows give different pages');
+  const aim = { unit: 's', reach: 60, better: 'lower' } as const;
+  if (quick) return { ...aim, figure: part.wallS, baseline: raw.wallS };
+  const whole = await runAndReport(wholeFolder, SECONDS, () => report('report, had the coordinator died', wholeFolder));
+  return { ...aim, figure: whole.wallS, baseline: (raw.wallS * SECONDS) / partSeconds };
 }

@@ -14,7 +14,7 @@ import { groupName, loadWindows } from './load-windows.ts';
 import type { SimNode, World } from './world.ts';
 
 /** Only what a plan's groups are to a report: how many endpoints, from when to when. */
-function scenarioOf(plan: Plan): ValidScenario {
+export function scenarioOf(plan: Plan): ValidScenario {
   const groups = new Map<number, ValidGroup>();
   for (const { kind, groupIndex, type, startMs, stopMs, count, stripes } of plan.shards) {
     if (kind !== 'endpoints' || groups.has(groupIndex)) continue;

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { BLOCKS, createProfiler } from '../../report/compare-profile.ts';
+import { BLOCKS, createProfiler, type Profiler } from '../../report/compare-profile.ts';
 import type { ComparedRun } from '../../report/compare-runs.ts';
+import type { Watcher } from '../../report/run-fold.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -65,10 +66,18 @@ export function baselineText({ summary, profile }: ComparedRun): string {
 }
 
 async function fromWindows(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
-  const profiler = createProfiler([...(await loadEndpointTypes()).values()]);
-  const opened = await openRun(where, flags, { onWindow: (_node, window) => profiler.add(window) });
+  const types = [...(await loadEndpointTypes()).values()];
+  const watcher: Watcher<Profiler['state']> = {
+    name: 'profile for comparisons',
+    watch(kept) {
+      const { state, add } = createProfiler(types, kept);
+      return { state, onWindow: (_node, window) => add(window) };
+    },
+  };
+  const opened = await openRun(where, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
-  const { summary, t0SwarmMs } = opened.value;
+  const { summary, t0SwarmMs, watched } = opened.value;
+  const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
   return ok({ label: where, summary, profile: profiler.finish(summary, t0SwarmMs) });
 }
 

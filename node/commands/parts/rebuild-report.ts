@@ -9,23 +9,23 @@ import type { Manifest } from '../../core/messages.ts';
 import type { Play } from '../../goblin/types.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
-import { type Aggregate, claimKey, createAggregate } from '../../report/aggregate.ts';
+import { type Aggregate, type AggregateInit, claimKey } from '../../report/aggregate.ts';
 import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
 import { CLOCK_SLACK_MS } from '../../report/analysis/missing.ts';
+import type { FoldTerms } from '../../report/fold-premises.ts';
 import { type PlaceRules, placeMetrics } from '../../report/places.ts';
+import { ANY_TIME, type RunFold } from '../../report/run-fold.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { type Folded, type FoldInit, foldWindows } from './fold-windows.ts';
+import { type FoldOptions, foldRun } from './fold-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 
-export interface RebuiltReport extends AnalyzedRun {
+export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'watched' | 'windowsResumed'> {
   readonly unreadableWindows: number;
 }
-
-export type RebuildOptions = Pick<FoldInit, 'onWindow'>;
 
 /** Beyond the plan's graceful stop, nobody takes this long to leave. */
 const LEAVING_MS_MAX = 60_000;
@@ -45,12 +45,12 @@ function placesOf({ nodes, types }: SummaryFacts): PlaceRules {
   return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric) };
 }
 
-function aggregateFor(known: SavedFacts | null): Aggregate {
+function rulesOf(known: SavedFacts | null): AggregateInit {
   const lost = new Set(known?.claimsLost ?? []);
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
   const isScout = (node: string): boolean => scouts.has(node);
-  return createAggregate({ isWinner, isScout, ...(known === null ? {} : { places: placesOf(known.facts) }) });
+  return { isWinner, isScout, ...(known === null ? {} : { places: placesOf(known.facts) }) };
 }
 
 function entryLines(folder: string): string[] {
@@ -59,11 +59,11 @@ function entryLines(folder: string): string[] {
 }
 
 /** Who was in the run, and when: by its facts, else by its log. */
-function boundsOf(folder: string, facts: SummaryFacts | undefined, manifest: Manifest | null): Pick<FoldInit, 'members' | 'possible'> {
+function boundsOf(folder: string, facts: SummaryFacts | undefined, manifest: Manifest | null): Pick<FoldTerms, 'members' | 'possible'> {
   const authors = (): string[] => entryLines(folder).flatMap((line) => /"author":"([^"]+)"/.exec(line)?.[1] ?? []);
   const members = new Map(facts?.nodes.map(({ node, windowLast }) => [node, windowLast]) ?? authors().map((node) => [node, 0]));
   const t0Ms = facts?.t0SwarmMs ?? decidedStart(folder);
-  if (t0Ms === null) return { members, possible: { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY } };
+  if (t0Ms === null) return { members, possible: ANY_TIME };
   const endMs = facts?.endSwarmMs ?? t0Ms + (manifest?.wallMsMax ?? Number.POSITIVE_INFINITY);
   const stopMs = readJson<Plan>(join(folder, RUN_FILES.plan))?.gracefulStopMs ?? 0;
   return { members, possible: { fromMs: t0Ms - CLOCK_SLACK_MS, toMs: endMs + stopMs + LEAVING_MS_MAX } };
@@ -99,7 +99,7 @@ function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[]
 }
 
 /** What can be said of a run that nobody judged. */
-async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: Folded): Promise<SummaryFacts> {
+async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunFold): Promise<SummaryFacts> {
   const plays = readJson<Play[]>(join(folder, RUN_FILES.plays)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
@@ -142,10 +142,17 @@ function stretchOf({ t0SwarmMs, endSwarmMs, plannedCurve }: SummaryFacts): Pick<
   return { t0SwarmMs: t0SwarmMs ?? 0, plannedAt: plannedFromCurve(plannedCurve, endMs) };
 }
 
-/** The summary of a run folder, from its windows. */
-export async function rebuildReport(folder: string, options: RebuildOptions = {}): Promise<Result<RebuiltReport>> {
+/** What a folder says of its run beside the windows. */
+export function readFacts(folder: string): { known: SavedFacts | null; manifest: Manifest | null; terms: FoldTerms } {
   const saved = readJson<SavedFacts>(join(folder, RUN_FILES.facts));
   const known = saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) ? saved : null;
+  const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
+  return { known, manifest, terms: { rules: rulesOf(known), ...boundsOf(folder, known?.facts, manifest) } };
+}
+
+/** The summary of a run folder, from its windows. */
+export async function rebuildReport(folder: string, options: FoldOptions = {}): Promise<Result<RebuiltReport>> {
+  const { known, manifest, terms } = readFacts(folder);
   if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
@@ -153,9 +160,8 @@ export async function rebuildReport(folder: string, options: RebuildOptions = {}
       hint: `name a run folder: it has a ${RUN_FILES.windows}`,
     });
   }
-  const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
-  const folded = foldWindows(folder, { ...options, aggregate: aggregateFor(known), ...boundsOf(folder, known?.facts, manifest) });
-  const { aggregate, flaws, loaded } = folded;
+  const folded = await foldRun(folder, terms, options);
+  const { aggregate, flaws, loaded, details, watched, windowsResumed } = folded;
   const facts = known?.facts ?? (await partialFacts(folder, manifest, folded));
   const summarized = summarize(aggregate, facts);
   const summary = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
@@ -165,6 +171,9 @@ export async function rebuildReport(folder: string, options: RebuildOptions = {}
     summary,
     aggregate,
     flaws,
+    details,
+    watched,
+    windowsResumed,
     isWhole: known !== null,
     unreadableWindows: flaws.unreadable,
     t0SwarmMs,

@@ -13,9 +13,8 @@ import { type Pulled, questionOf, withKept } from '../../metrics/kit/kept.ts';
 import { type ChosenSource, checkSource, clockWords, type PullComponents, pullSource, titleOf } from '../../metrics/kit/pull.ts';
 import { beginReading, gapOf } from '../../metrics/kit/reading.ts';
 import type { SourceReading } from '../../report/analysis/types.ts';
-import type { Window } from '../../report/stats-types.ts';
 import type { RunSummary, Summary } from '../../report/summary-types.ts';
-import { loadMetricSources } from '../../runtime/metric-registry.ts';
+import { loadMetricSources, loadWindowSources } from '../../runtime/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { finish, finishWithProblems } from './finish.ts';
 import { UNJUDGED } from './rebuild-report.ts';
@@ -37,11 +36,11 @@ export interface SourcedRun {
   readonly folder: string | null;
   readonly summary: Pick<Summary, 'run' | 'nodes'>;
   readonly t0SwarmMs: number;
+  /** What the sources that read windows have gathered, by their names. */
+  readonly watched?: ReadonlyMap<string, unknown>;
 }
 
 export interface Sources {
-  /** Wants each window of the run once, before `pull`. */
-  readonly onWindow: (node: string, window: Window) => void;
   /** Never rejects. */
   pull(run: SourcedRun): Promise<SourceReading[]>;
 }
@@ -77,15 +76,12 @@ function tellGaps({ source, missing }: SourceReading): void {
 export async function openSources(flags: SourceFlags): Promise<Result<Sources>> {
   const chosen = await choose(flags);
   if (!chosen.ok) return chosen;
-  const watchers = (await loadMetricSources()).flatMap((each) => (each.kind === 'windows' ? { name: each.name, ...each.watch() } : []));
+  const watchers = await loadWindowSources();
   return ok({
-    onWindow(node, window) {
-      for (const watcher of watchers) watcher.onWindow(node, window);
-    },
-    async pull({ folder, summary, t0SwarmMs }) {
+    async pull({ folder, summary, t0SwarmMs, watched }) {
       const own = watchers.map((watcher) => {
         const findings = beginReading(watcher.name, { fromMs: t0SwarmMs, toMs: t0SwarmMs + summary.run.durationMs });
-        watcher.tell(findings, summary);
+        watcher.watch(watched?.get(watcher.name)).tell(findings, summary);
         const reading = findings.end();
         // A node without load is silent here and no gap; windows that are lost the report names by itself.
         return { ...reading, missing: reading.missing.filter(({ fromMs }) => fromMs === null) };

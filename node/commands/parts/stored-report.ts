@@ -1,24 +1,26 @@
 // The report of a run from its artifact store alone (P6): the coordinator's merged windows and facts where they are,
 // and every node's own windows, which a coordinator that was lost cannot take with it; the same window from two sources
 // counts once. What is in the store, and what is missing of the run's nodes, is asked anew. The summary itself is made
-// as from a run folder (rebuild-report.ts).
+// as from a run folder (rebuild-report.ts). Where a checkpoint fits, only windows that it may lack are fetched.
 
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type FetchedFile, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
+import { type FetchedFile, type FetchOrder, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
 import { artifactsSummary } from '../../artifacts/manifest.ts';
 import { surveyRun } from '../../artifacts/manifest-writer.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { addNumber, createNumberSet, type NumberSet } from '../../base/number-set.ts';
+import { addNumber, createNumberSet, holesUpTo, type NumberSet } from '../../base/number-set.ts';
+import { type Aggregate, hasWindow } from '../../report/aggregate.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
-import type { SavedFacts } from '../../report/summary-facts.ts';
+import type { NodeFacts, SavedFacts } from '../../report/summary-facts.ts';
 import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
 import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { readWindowFile } from '../../runtime/window-file.ts';
 import { type ArtifactFlags, openChosenStore } from './artifact-store.ts';
-import { type RebuildOptions, type RebuiltReport, rebuildReport } from './rebuild-report.ts';
+import { type FoldOptions, resumeFetched } from './fold-run.ts';
+import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.ts';
 
 export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
 
@@ -28,6 +30,8 @@ const isSource =
   (source: string): boolean =>
     names.some((name) => source === name || source === `report/${name}`);
 const isWindows = isSource(RUN_FILES.windows, OWN_WINDOWS);
+const isOwnWindows = isSource(OWN_WINDOWS);
+const isCheckpoint = isSource(RUN_FILES.checkpoint);
 const isFacts = isSource(RUN_FILES.facts);
 /** The same on every node. */
 const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
@@ -38,7 +42,7 @@ const isPlays = isSource(RUN_FILES.plays);
 export async function reportFromStore(
   flags: ArtifactFlags,
   runId: string | undefined,
-  options: RebuildOptions = {},
+  options: FoldOptions = {},
 ): Promise<Result<RebuiltReport>> {
   const { artifacts: address = '' } = flags;
   if (address.startsWith('dir:') && !existsSync(address.slice('dir:'.length)))
@@ -59,7 +63,7 @@ async function rebuild(
   store: ArtifactStore,
   wanted: string | undefined,
   scratch: string,
-  options: RebuildOptions,
+  options: FoldOptions,
 ): Promise<Result<RebuiltReport>> {
   const { signal } = new AbortController();
   const runs = await storedRuns(store, signal);
@@ -67,15 +71,24 @@ async function rebuild(
   const chosen = chooseRun(store.address, runs.value, wanted);
   if (!chosen.ok) return chosen;
   const runId = chosen.value;
-  const isWanted = (source: string): boolean => isWindows(source) || isFacts(source) || isCommon(source) || isPlays(source);
-  const parts = join(scratch, 'parts');
-  mkdirSync(parts);
-  const fetched = await fetchRun({ store, runId, isWanted, folder: parts, signal });
+  const fetchAll = (isWanted: FetchOrder['isWanted']) =>
+    fetchRun({ store, runId, isWanted, folder: mkdtempSync(join(scratch, 'parts-')), signal });
+  const fetched = await fetchAll(
+    (source) => isFacts(source) || isCommon(source) || isPlays(source) || (!options.raw && isCheckpoint(source)),
+  );
   if (!fetched.ok) return fetched;
   const { nodes, files } = fetched.value;
   const folder = join(scratch, 'run');
-  assemble(folder, files);
-  const rebuilt = await rebuildReport(folder, options);
+  mkdirSync(folder);
+  assembleFacts(folder, files);
+  const { known, terms } = readFacts(folder);
+  const checkpoints = files.filter(({ source, isWhole }) => isCheckpoint(source) && isWhole);
+  const [kept] = checkpoints.sort((left, right) => largestFirst(left.path, right.path));
+  const before = kept && (await resumeFetched(kept.path, terms, options));
+  const windows = await fetchAll(kept && before && known ? windowsBeyond(before.aggregate, kept.node, known.facts.nodes) : isWindows);
+  if (!windows.ok) return windows;
+  assembleWindows(folder, windows.value.files, before?.aggregate);
+  const rebuilt = await rebuildReport(folder, { ...options, before, windowsMin: Number.POSITIVE_INFINITY });
   if (!rebuilt.ok) return rebuilt;
   const { summary } = rebuilt.value;
   const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
@@ -101,20 +114,34 @@ function chooseRun(address: string, runs: readonly string[], wanted: string | un
 
 const largestFirst = (left: string, right: string): number => statSync(right).size - statSync(left).size;
 
-/** A run folder from the parts: all windows, and the facts and manifest of whoever judged. */
-function assemble(folder: string, files: readonly FetchedFile[]): void {
+/** Where windows may be that the checkpoint of `author` has not: with their own nodes, and with other coordinators. */
+function windowsBeyond(folded: Aggregate, author: string, nodes: readonly NodeFacts[]): FetchOrder['isWanted'] {
+  const hasAll = ({ node, windowLast }: NodeFacts): boolean =>
+    windowLast > 0 && holesUpTo(folded.nodes.get(node)?.numbers ?? createNumberSet(), windowLast).length === 0;
+  const complete = new Set(nodes.filter(hasAll).map(({ node }) => node));
+  const lacksSome = nodes.some(({ node, role, isScout }) => (role === 'load' || isScout) && !complete.has(node));
+  return (source, node) => (isOwnWindows(source) ? !complete.has(node) : isWindows(source) && lacksSome && node !== author);
+}
+
+/** Each window once, but for those that are folded already. */
+function assembleWindows(folder: string, files: readonly FetchedFile[], folded: Aggregate | undefined): void {
   const run = openRunFolder(folder);
   const known = new Map<string, NumberSet>();
-  const windows = files.filter(({ source, path }) => isWindows(source) && existsSync(path)).map(({ path }) => path);
+  const windows = files.map(({ path }) => path).filter(existsSync);
   // The largest is the coordinator's, in the order of time, which is the cheapest to fold.
   for (const path of windows.sort(largestFirst)) {
     for (const { node, frame } of readWindowFile(path)) {
+      if (folded !== undefined && hasWindow(folded, node, frame.number)) continue;
       const numbers = known.get(node) ?? createNumberSet();
       known.set(node, numbers);
       if (addNumber(numbers, frame.number)) run.appendWindows(node, [frame]);
     }
   }
   run.close();
+}
+
+/** The facts and manifest of whoever judged. */
+function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   const facts = files.filter(({ source, isWhole }) => isFacts(source) && isWhole);
   // Several when a coordinator was lost: who sealed the run was its coordinator in its own eyes, and wrote last.
   const judged = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);

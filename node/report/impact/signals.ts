@@ -64,7 +64,7 @@ const RECEIVED = /_(packets|msgs)_received$/;
 export function countAt({ cells }: Point, key: string): number {
   const cell = cells.get(key);
   if (cell === undefined) return 0;
-  if (cell.kind === 'trend') return cell.open?.count ?? cell.packed?.extremes.count ?? 0;
+  if (cell.kind === 'trend') return cell.open?.count ?? cell.packed.reduce((count, { extremes }) => count + extremes.count, 0);
   return cell.kind === 'counter' ? cell.sum : cell.total;
 }
 

@@ -1,0 +1,219 @@
+// A checkpoint is a cache: with it, with it and a tail, from a store, and whenever it has to be refused, the analysis is
+// that of the raw windows.
+
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { createDirStore } from '../../node/adapters/dir-store.ts';
+import type { FoldOptions } from '../../node/commands/parts/fold-run.ts';
+import { openRun } from '../../node/commands/parts/open-run.ts';
+import { programVersion } from '../../node/commands/parts/program-version.ts';
+import { readFacts } from '../../node/commands/parts/rebuild-report.ts';
+import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { analyze } from '../../node/report/analysis/analyze.ts';
+import type { Watcher } from '../../node/report/run-fold.ts';
+import { meetingRows } from '../../node/report/session-rows.ts';
+import { encodeWindow } from '../../node/report/window-codec.ts';
+import { CheckpointKeeper, type CheckpointKeeperInit } from '../../node/runtime/checkpoint-keeper.ts';
+import { createNodeArtifacts, OWN_WINDOWS } from '../../node/runtime/node-artifacts.ts';
+import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
+import { createHandClock } from '../support/hand-clock.ts';
+import { sampleFacts } from '../support/sample-run.ts';
+import { makeWindow } from '../support/windows.ts';
+
+let root: string;
+const pathOf = (name = ''): string => join(root, 'seed', name);
+const clock = createHandClock();
+const log = { info: () => {}, warn: vi.fn(), error: () => {}, flush: () => {}, tail: () => [] };
+const sample = sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 41_000, seconds: 40, missing: [], events: [] });
+const [anna, bert] = ['a', 'b'].map((node) => ({ ...sample.nodes[1], node, name: node, labels: { region: node }, windowLast: 40 }));
+
+function writeFacts(changed: object = {}, claimsLost: string[] = []): void {
+  writeFileSync(
+    pathOf(RUN_FILES.facts),
+    JSON.stringify({ factsVersion: 1, facts: { ...sample, nodes: [anna, bert], ...changed }, claimsLost }),
+  );
+}
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'quilt-checkpoint-'));
+  mkdirSync(pathOf());
+  writeFacts();
+});
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+/** Long enough for the first points to be packed. */
+const all = Array.from({ length: 80 }, (_, index) => {
+  const [node, number] = [index % 2 === 0 ? 'a' : 'b', 1 + (index >> 1)];
+  const isBad = index % 7 === 0;
+  const errors = [{ side: 'target', group: 'viewers', cause: 'reset', count: 3, example: 'x' } as const];
+  const sketch = { number, startMs: number * 1000, durations: { viewers: [1, 1 + index / 100] }, load: [{ active: 5, claims: ['0.0'] }] };
+  const made = makeWindow({ ...sketch, gauge: index, ...(isBad ? { errors, tainted: ['busy'] } : {}) });
+  const window = { ...made, series: [...made.series, ...meetingRows('viewers', [0, 70], isBad ? [70] : [])] };
+  return { node, window, record: windowRecord(node, { number, payload: encodeWindow(window) }) };
+});
+const append = (some: typeof all, path = pathOf(RUN_FILES.windows)): void =>
+  appendFileSync(path, Buffer.concat(some.map(({ record }) => record)));
+
+async function coordinate(first: typeof all, init: Partial<CheckpointKeeperInit> = {}) {
+  const aggregate = createAggregate(readFacts(pathOf()).terms.rules);
+  const runFolder = { path: pathOf(), flush: () => {} };
+  const keeper = new CheckpointKeeper({
+    clock,
+    log,
+    runFolder,
+    aggregate,
+    version: programVersion(),
+    windowsPlanned: () => 80,
+    windowsMin: 2,
+    ...init,
+  });
+  const add = (some: typeof all): void => {
+    for (const { node, window } of some) if (absorb(aggregate, node, window) === 'absorbed') keeper.add(node, window);
+    append(some);
+  };
+  // One comes before the metric sources are loaded.
+  add(first.slice(0, 1));
+  await keeper.prepare();
+  add(first.slice(1));
+  return { keeper, add };
+}
+const finished = async (...given: Parameters<typeof coordinate>): Promise<void> => (await coordinate(...given)).keeper.finish();
+
+async function read(options: FoldOptions = {}, where = pathOf()) {
+  let told = '';
+  const stderr = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+    told += text;
+    return true;
+  });
+  const run = await openRun(where, {}, options).finally(() => stderr.mockRestore());
+  if (!run.ok) throw new Error(run.problems[0]?.message);
+  return { run: run.value, resumed: run.value.windowsResumed, told };
+}
+
+async function expectAsRaw(resumed: number, where = pathOf()): Promise<void> {
+  const [quick, raw] = [await read({}, where), await read({ raw: true }, where)];
+  expect([quick.resumed, quick.told, raw.resumed]).toEqual([resumed, '', 0]);
+  expect(analyze(quick.run, quick.run.details)).toEqual(analyze(raw.run, raw.run.details));
+  expect(quick.run.watched).toEqual(raw.run.watched);
+}
+
+describe('a report is that of the raw windows', () => {
+  it('from the checkpoint at the end, which takes the place of earlier ones', async () => {
+    const { keeper, add } = await coordinate(all.slice(0, 30));
+    void keeper.writeIfDue();
+    add(all.slice(30));
+    await keeper.finish();
+    expect(readdirSync(pathOf()).sort()).toEqual([RUN_FILES.checkpoint, RUN_FILES.facts, RUN_FILES.windows]);
+    await expectAsRaw(80);
+  });
+
+  it('from one written while windows came, and a tail that is late, repeated and cut off; also without facts', async () => {
+    const { keeper, add } = await coordinate(all.slice(1, 75));
+    const writing = keeper.writeIfDue();
+    add([...all.slice(75), ...all.slice(0, 2)]);
+    await writing;
+    appendFileSync(pathOf(RUN_FILES.windows), all[0]!.record.subarray(0, 30));
+    await expectAsRaw(74);
+    rmSync(pathOf(RUN_FILES.facts));
+    await expectAsRaw(74);
+  });
+
+  it('from a store, with the window that a lost node never delivered', async () => {
+    writeFacts({ nodes: [anna, { ...bert, state: 'lost', windowLast: 0 }] });
+    await finished(all.slice(0, -1));
+    const artifacts = { store: createDirStore({ path: join(root, 'store') }), everyMs: 1000, random: () => 0.5 };
+    for (const self of ['seed', 'a', 'b']) {
+      const path = join(root, self);
+      mkdirSync(path, { recursive: true });
+      append(
+        all.filter(({ node }) => node === self),
+        join(path, OWN_WINDOWS),
+      );
+      const sender = createNodeArtifacts({ artifacts, config: { self }, dataFolder: path, runFolder: { path }, clock, log }, () => {});
+      sender?.start('run');
+      await sender?.finish();
+    }
+    await expectAsRaw(79, `dir:${join(root, 'store')}`);
+  });
+
+  it('from what an earlier report left, until windows follow a doubtful one', async () => {
+    writeFacts({ nodes: [anna] });
+    append(all);
+    await read({ windowsMin: 2 });
+    await expectAsRaw(40);
+    append(all.slice(0, 1));
+    expect((await read()).told).toContain('judged again');
+  });
+});
+
+describe('a checkpoint is refused', () => {
+  const few = all.slice(0, 4);
+  const change = (name: string, how: (bytes: Buffer) => Uint8Array) => () => writeFileSync(pathOf(name), how(readFileSync(pathOf(name))));
+  it.each([
+    ['damaged', change(RUN_FILES.checkpoint, (bytes) => bytes.with(500, bytes[500]! ^ 1))],
+    ['damaged', change(RUN_FILES.checkpoint, (bytes) => bytes.subarray(0, 0))],
+    ['another windows.bin', change(RUN_FILES.windows, (bytes) => bytes.subarray(0, -1))],
+    ['another windows.bin', change(RUN_FILES.windows, (bytes) => Buffer.concat([all[9]!.record, bytes]))],
+    ['other claims', () => writeFacts({}, ['0.0 b'])],
+    ['other places', () => writeFacts({ nodes: [anna, { ...bert, labels: {} }] })],
+    ['other places', () => writeFacts({ types: [] })],
+    ['when the run had none', () => writeFacts({ t0SwarmMs: 9000 })],
+  ])('%s (%#)', async (why, spoil) => {
+    await finished(few);
+    spoil();
+    const { told, resumed } = await read();
+    expect(told).toContain(why);
+    expect(resumed).toBe(0);
+  });
+
+  it('of another program', async () => {
+    await finished(few, { version: '0.0.1' });
+    expect((await read()).told).toContain('another version');
+  });
+
+  it('with a stranger in it', async () => {
+    writeFacts({ nodes: [anna] });
+    await finished(few);
+    expect((await read()).told).toContain('does not know');
+  });
+
+  it('by a reader that wants more, once', async () => {
+    const watcher: Watcher<number[]> = {
+      name: 'numbers',
+      watch: (state = []) => ({ state, onWindow: (_node, { number }) => state.push(number) }),
+    };
+    await finished(few);
+    expect((await read({ watchers: [watcher], windowsMin: 2 })).told).toContain('has no numbers');
+    const { resumed, run } = await read({ watchers: [watcher] });
+    expect([resumed, run.watched.get('numbers')]).toEqual([4, [1, 1, 2, 2]]);
+  });
+});
+
+describe('a coordinator', () => {
+  it('writes none for a small run, nor over windows of an earlier life', async () => {
+    await finished(all.slice(0, 4), { windowsPlanned: () => 1 });
+    await finished(all.slice(4, 8));
+    expect(existsSync(pathOf(RUN_FILES.checkpoint))).toBe(false);
+  });
+
+  it.each([
+    [1, true],
+    [1000, false],
+  ])('that stood still for %i ms writes another on the way: %s', async (stallMs, isWritten) => {
+    const nowMs = vi.fn(() => stallMs).mockReturnValueOnce(0);
+    const { keeper, add } = await coordinate(all.slice(0, 20), { clock: { nowMs } });
+    await keeper.writeIfDue();
+    rmSync(pathOf(RUN_FILES.localCheckpoint));
+    add(all.slice(20, 40));
+    await keeper.writeIfDue();
+    expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(isWritten);
+  });
+
+  it('goes on when it cannot write', async () => {
+    mkdirSync(pathOf(RUN_FILES.checkpoint));
+    await finished(all.slice(0, 4));
+    expect(log.warn).toHaveBeenCalledWith(expect.anything(), 'checkpoint not written');
+  });
+});

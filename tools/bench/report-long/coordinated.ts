@@ -1,0 +1,95 @@
+// A run folder as a coordinator leaves it: the program's own collector gets every window of the simulated run, and judges
+// it. Its clock leaps from window to window, and goes at the real pace in between, so that it sees what its work costs.
+
+import { programVersion } from '../../../node/commands/parts/program-version.ts';
+import { createCollector } from '../../../node/runtime/collector.ts';
+import type { RuntimeClock, RuntimeLog } from '../../../node/runtime/components.ts';
+import type { LoadedRun } from '../../../node/runtime/load-run.ts';
+import { openRunFolder } from '../../../node/runtime/run-folder.ts';
+import { createAgenda } from '../../sim/agenda.ts';
+import { scenarioOf } from '../../sim/final-report.ts';
+import { createDrawer, METRICS } from './drawn.ts';
+import type { SimulatedRun } from './simulated.ts';
+
+export const tell = (line: string): void => void process.stdout.write(`${line}\n`);
+const nothing = (): void => {};
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const told: RuntimeLog['info'] = (fields, message) => tell(`  coordinator: ${message} ${JSON.stringify(fields)}`);
+const log: RuntimeLog = { info: told, warn: told, error: told, flush: nothing, tail: () => [] };
+
+/** Processor time, so that other work on the machine does not count. */
+function workedMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
+}
+
+function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
+  const agenda = createAgenda();
+  let leaptMs = workedMs();
+  return {
+    nowMs: () => agenda.nowMs + workedMs() - leaptMs,
+    wallMs: () => Date.UTC(2026, 0) + agenda.nowMs,
+    after(ms, callback) {
+      let due = callback;
+      agenda.after(ms, () => due());
+      return () => {
+        due = nothing;
+      };
+    },
+    turn,
+    leapTo(atMs) {
+      do leaptMs = workedMs();
+      while (agenda.runNext(atMs));
+    },
+  };
+}
+
+/** `beforeVerdict` finds the folder as if the coordinator had died then. */
+export async function coordinate(folder: string, simulated: SimulatedRun, beforeVerdict = nothing): Promise<void> {
+  const { state, plan, manifest, lostAtMs, windows, end } = simulated;
+  const types = [{ type: 'http', metrics: METRICS }];
+  const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {} }, types } as unknown as LoadedRun;
+  const clock = createLeapingClock();
+  const runFolder = openRunFolder(folder);
+  runFolder.writeManifest(manifest);
+  runFolder.writePlan(plan);
+  const judged = Promise.withResolvers<unknown>();
+  const collector = createCollector({
+    clock,
+    log,
+    runFolder,
+    state,
+    lostAtMs,
+    store: { windowNodes: async () => [], windows: async () => [] },
+    run: () => run,
+    onMerged: nothing,
+    notes: [],
+    note: nothing,
+    version: programVersion(),
+    uploadMsMax: 0,
+    renderSummary: () => '',
+    emit: judged.resolve,
+  });
+  const draw = createDrawer(windows[0]!.window);
+  collector.start();
+  let [count, sumMs, stallMs] = [0, 0, 0];
+  for (const { window, nodes } of windows) {
+    const payloads = nodes.map(draw(window));
+    const beganMs = workedMs();
+    clock.leapTo(window.startMs + window.durationMs);
+    for (const [index, node] of nodes.entries()) collector.add(node, [{ number: window.number, payload: payloads[index]! }]);
+    await turn();
+    const tookMs = workedMs() - beganMs;
+    count += nodes.length;
+    sumMs += tookMs;
+    stallMs = Math.max(stallMs, tookMs);
+  }
+  tell(`  coordinator: ${count} windows, ${Math.round((1000 * sumMs) / count)} us each; its longest stall ${Math.round(stallMs)} ms`);
+  runFolder.flush();
+  beforeVerdict();
+  const judgingMs = workedMs();
+  collector.judge(end);
+  const verdict = await judged.promise;
+  tell(`  coordinator: ${JSON.stringify(verdict)} in ${Math.round(workedMs() - judgingMs)} ms`);
+  runFolder.close();
+}

@@ -1,0 +1,136 @@
+// The course of the long run. The simulator plays a seed and seven load nodes for the whole time, with the real protocol:
+// forming, claims, drifting clocks, a node that is lost for good near the end, and its shards taken over. Each of the
+// seven then stands for many, with the same window times and load: the protocol of 700 nodes is not played.
+
+import { createHash } from 'node:crypto';
+import type { NodeId } from '../../../node/core/messages.ts';
+import type { NodeState } from '../../../node/core/state.ts';
+import type { Shard } from '../../../node/plan/plan-types.ts';
+import type { Window } from '../../../node/report/stats-types.ts';
+import type { JudgeInput } from '../../../node/runtime/collector.ts';
+import { drawSpec } from '../../sim/draw.ts';
+import { loadWindows } from '../../sim/load-windows.ts';
+import { runSeed } from '../../sim/run-seed.ts';
+import type { NodeSpec, SimSpec } from '../../sim/spec.ts';
+import type { SimNode, World } from '../../sim/world.ts';
+
+export const PLAYED_NODES = 7;
+const SHARDS = 4 * PLAYED_NODES;
+const SHARD_ENDPOINTS = 25;
+const REGIONS = ['eu-west', 'us-east', 'us-west', 'ap-south'];
+
+export interface SimulatedRun extends Pick<SimSpec, 'plan' | 'manifest'> {
+  /** The coordinator's, when it judged. */
+  readonly state: NodeState;
+  readonly end: JudgeInput;
+  readonly lostAtMs: ReadonlyMap<NodeId, number>;
+  /** By time, without series, each with the nodes that send it. */
+  readonly windows: readonly { readonly window: Window; readonly nodes: readonly NodeId[] }[];
+}
+
+function nodeSpec(index: number): NodeSpec {
+  const isSeed = index === PLAYED_NODES;
+  return {
+    index,
+    id: isSeed ? 'seed' : `n${index}`,
+    role: isSeed ? 'witness' : 'load',
+    voter: isSeed,
+    electionRank: isSeed ? 0 : 1,
+    bornMs: isSeed ? 0 : 130 * (index + 1),
+    clock: { offsetMs: 0, rate: 1 + (index - PLAYED_NODES) * 1e-5 },
+    capabilities: { types: ['http'], cores: 2, memoryMb: 4096, capacityMillicores: isSeed ? 0 : 2000, labels: {} },
+  };
+}
+
+function specOf(durationMs: number): SimSpec {
+  const drawn = drawSpec(1);
+  const shards = Array.from(
+    { length: SHARDS },
+    (_, id): Shard => ({
+      id,
+      kind: 'endpoints',
+      type: 'http',
+      groupIndex: 0,
+      stripe: id,
+      stripes: SHARDS,
+      meetingFirst: 0,
+      meetingCount: 0,
+      count: SHARD_ENDPOINTS,
+      activeMax: SHARD_ENDPOINTS,
+      costMillicores: 200,
+      startMs: 0,
+      stopMs: durationMs,
+      needsMeetings: false,
+      constraints: {},
+    }),
+  );
+  const endpointCount = SHARDS * SHARD_ENDPOINTS;
+  const lossMs = durationMs - 20_000;
+  return {
+    ...drawn,
+    isLedBySeed: true,
+    nodes: Array.from({ length: PLAYED_NODES + 1 }, (_, index) => nodeSpec(index)),
+    expectNodes: PLAYED_NODES,
+    expectWitnesses: 1,
+    plan: { ...drawn.plan, shards, meetingCount: 0, endpointCount, activeMax: endpointCount, durationMs },
+    manifest: { ...drawn.manifest, onNodeLoss: { kind: 'reassign' }, wallMsMax: durationMs + 300_000, setupMsMax: 60_000 },
+    network: { ...drawn.network, loss: 0 },
+    misfortune: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
+    faults: [{ kind: 'crash-for-good', atMs: lossMs, durationMs: 0, target: 3, amount: 0 }],
+    healMs: lossMs + 1000,
+    isFaultFree: false,
+    isHarmless: false,
+  };
+}
+
+function play(spec: SimSpec): { world: World; judge: SimNode; state: NodeState; end: JudgeInput } {
+  let judged: ReturnType<typeof play> | undefined;
+  const { failure } = runSeed(spec.seed, {
+    spec,
+    sabotage: {
+      // Only looks on.
+      effects(effects, _event, judge, world) {
+        const end = effects.start.find((start) => start.what === 'judge');
+        if (end !== undefined) judged = { world, judge, state: judge.state!, end };
+        return effects;
+      },
+    },
+  });
+  if (failure !== null || judged?.end.reason !== 'completed')
+    throw new Error(`the simulated run failed: ${(failure ?? judged?.end)?.message}`);
+  return judged;
+}
+
+export function simulate(copies: number, seconds: number): SimulatedRun {
+  const spec = specOf(seconds * 1000);
+  const { world, judge, state, end } = play(spec);
+  // As long as real ids are.
+  const idOf = (name: string): NodeId => createHash('sha256').update(name).digest('hex').slice(0, 52);
+  const copiesOf = (node: NodeId): NodeId[] =>
+    node === 'seed' ? [node] : Array.from({ length: copies }, (_, copy) => idOf(`${node} ${copy}`));
+  const widened = <T>(byNode: ReadonlyMap<NodeId, T>, change = (value: T, _node: NodeId, _copy: number): T => value): Map<NodeId, T> =>
+    new Map([...byNode].flatMap(([node, value]) => copiesOf(node).map((id, copy) => [id, change(value, id, copy)] as const)));
+  const placed = <T extends Pick<NodeSpec, 'capabilities'>>(member: T, copy: number): T => ({
+    ...member,
+    capabilities: { ...member.capabilities, labels: { region: REGIONS[copy % REGIONS.length]! } },
+  });
+  const roster = widened(state.chain.roster, (member, node, copy) => ({ ...placed(member, copy), node }));
+  const hellos = widened(state.facts.hellos, (hello, _node, copy) => ({ ...hello, body: placed(hello.body, copy) }));
+  const windows = world.nodes.flatMap((node) => {
+    const [windowOf, nodes] = [loadWindows(world, node), copiesOf(node.id)];
+    return [...(judge.disk.held.get(node.id)?.merged ?? [])].map((number) => ({ window: windowOf(number), nodes }));
+  });
+  return {
+    plan: { ...spec.plan, shards: spec.plan.shards.map((shard) => ({ ...shard, count: shard.count * copies })) },
+    manifest: spec.manifest,
+    state: {
+      ...state,
+      chain: { ...state.chain, phase: 'running', roster, down: new Set([...state.chain.down.keys()].flatMap(copiesOf)) },
+      // Copies share their claims: with no author known, all count.
+      facts: { ...state.facts, hellos, done: widened(state.facts.done), claims: new Map() },
+    },
+    end: { ...end, missing: end.missing.flatMap((gap) => copiesOf(gap.node).map((node) => ({ ...gap, node }))) },
+    lostAtMs: widened(judge.ghost.lostAtMs),
+    windows: windows.sort((left, right) => left.window.startMs - right.window.startMs),
+  };
+}
