@@ -81,7 +81,7 @@ function indexOf(units: number): number {
 
 /** How many values share a counter, and the smallest of them. */
 function widthAt(index: number): number {
-  return index < 2 * SUB_BUCKET_HALF ? 1 : 2 ** ((index >> SUB_BUCKET_HALF_BITS) - 1);
+  return index < 2 * SUB_BUCKET_HALF ? 1 : 1 << ((index >> SUB_BUCKET_HALF_BITS) - 1);
 }
 function lowestAt(index: number): number {
   return index < 2 * SUB_BUCKET_HALF ? index : ((index & (SUB_BUCKET_HALF - 1)) + SUB_BUCKET_HALF) * widthAt(index);
@@ -235,6 +235,19 @@ export function forEachCount(histogram: Histogram, visit: (units: number, count:
   else layeredCounts(histogram).every(({ units, count }) => visit(units, count) !== false);
 }
 
+function unitsAtRank(pages: Pages, rank: number): number {
+  let seen = 0;
+  for (let number = 0; number < pages.length; number++) {
+    const page = pages[number];
+    if (page === undefined) continue;
+    for (let slot = 0; slot < PAGE_SLOTS; slot++) {
+      seen += page[slot]!;
+      if (seen >= rank) return middleAt((number << PAGE_BITS) + slot);
+    }
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
 /**
  * The smallest recorded value (in the metric's unit, to 3 digits) that `percentile` per cent of all values do not
  * exceed. 0 when empty.
@@ -249,11 +262,7 @@ export function valueAtPercentile(histogram: Histogram, percentile: number): num
   let seen = 0;
   let found = histogram.maxUnits;
   if (wanted < histogram.count && histogram.layers === null) {
-    walkPages(histogram.pages, (index, count) => {
-      seen += count;
-      if (seen >= wanted) found = middleAt(index);
-      return seen < wanted;
-    });
+    found = unitsAtRank(histogram.pages, wanted);
   } else if (wanted < histogram.count) {
     for (const { units, count } of layeredCounts(histogram)) {
       seen += count;

@@ -47,11 +47,24 @@ function metricColumns(
   return { ...name, kind, perS: sums };
 }
 
-/** Percentiles and shares of all groups. Counters add up, so nobody needs them here. */
-function overallColumns(points: Points, rollups: ReadonlySet<string>, stepS: number): MetricColumns[] {
-  return [...sharedMetrics(rollups)]
-    .map(([metric, parts]) => metricColumns(points, { metric, group: ALL_GROUPS }, parts, stepS))
-    .filter(({ kind }) => kind !== 'counter');
+/** Of each group, and percentiles and shares of all groups. Counters add up, so nobody needs those of all. */
+function* allColumns(
+  points: Points,
+  rollups: ReadonlySet<string>,
+  stepS: number,
+): Generator<void, Pick<TimelineReport, 'metrics' | 'overall'>> {
+  const metrics: MetricColumns[] = [];
+  const overall: MetricColumns[] = [];
+  for (const rollup of [...rollups].sort()) {
+    const [metric = '', group = ''] = rollup.split('\u001f');
+    metrics.push(metricColumns(points, { metric, group }, [rollup], stepS));
+    yield;
+  }
+  for (const [metric, parts] of sharedMetrics(rollups)) {
+    overall.push(metricColumns(points, { metric, group: ALL_GROUPS }, parts, stepS));
+    yield;
+  }
+  return { metrics, overall: overall.filter(({ kind }) => kind !== 'counter') };
 }
 
 /** Part of the run, from T0: points that reach beyond `fromMs` and do not reach beyond `untilMs`. */
@@ -127,12 +140,20 @@ function bandsOf(point: Point | undefined, rollup: string): number[] {
 export type PlannedAt = (group: string, atMs: number) => number;
 
 /** Every second of which a window came, in order; a metric that was silent in it is null, not zero. */
-export function timelineReport(
+export function timelineReport(...given: Parameters<typeof timelineInSteps>): TimelineReport {
+  const steps = timelineInSteps(...given);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
+}
+
+/** The same with a break after each metric: of a large run it takes seconds. */
+export function* timelineInSteps(
   aggregate: Aggregate,
   t0SwarmMs: number,
   stretch: Stretch = {},
   plannedAt: PlannedAt | null = null,
-): TimelineReport {
+): Generator<void, TimelineReport> {
   const { points: byKey, stepS, rollups } = aggregate.timeline;
   const stepMs = stepS * 1000;
   const keys = keysOf(aggregate, t0SwarmMs, stretch);
@@ -158,11 +179,7 @@ export function timelineReport(
     stepMs,
     atMs: keys.map((key) => Math.round(key * stepMs - t0SwarmMs)),
     groups,
-    metrics: [...rollups].sort().map((rollup) => {
-      const [metric = '', group = ''] = rollup.split('\u001f');
-      return metricColumns(points, { metric, group }, [rollup], stepS);
-    }),
-    overall: overallColumns(points, rollups, stepS),
+    ...(yield* allColumns(points, rollups, stepS)),
     causes: causeColumns(aggregate.timeline, points),
     ...(aggregate.hosts === null ? {} : { hosts: hostColumns(aggregate.hosts, keys, stepMs) }),
   };

@@ -22,7 +22,7 @@ import { withArtifacts } from '../report/summary-artifacts.ts';
 import { type SavedFacts, savedFacts } from '../report/summary-facts.ts';
 import type { ArtifactsSummary, BoardView, Summary, ThresholdResult, TimelineReport } from '../report/summary-types.ts';
 import { abortingThreshold, type EvaluationFacts, evaluateSettled, evaluateThresholds } from '../report/threshold-eval.ts';
-import { completeUntilMs, type HeatColumns, heatColumns, timelineReport } from '../report/timeline-report.ts';
+import { completeUntilMs, type HeatColumns, heatColumns, timelineInSteps, timelineReport } from '../report/timeline-report.ts';
 import { formatMeasured, formatUsd } from '../report/units.ts';
 import { decodeWindow } from '../report/window-codec.ts';
 import { CheckpointKeeper } from './checkpoint-keeper.ts';
@@ -127,6 +127,9 @@ const WINDOW_MS = 1000;
 const JUDGED_FROM_MS = 2000;
 /** Until a new coordinator has most of the windows that its predecessor had. */
 const GATHER_MS = 5000;
+/** Who writes a report must still send beats and read their answers, or it loses its lease before it has sealed the run. */
+const WORK_MS_MAX = 300;
+const BREAK_MS = 50;
 
 export const createCollector = (init: CollectorInit): Collector => new Collecting(init);
 
@@ -289,7 +292,8 @@ class Collecting implements Collector {
     runFolder.writeSummary(summary, this.#report.text);
     this.#saved = savedFacts(facts, aggregate);
     runFolder.writeFacts(this.#saved);
-    if (facts.t0SwarmMs !== null) runFolder.writeTimeline(timelineReport(aggregate, facts.t0SwarmMs, {}, plannedOf(state, run)));
+    if (facts.t0SwarmMs !== null)
+      runFolder.writeTimeline(await withBreaks(clock, timelineInSteps(aggregate, facts.t0SwarmMs, {}, plannedOf(state, run))));
     if (facts.t0SwarmMs !== null) runFolder.writeHeat(heatColumns(aggregate, latencyMetrics(run.types), facts.t0SwarmMs));
     await this.#keeper.finish();
     return this.#report;
@@ -396,6 +400,16 @@ class Collecting implements Collector {
 
   stop(): void {
     this.#cancelTimer();
+  }
+}
+
+async function withBreaks<T>(clock: RuntimeClock, steps: Generator<void, T>): Promise<T> {
+  for (let restedMs = clock.nowMs(); ; ) {
+    const step = steps.next();
+    if (step.done) return step.value;
+    if (clock.nowMs() - restedMs < WORK_MS_MAX) continue;
+    await new Promise<void>((resolve) => void clock.after(BREAK_MS, resolve));
+    restedMs = clock.nowMs();
   }
 }
 

@@ -14,8 +14,8 @@ import type { SimulatedRun } from './simulated.ts';
 export const tell = (line: string): void => void process.stdout.write(`${line}\n`);
 const nothing = (): void => {};
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const told: RuntimeLog['info'] = (fields, message) => tell(`  coordinator: ${message} ${JSON.stringify(fields)}`);
-const log: RuntimeLog = { info: told, warn: told, error: told, flush: nothing, tail: () => [] };
+const logged: RuntimeLog['info'] = (fields, message) => tell(`  coordinator: ${message} ${JSON.stringify(fields)}`);
+const log: RuntimeLog = { info: logged, warn: logged, error: logged, flush: nothing, tail: () => [] };
 
 /** Processor time, so that other work on the machine does not count. */
 function workedMs(): number {
@@ -53,7 +53,7 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
   const runFolder = openRunFolder(folder);
   runFolder.writeManifest(manifest);
   runFolder.writePlan(plan);
-  const judged = Promise.withResolvers<unknown>();
+  const told: unknown[] = [];
   const collector = createCollector({
     clock,
     log,
@@ -68,7 +68,7 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     version: programVersion(),
     uploadMsMax: 0,
     renderSummary: () => '',
-    emit: judged.resolve,
+    emit: (event) => told.push(event),
   });
   const draw = createDrawer(windows[0]!.window);
   collector.start();
@@ -87,9 +87,13 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
   tell(`  coordinator: ${count} windows, ${Math.round((1000 * sumMs) / count)} us each; its longest stall ${Math.round(stallMs)} ms`);
   runFolder.flush();
   beforeVerdict();
-  const judgingMs = workedMs();
   collector.judge(end);
-  const verdict = await judged.promise;
-  tell(`  coordinator: ${JSON.stringify(verdict)} in ${Math.round(workedMs() - judgingMs)} ms`);
+  for (stallMs = 0; told.length === 0; ) {
+    const beganMs = workedMs();
+    clock.leapTo(Number.POSITIVE_INFINITY);
+    await turn();
+    stallMs = Math.max(stallMs, workedMs() - beganMs);
+  }
+  tell(`  coordinator: ${JSON.stringify(told)}; its longest stall meanwhile ${Math.round(stallMs)} ms`);
   runFolder.close();
 }
