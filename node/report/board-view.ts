@@ -12,7 +12,7 @@ import { requestRules } from './request-tally.ts';
 import { type Spending, withEnd } from './spending.ts';
 import type { TypeMetrics } from './stats-types.ts';
 import { type BoardGroup, type BoardTrouble, type BoardView, RECENT_S, type ThresholdResult } from './summary-types.ts';
-import { formatCount, plural } from './units.ts';
+import { firstFew, formatCount, plural } from './units.ts';
 
 const CAUSES_SHOWN = 4;
 const NODES_SHOWN = 4;
@@ -108,10 +108,10 @@ function errorTrouble(aggregate: Aggregate, side: 'target' | 'generator'): Board
   if (byCause.size === 0) return [];
   const sorted = [...byCause].sort(([leftCause, left], [rightCause, right]) => right - left || (leftCause < rightCause ? -1 : 1));
   const total = sorted.reduce((sum, [, count]) => sum + count, 0);
-  const shown = sorted.slice(0, CAUSES_SHOWN).map(([cause, count]) => `${cause} ${formatCount(count)}`);
-  const more = sorted.length > CAUSES_SHOWN ? `, ${plural(sorted.length - CAUSES_SHOWN, 'more cause')}` : '';
+  const causes = sorted.map(([cause, count]) => `${cause} ${formatCount(count)}`);
+  const shown = firstFew(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
   const what = side === 'target' ? 'errors' : 'generator errors';
-  return [{ level: 'error', text: `${what} ${formatCount(total)}: ${shown.join(', ')}${more}` }];
+  return [{ level: 'error', text: `${what} ${formatCount(total)}: ${shown}` }];
 }
 
 /** What endpoint types watch for themselves. */
@@ -132,8 +132,8 @@ function taintTrouble(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>):
     if (isNow) tainted.push(`${names.get(node) ?? node} (${fold.health!.tainted.join(', ')})`);
   }
   if (tainted.length === 0) return [];
-  const more = tainted.length > NODES_SHOWN ? `, ${tainted.length - NODES_SHOWN} more` : '';
-  return [{ level: 'warning', text: `overloaded, measurements tainted: ${tainted.sort().slice(0, NODES_SHOWN).join(', ')}${more}` }];
+  const shown = firstFew(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
+  return [{ level: 'warning', text: `overloaded, measurements tainted: ${shown}` }];
 }
 
 function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {

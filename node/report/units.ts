@@ -12,6 +12,10 @@ export function formatCount(value: number): string {
 /** 1 group, 2 groups. */
 export const plural = (count: number, noun: string): string => `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 
+/** `a, b and 3 more`. `more` words the rest; `count` is of all, where `texts` are only some of them. */
+export const firstFew = (texts: readonly string[], shown: number, more: (rest: number) => string, count = texts.length): string =>
+  `${texts.slice(0, shown).join(', ')}${count > shown ? more(count - shown) : ''}`;
+
 /** Three significant figures without an exponent: 0.123, 1.23, 12.3, 123, 1,234. */
 export function formatNumber(value: number): string {
   const size = Math.abs(value);

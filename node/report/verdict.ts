@@ -10,7 +10,7 @@ import type { FaultCode, FaultReasons } from './impact/reasons.ts';
 import type { MissingLoad } from './missing-load.ts';
 import type { Outage } from './outages.ts';
 import type { Reason, ThresholdResult, Verdict } from './summary-types.ts';
-import { formatCount, formatDuration, formatPercent } from './units.ts';
+import { firstFew, formatCount, formatDuration, formatPercent, plural } from './units.ts';
 
 export const VERDICT_LIMITS = {
   /** Share of load windows that may be tainted: a GC pause on one node of ten for a second does not spoil a minute. */
@@ -97,8 +97,6 @@ const told =
   (text: string) =>
   (facts: VerdictFacts): string =>
     facts.endMessage === '' ? text : `${text}: ${facts.endMessage}`;
-const plural = (count: number, noun: string): string => `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
-
 const toleratedShare = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kind === 'tolerate' ? onNodeLoss.percent / 100 : 0);
 
 const isShortBy = ({ livesDue, livesStarted, lostOnPurposeShare = 0 }: GroupVerdictFacts, share: number): boolean =>
@@ -160,16 +158,13 @@ const interruptedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts
 
 function interruptedText({ group, outages }: GroupVerdictFacts): string {
   const passed = outages.filter(({ toMs }) => toMs !== null);
-  const spans = passed
-    .slice(0, 3)
-    .map(({ fromMs, toMs, fault }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}${under(fault)}`);
-  return `${group} ${spans.join(', ')}${passed.length > 3 ? ` and ${passed.length - 3} more times` : ''}`;
+  const spans = passed.map(({ fromMs, toMs, fault }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}${under(fault)}`);
+  return `${group} ${firstFew(spans, 3, (rest) => ` and ${rest} more times`)}`;
 }
 
 /** The first few in words. */
 function each(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string): string {
-  const more = groups.length > 3 ? `, and ${plural(groups.length - 3, 'more group')}` : '';
-  return `${groups.slice(0, 3).map(textOf).join(', ')}${more}`;
+  return firstFew(groups.map(textOf), 3, (rest) => `, and ${plural(rest, 'more group')}`);
 }
 
 const missingShare = (facts: VerdictFacts): number => facts.windowsMissing / Math.max(1, facts.windows + facts.windowsMissing);

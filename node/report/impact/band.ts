@@ -2,6 +2,8 @@
 // deviation, so that an outlier among them does not blind it. A reading outside is nothing yet: damage is several close
 // together, or one far outside. Seconds without a reading say nothing either way, so sparse traffic takes longer to tell.
 
+import { mean } from '../numbers.ts';
+
 export const METHOD =
   'The band of a figure is its median before the fault, give or take at least five robust deviations; it follows the load. ' +
   'Damage is three readings outside it, or one far outside, and ends with the last of them if 3 s of calm follow.';
@@ -59,8 +61,8 @@ export interface Episode {
   readonly gapMs: number;
 }
 
-const meanOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
 const ascending = (values: readonly number[]): number[] => values.toSorted((left, right) => left - right);
+/** Of an even number the upper one: always a value that was read. */
 const medianOf = (values: readonly number[]): number => ascending(values)[Math.floor(values.length / 2)] ?? 0;
 
 /** Runs of readings that are zero. */
@@ -82,7 +84,7 @@ export function bandOf(calm: readonly Reading[], rule: BandRule): Band | null {
   const trimmed = values.length < 10 ? values : values.slice(1, -1);
   const median = medianOf(values);
   // The median of rare events is zero.
-  const usual = rule.isCount && median < DEVIATIONS ? meanOf(trimmed) : median;
+  const usual = rule.isCount && median < DEVIATIONS ? mean(trimmed) : median;
   // What a ramp explains is no scatter: a figure that falls is held to how it moves from one reading to the next.
   const steps = before.slice(1).map(({ value }, at) => Math.abs(value - before[at]!.value) / Math.SQRT2);
   const scatter = MAD_TO_SIGMA * medianOf(rule.worse === 'less' ? steps : values.map((value) => Math.abs(value - median)));

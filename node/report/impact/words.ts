@@ -2,7 +2,7 @@
 // told below them of each fault. Names come from users and hosts: whoever draws them cleans or escapes them.
 
 import type { Summary } from '../summary-types.ts';
-import { formatClock, formatCount, formatDuration, formatMs, formatValue, plural } from '../units.ts';
+import { firstFew, formatClock, formatCount, formatDuration, formatMs, formatValue, plural } from '../units.ts';
 import type { Departure, Felt, HostSummary, Impact, PlaySummary, SearchFinding, SearchRound } from './types.ts';
 
 const NAMES_SHOWN = 6;
@@ -11,7 +11,7 @@ const STEPS_SHOWN = 8;
 const KINDS = ['sessions', 'errors', 'latency', 'throughput', 'media'] as const;
 
 export function listOf(names: readonly string[], count = names.length): string {
-  return `${names.slice(0, NAMES_SHOWN).join(', ')}${count > NAMES_SHOWN ? ` and ${formatCount(count - NAMES_SHOWN)} more` : ''}`;
+  return firstFew(names, NAMES_SHOWN, (rest) => ` and ${formatCount(rest)} more`, count);
 }
 
 export const playName = ({ name, round }: Pick<PlaySummary, 'name' | 'round'>): string => (round === null ? name : `${name} #${round}`);
