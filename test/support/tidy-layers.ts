@@ -26,6 +26,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/outputs\/(output|address|sender|rows|row-file|summary-file|scrape)\.ts$/, level: 1, name: 'output contract' },
   { pattern: /^node\/metrics\/kit\//, level: 1, name: 'what metric sources share' },
   { pattern: /^node\/sip\//, level: 1, name: 'SIP stack' },
+  { pattern: /^node\/h323\//, level: 1, name: 'H.323 stack' },
   { pattern: /^node\/http\//, level: 1, name: 'HTTP client' },
   { pattern: /^node\/websocket\//, level: 1, name: 'WebSocket client' },
   { pattern: /^node\/scout\//, level: 1, name: 'hosts under test' },
