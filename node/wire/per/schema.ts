@@ -1,0 +1,136 @@
+// The words in which ASN.1 types (ITU-T X.680) are written down as tables, and the TypeScript type of each one's values.
+// A table is plain data and costs next to nothing to load; codec.ts makes its coder at first use. Tags are taken to be
+// automatic, so the order of fields and alternatives in a table is their order on the wire.
+//
+//   Point ::= SEQUENCE { x INTEGER (0..255), tag OCTET STRING OPTIONAL, ..., shown BOOLEAN, style Style OPTIONAL }
+//   const Point = sequence({ x: integer(0, 255), tag: optional(octets()) }, { shown: BOOLEAN, style: OPAQUE });
+
+/** Of a number, or of a size. An open end is infinite. */
+export interface Range {
+  readonly min: number;
+  readonly max: number;
+  readonly isExtensible?: boolean;
+}
+
+export type Shape =
+  | { readonly kind: 'null' | 'boolean' | 'oid' | 'opaque' | 'unsupported' }
+  | { readonly kind: 'integer' | 'octets' | 'bits'; readonly range: Range }
+  | { readonly kind: 'text'; readonly range: Range; readonly codeMax: number; readonly alphabet?: string }
+  | { readonly kind: 'list'; readonly range: Range; readonly item: Type }
+  | { readonly kind: 'sequence'; readonly root: Fields; readonly additions?: Fields }
+  | { readonly kind: 'choice'; readonly root: Alternatives; readonly additions?: Alternatives }
+  | { readonly kind: 'open'; readonly inner: Type }
+  | { readonly kind: 'recursive'; readonly resolve: () => Type };
+
+export interface Type<Value = unknown> {
+  readonly shape: Shape;
+  /** For the compiler only; never there. */
+  readonly valueType?: readonly [Value];
+}
+
+export interface Optional<Value = unknown> extends Type<Value> {
+  readonly isOptional: true;
+}
+
+export type ValueOf<T extends Type> = NonNullable<T['valueType']>[0];
+export type Fields = Readonly<Record<string, Type | Optional>>;
+export type Alternatives = Readonly<Record<string, Type>>;
+
+/** The first bit is the highest of the first byte. */
+export interface Bits {
+  readonly bytes: Uint8Array;
+  readonly bitCount: number;
+}
+
+/** Something that a later version added: its place after the `...`, and its encoding. */
+export interface UnknownExtension {
+  readonly index: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Kept with a sequence whose sender has more or fewer additions than our table, so that it encodes to the same bytes. */
+export interface OtherVersion {
+  readonly additionCount: number;
+  readonly unknown: readonly UnknownExtension[];
+}
+
+type OptionalNames<F> = { [Name in keyof F]: F[Name] extends { isOptional: true } ? Name : never }[keyof F];
+type Some<F extends Fields> = { [Name in keyof F]?: ValueOf<F[Name]> };
+type None = Record<never, Type>;
+
+export type SequenceValue<Root extends Fields, Added extends Fields> = {
+  [Name in Exclude<keyof Root, OptionalNames<Root>>]: ValueOf<Root[Name]>;
+} & { [Name in OptionalNames<Root>]?: ValueOf<Root[Name]> } & Some<Added> & { otherVersion?: OtherVersion };
+
+/** Exactly one key is there. Test a NULL with `!== undefined`: its value is `null`. */
+export type ChoiceValue<All extends Alternatives> = Some<All> & { unknownExtension?: UnknownExtension };
+
+export const NULL: Type<null> = { shape: { kind: 'null' } };
+export const BOOLEAN: Type<boolean> = { shape: { kind: 'boolean' } };
+/** OBJECT IDENTIFIER, as `0.0.8.245.0.15`. */
+export const OID: Type<string> = { shape: { kind: 'oid' } };
+/** An addition, or the inside of `open`, that is not looked into: its value is its encoding. */
+export const OPAQUE: Type<Uint8Array> = { shape: { kind: 'opaque' } };
+/** Holds the place of a root alternative or optional field that the table leaves out. A message that has it is refused. */
+export const UNSUPPORTED: Type<never> = { shape: { kind: 'unsupported' } };
+
+/** No argument: any size. One: exactly that size. */
+const size = (min?: number, max?: number): Range => ({ min: min ?? 0, max: max ?? min ?? Infinity });
+
+export const integer = (min = -Infinity, max = Infinity): Type<number> => ({ shape: { kind: 'integer', range: { min, max } } });
+export const octets = (min?: number, max?: number): Type<Uint8Array> => ({ shape: { kind: 'octets', range: size(min, max) } });
+export const bits = (min?: number, max?: number): Type<Bits> => ({ shape: { kind: 'bits', range: size(min, max) } });
+
+const text = (range: Range, codeMax: number, alphabet?: string): Type<string> => ({ shape: { kind: 'text', range, codeMax, alphabet } });
+
+/** `alphabet` is the constraint FROM, in any order. */
+export const ia5String = (min?: number, max?: number, alphabet?: string): Type<string> => text(size(min, max), 0x7f, alphabet);
+export const bmpString = (min?: number, max?: number): Type<string> => text(size(min, max), 0xffff);
+export const numericString = (min?: number, max?: number): Type<string> => ia5String(min, max, ' 0123456789');
+/** Read as Latin-1. PER does not see its constraints. */
+export const GENERAL_STRING: Type<string> = text(size(), 0xff);
+
+/** SEQUENCE OF and SET OF. */
+export function listOf<Value>(item: Type<Value>, min?: number, max?: number): Type<readonly Value[]> {
+  return { shape: { kind: 'list', range: size(min, max), item } };
+}
+
+/** A range or size with `, ...`: `extensible(integer(1, 32768))`. */
+export function extensible<Value>(type: Type<Value>): Type<Value> {
+  const { shape } = type;
+  return 'range' in shape ? { shape: { ...shape, range: { ...shape.range, isExtensible: true } } } : type;
+}
+
+export const optional = <Value>(type: Type<Value>): Optional<Value> => ({ shape: type.shape, isOptional: true });
+
+/**
+ * `additions` is what follows the `...`; `{}` if nothing does. All additions are optional, since older senders lack them:
+ * who sends must give those that the ASN.1 of the version he claims demands. The table may stop after the last one used.
+ */
+export function sequence<Root extends Fields, Added extends Fields = None>(
+  root: Root,
+  additions?: Added,
+): Type<SequenceValue<Root, Added>> {
+  return { shape: { kind: 'sequence', root, additions } };
+}
+
+/** `additions` as in `sequence`. */
+export function choice<Root extends Alternatives, Added extends Alternatives = None>(
+  root: Root,
+  additions?: Added,
+): Type<ChoiceValue<Root & Added>> {
+  return { shape: { kind: 'choice', root, additions } };
+}
+
+/** Neighbours of one type: `choice(each(NULL, 'strict', 'loose'), {})`, or spread among other fields. */
+export function each<T extends Type, const Name extends string>(type: T, ...names: Name[]): Record<Name, T> {
+  const fields = {} as Record<Name, T>;
+  for (const name of names) fields[name] = type;
+  return fields;
+}
+
+/** An open type (TYPE-IDENTIFIER.&Type), which is also how an OCTET STRING that holds an encoding looks. */
+export const open = <Value>(inner: Type<Value>): Type<Value> => ({ shape: { kind: 'open', inner } });
+
+/** For a type that contains itself, or stands further down: `recursive((): Type<Tree> => Tree)`. */
+export const recursive = <Value>(resolve: () => Type<Value>): Type<Value> => ({ shape: { kind: 'recursive', resolve } });
