@@ -3,6 +3,7 @@
 // the responses is the owner; what they mean is not known here.
 
 import type { Clock } from '../base/clock.ts';
+import { Wheel, type WheelItem } from '../base/deadlines.ts';
 import type { SipResponse } from '../wire/sip/message.ts';
 import { startClient, stepInviteClient, stepOtherClient } from './client-machines.ts';
 import { derivedRequest } from './derived-request.ts';
@@ -23,7 +24,6 @@ import {
 } from './machine.ts';
 import type { Path } from './path.ts';
 import type { SipCountKind, SipTimers } from './types.ts';
-import { Wheel, type WheelItem } from './wheel.ts';
 
 export interface ClientOwner {
   /** Provisional and final ones; of an INVITE also repeated and forked 2xx. */

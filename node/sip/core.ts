@@ -2,6 +2,7 @@
 // it knows only what a message that comes in asks of them.
 
 import type { Clock } from '../base/clock.ts';
+import type { Wheel, WheelItem } from '../base/deadlines.ts';
 import type { SipHeader, SipRequest } from '../wire/sip/message.ts';
 import type { ClientTransactions } from './client-transactions.ts';
 import type { Destinations } from './destinations.ts';
@@ -10,7 +11,6 @@ import type { Ids } from './ids.ts';
 import type { Path, Port } from './path.ts';
 import type { ServerTransaction, ServerTransactions } from './server-transactions.ts';
 import type { SipCountKind, SipLimits, SipTimers, SipTransportName } from './types.ts';
-import type { Wheel, WheelItem } from './wheel.ts';
 
 export interface StackCall extends WheelItem {
   readonly callId: string;

@@ -2,6 +2,7 @@
 // absorbs and answers repetitions, steps their machines. It keeps the last response for as long as it may be asked for
 // again. A new request is the caller's to serve.
 
+import { Wheel, type WheelItem } from '../base/deadlines.ts';
 import type { SipRequest } from '../wire/sip/message.ts';
 import { isUniqueBranch } from '../wire/sip/via.ts';
 import { type ResponseParts, writeResponse } from '../wire/sip/write.ts';
@@ -21,7 +22,6 @@ import {
 } from './machine.ts';
 import type { Path } from './path.ts';
 import { startServer, stepInviteServer, stepOtherServer } from './server-machines.ts';
-import { Wheel, type WheelItem } from './wheel.ts';
 
 export interface ServerOwner {
   /** The INVITE's ACK, of a 2xx that went out by this transaction. */

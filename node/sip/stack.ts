@@ -1,6 +1,7 @@
 // Makes a stack: sockets, tables, and the thread between them. It decides the defaults of its bounds; the work is in
 // the files that it puts together.
 
+import { Wheel } from '../base/deadlines.ts';
 import { Agent } from './agent.ts';
 import { ClientTransactions } from './client-transactions.ts';
 import type { Core, StackCall } from './core.ts';
@@ -14,7 +15,6 @@ import { StreamPool } from './stream-pool.ts';
 import { StreamPort } from './stream-port.ts';
 import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
 import { UdpPort } from './udp-port.ts';
-import { Wheel } from './wheel.ts';
 
 const defaultLimits: SipLimits = {
   // Each lingers for 32 s after its end and takes about 520 bytes then; at 10,000 calls a second that is 640,000.

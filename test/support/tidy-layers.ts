@@ -10,7 +10,7 @@ export interface LayerRow {
 }
 
 export const layerTable: readonly LayerRow[] = [
-  { pattern: /^node\/(base\/(clock|turns)|goblin\/hands)\.ts$/, level: 1, name: 'contract' },
+  { pattern: /^node\/(base\/(clock|deadlines|turns)|goblin\/hands)\.ts$/, level: 1, name: 'contract' },
   { pattern: /^node\/(base|core|goblin|plan|report|wire)\//, level: 0, name: 'pure core' },
   { pattern: /^scenarios\/schema[^/]*\.ts$/, level: 0, name: 'scenario schema' },
   { pattern: /^bootstrap\/(cloud-init|kill-timer)\.ts$/, level: 0, name: 'cloud-init' },

@@ -1,8 +1,8 @@
-// The deadlines of all transactions of a stack on few timers: time is cut into ticks, and every tick that somebody
+// The deadlines of all that a stack waits for on few timers: time is cut into ticks, and every tick that somebody
 // waits for is one entry of the clock. To move a deadline back costs one store (the item moves on when its old tick
 // comes), which is what nearly every transaction does once. Nothing fires early; it may fire up to a tick late.
 
-import type { Clock, TimerEntry } from '../base/clock.ts';
+import type { Clock, TimerEntry } from './clock.ts';
 
 export interface WheelItem {
   /** Infinity: waits for nothing. Set through `Wheel.wait`. */
