@@ -1,0 +1,142 @@
+// Values of the types of schema.ts to and from the aligned Packed Encoding Rules (ITU-T X.691). A table becomes a tree of
+// coders when it is first used. Bad bytes are the peer's fault and give a failure; a value outside its type is ours and
+// fails an assertion, so users' text is checked before it gets here.
+
+import { AssertionFailure, unreachable } from '../../base/assert.ts';
+import { type PerFailureKind, Reader, Refusal } from './reader.ts';
+import type { Bits, Fields, Shape, Type } from './schema.ts';
+import { booleanCoder, type Coder, IntegerCoder, nullCoder, oidCoder, unsupportedCoder } from './simple.ts';
+import { BitsCoder, ListCoder, OctetsCoder, TextCoder } from './sized.ts';
+import { ChoiceCoder, type Member, OpenCoder, opaqueCoder, SequenceCoder } from './structured.ts';
+import { Writer } from './writer.ts';
+
+export { chosen } from './structured.ts';
+
+export interface PerFailure {
+  readonly kind: PerFailureKind;
+  /** As `setup.conferenceID: ends too early`. Holds no text of the peer. */
+  readonly detail: string;
+}
+
+export type PerResult<Value> =
+  | { readonly ok: true; readonly value: Value; readonly byteLength: number }
+  | { readonly ok: false; readonly failure: PerFailure };
+
+/** Four times what TPKT or UDP can carry. Joining the pieces of a long value costs the square of their number. */
+const MESSAGE_BYTES_MAX = 256 * 1024;
+const PATH_NAMES_MAX = 6;
+
+const coders = new WeakMap<Shape, Coder>();
+/** Padding depends on the bit of a byte at which a value begins, so a constant has up to eight encodings. */
+const constants = new WeakMap<object, { readonly shape: Shape; readonly encodings: Bits[] }>();
+const sharedWriter = new Writer();
+
+/** The bytes are the caller's to keep. */
+export function encodePer<Value>(type: Type<Value>, value: NoInfer<Value>): Uint8Array {
+  sharedWriter.atBit = 0;
+  try {
+    coderOf(type).write(sharedWriter, value);
+  } catch (thrown) {
+    throw thrown instanceof Refusal ? new AssertionFailure(`cannot encode ${detailOf(thrown)}`) : thrown;
+  }
+  sharedWriter.complete(0);
+  return sharedWriter.copy(0);
+}
+
+/** Reads one value from the start of `bytes`; another may follow at `byteLength`. The value holds no view of `bytes`. */
+export function decodePer<Value>(type: Type<Value>, bytes: Uint8Array): PerResult<Value> {
+  if (bytes.length > MESSAGE_BYTES_MAX)
+    return { ok: false, failure: { kind: 'too-large', detail: `more than ${MESSAGE_BYTES_MAX} bytes` } };
+  const reader = new Reader(bytes);
+  try {
+    reader.need(8);
+    const value = coderOf(type).read(reader) as Value;
+    return { ok: true, value, byteLength: Math.max((reader.atBit + 7) >> 3, 1) };
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal)) throw thrown;
+    return { ok: false, failure: { kind: thrown.kind, detail: detailOf(thrown) } };
+  }
+}
+
+/** Promises that the value of a SEQUENCE never changes: it is encoded once, and its bits are copied into every message that has it. */
+export function constantPer<Value extends object>(type: Type<Value>, value: NoInfer<Value>): Value {
+  constants.set(value, { shape: type.shape, encodings: [] });
+  return value;
+}
+
+function detailOf({ path, reason }: Refusal): string {
+  return path.length === 0 ? reason : `${path.slice(0, PATH_NAMES_MAX).reverse().join('.')}: ${reason}`;
+}
+
+class SplicingCoder extends SequenceCoder {
+  readonly #shape: Shape;
+
+  constructor(shape: Shape & { kind: 'sequence' }) {
+    super(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
+    this.#shape = shape;
+  }
+
+  override write(writer: Writer, value: Record<string, unknown>): void {
+    const constant = constants.get(value);
+    const encodings = constant?.shape === this.#shape ? constant.encodings : undefined;
+    const fromBit = writer.atBit;
+    const known = encodings?.[fromBit & 7];
+    if (known) writer.repeat(known);
+    else {
+      super.write(writer, value);
+      if (encodings) encodings[fromBit & 7] = writer.since(fromBit);
+    }
+  }
+}
+
+function coderOf({ shape }: Type): Coder {
+  let coder = coders.get(shape);
+  if (coder === undefined) {
+    coder = createCoder(shape);
+    coders.set(shape, coder);
+  }
+  return coder;
+}
+
+const openCoderOf = (inner: Type): Coder => (inner.shape.kind === 'opaque' ? opaqueCoder : new OpenCoder(coderOf(inner)));
+
+function membersOf(fields: Fields, toCoder: (type: Type) => Coder): Member[] {
+  return Object.entries(fields).map(([name, type]) => ({ name, coder: toCoder(type), isOptional: 'isOptional' in type }));
+}
+
+function createCoder(shape: Shape): Coder {
+  switch (shape.kind) {
+    case 'null':
+      return nullCoder;
+    case 'boolean':
+      return booleanCoder;
+    case 'oid':
+      return oidCoder;
+    case 'unsupported':
+      return unsupportedCoder;
+    case 'integer':
+      return new IntegerCoder(shape.range);
+    case 'octets':
+      return new OctetsCoder(shape.range);
+    case 'bits':
+      return new BitsCoder(shape.range);
+    case 'text':
+      return new TextCoder(shape.range, shape.codeMax, shape.alphabet);
+    case 'list':
+      return new ListCoder(shape.range, coderOf(shape.item));
+    case 'sequence':
+      return new SplicingCoder(shape);
+    case 'choice':
+      return new ChoiceCoder(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
+    case 'open':
+      return openCoderOf(shape.inner);
+    case 'recursive': {
+      const type = shape.resolve();
+      return { read: (reader) => coderOf(type).read(reader), write: (writer, value) => coderOf(type).write(writer, value) };
+    }
+    case 'opaque':
+      throw new AssertionFailure('only additions and open types have a length, and can be opaque');
+    default:
+      return unreachable(shape);
+  }
+}

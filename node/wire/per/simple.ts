@@ -1,0 +1,117 @@
+// The coders of types without parts: NULL, BOOLEAN, INTEGER and OBJECT IDENTIFIER (ITU-T X.691, clauses 18, 12, 13, 24).
+// Like all coders they can write whatever they have read, so a peer's value may be sent back unchecked.
+
+import { bytesFor, type Reader, Refusal } from './reader.ts';
+import type { Range } from './schema.ts';
+import type { Writer } from './writer.ts';
+
+/** Both throw a Refusal. */
+export interface Coder<Value = unknown> {
+  read(reader: Reader): Value;
+  write(writer: Writer, value: Value): void;
+}
+
+export const nullCoder: Coder<null> = { read: () => null, write: () => undefined };
+export const booleanCoder: Coder<boolean> = { read: (reader) => reader.flag(), write: (writer, value) => writer.flag(value) };
+
+function refuse(): never {
+  throw new Refusal('unsupported', 'not supported');
+}
+
+export const unsupportedCoder: Coder = { read: refuse, write: refuse };
+
+/** Writes the bit that an extensible range has, and tells whether `value` is inside the range. */
+export function writeIsInside(writer: Writer, { min, max, isExtensible }: Range, value: number, what: string): boolean {
+  const isInside = value >= min && value <= max;
+  if (isExtensible) writer.flag(!isInside);
+  else if (!isInside) throw new Refusal('invalid', `${what} ${value} is outside ${min}..${max}`);
+  return isInside;
+}
+
+export class IntegerCoder implements Coder<number> {
+  readonly #range: Range;
+
+  constructor(range: Range) {
+    this.#range = range;
+  }
+
+  read(reader: Reader): number {
+    const { min, max, isExtensible } = this.#range;
+    if ((isExtensible && reader.flag()) || min === -Infinity) {
+      const byteCount = reader.length();
+      const value = reader.unsigned(byteCount);
+      return value * 2 < 256 ** byteCount ? value : value - 256 ** byteCount;
+    }
+    return min + (max === Infinity ? reader.unsigned(reader.length()) : reader.whole(max - min));
+  }
+
+  write(writer: Writer, value: number): void {
+    if (!Number.isSafeInteger(value)) throw new Refusal('invalid', `${value} is no integer`);
+    const { min, max } = this.#range;
+    const isSigned = !writeIsInside(writer, this.#range, value, 'value') || min === -Infinity;
+    if (isSigned) writer.numberWithLength(value, bytesFor(2 * (value < 0 ? -value - 1 : value)));
+    else if (max === Infinity) writer.numberWithLength(value - min);
+    else writer.whole(value - min, max - min);
+  }
+}
+
+/** The cost of an arc grows with the square of its length. One that holds a UUID has 19 bytes. */
+const OID_BYTES_MAX = 127;
+/** The same few identifiers come in every message. */
+const OIDS_REMEMBERED_MAX = 256;
+
+function remembering(convert: (from: string) => string): (from: string) => string {
+  const known = new Map<string, string>();
+  return (from) => {
+    let to = known.get(from);
+    if (to === undefined) {
+      to = convert(from);
+      if (known.size === OIDS_REMEMBERED_MAX) known.clear();
+      known.set(from, to);
+    }
+    return to;
+  };
+}
+
+/** `contents` are those of X.690, 8.19, a character a byte. Peers send none for an identifier that they have not set. */
+const dottedOf = remembering((contents) => {
+  if (contents.charCodeAt(contents.length - 1) >= 0x80) throw new Refusal('invalid', 'an object identifier ends inside an arc');
+  const arcs: bigint[] = [];
+  let arc = 0n;
+  for (let index = 0; index < contents.length; index++) {
+    const byte = contents.charCodeAt(index);
+    arc = (arc << 7n) | BigInt(byte & 0x7f);
+    if (byte >= 0x80) continue;
+    if (arcs.length > 0) arcs.push(arc);
+    else if (arc < 80n) arcs.push(arc / 40n, arc % 40n);
+    else arcs.push(2n, arc - 80n);
+    arc = 0n;
+  }
+  return arcs.join('.');
+});
+
+function contentsOfArc(arc: bigint, more = 0): string {
+  return (arc > 0x7fn ? contentsOfArc(arc >> 7n, 0x80) : '') + String.fromCharCode(Number(arc & 0x7fn) | more);
+}
+
+const contentsOf = remembering((dotted) => {
+  if (dotted === '') return '';
+  if (!/^([01]\.[1-3]?\d|2\.\d+)(\.\d+)*$/.test(dotted)) throw new Refusal('invalid', `${dotted} is no object identifier`);
+  const [first = 0n, second = 0n, ...rest] = dotted.split('.').map(BigInt);
+  return [first * 40n + second, ...rest].map((arc) => contentsOfArc(arc)).join('');
+});
+
+export const oidCoder: Coder<string> = {
+  read(reader) {
+    const byteCount = reader.length();
+    if (byteCount > OID_BYTES_MAX) throw new Refusal('too-large', `an object identifier of ${byteCount} bytes`);
+    const codes: number[] = [];
+    while (codes.length < byteCount) codes.push(reader.bits(8));
+    return dottedOf(String.fromCharCode(...codes));
+  },
+  write(writer, dotted) {
+    const contents = contentsOf(dotted);
+    writer.length(contents.length);
+    for (let index = 0; index < contents.length; index++) writer.bits(contents.charCodeAt(index), 8);
+  },
+};

@@ -1,0 +1,192 @@
+// The coders of types that have a size: strings of bits, octets and characters, and lists (ITU-T X.691, clauses 16, 17, 30
+// and 20). How a size is told, and how a long value goes in pieces (11.9), is the same for all; they differ in their items
+// and in when those begin at a byte.
+
+import { bitsFor, FRAGMENT, type Reader, Refusal } from './reader.ts';
+import type { Bits, Range } from './schema.ts';
+import { type Coder, writeIsInside } from './simple.ts';
+import type { Writer } from './writer.ts';
+
+/** A size that may be larger is told as if it had no bounds. */
+const CONSTRAINED_MAX = 65_535;
+
+abstract class SizedCoder<Value> implements Coder<Value> {
+  readonly #range: Range;
+  readonly #isAligned: boolean;
+
+  constructor(range: Range, isAligned: boolean) {
+    this.#range = range;
+    this.#isAligned = isAligned;
+  }
+
+  protected abstract sizeOf(value: Value): number;
+  protected abstract readItems(reader: Reader, count: number): Value;
+  protected abstract writeItems(writer: Writer, value: Value, from: number, count: number): void;
+  protected abstract join(first: Value, second: Value): Value;
+
+  read(reader: Reader): Value {
+    const { min, max, isExtensible } = this.#range;
+    if (isExtensible && reader.flag()) return this.#readPieces(reader, 0, Infinity);
+    if (max > CONSTRAINED_MAX) return this.#readPieces(reader, min, max);
+    const count = min + reader.whole(max - min);
+    if (this.#isAligned && count > 0) reader.align();
+    return this.readItems(reader, count);
+  }
+
+  write(writer: Writer, value: Value): void {
+    const { min, max } = this.#range;
+    const size = this.sizeOf(value);
+    if (writeIsInside(writer, this.#range, size, 'size') && max <= CONSTRAINED_MAX) {
+      writer.whole(size - min, max - min);
+      if (this.#isAligned && size > 0) writer.align();
+      this.writeItems(writer, value, 0, size);
+      return;
+    }
+    for (let from = 0, count = FRAGMENT; count >= FRAGMENT; from += count) {
+      count = writer.length(size - from);
+      this.writeItems(writer, value, from, count);
+    }
+  }
+
+  #readPieces(reader: Reader, min: number, max: number): Value {
+    let count = reader.length();
+    let value = this.readItems(reader, count);
+    while (count >= FRAGMENT) {
+      count = reader.length();
+      value = this.join(value, this.readItems(reader, count));
+    }
+    const size = this.sizeOf(value);
+    if (size < min || size > max) throw new Refusal('invalid', `size ${size} is outside ${min}..${max}`);
+    return value;
+  }
+}
+
+const joinBytes = (first: Uint8Array, second: Uint8Array): Uint8Array => new Uint8Array(Buffer.concat([first, second]));
+
+export class OctetsCoder extends SizedCoder<Uint8Array> {
+  constructor(range: Range) {
+    super(range, range.min !== range.max || range.max > 2);
+  }
+
+  protected sizeOf(value: Uint8Array): number {
+    return value.length;
+  }
+
+  protected readItems(reader: Reader, count: number): Uint8Array {
+    return reader.field(count * 8);
+  }
+
+  protected writeItems(writer: Writer, value: Uint8Array, from: number, count: number): void {
+    writer.field(value, from, count * 8);
+  }
+
+  protected join(first: Uint8Array, second: Uint8Array): Uint8Array {
+    return joinBytes(first, second);
+  }
+}
+
+export class BitsCoder extends SizedCoder<Bits> {
+  constructor(range: Range) {
+    super(range, range.min !== range.max || range.max > 16);
+  }
+
+  protected sizeOf(value: Bits): number {
+    return value.bitCount;
+  }
+
+  protected readItems(reader: Reader, bitCount: number): Bits {
+    return { bytes: reader.field(bitCount), bitCount };
+  }
+
+  protected writeItems(writer: Writer, value: Bits, from: number, count: number): void {
+    writer.field(value.bytes, from >> 3, count);
+  }
+
+  protected join(first: Bits, second: Bits): Bits {
+    return { bytes: joinBytes(first.bytes, second.bytes), bitCount: first.bitCount + second.bitCount };
+  }
+}
+
+export class TextCoder extends SizedCoder<string> {
+  readonly #codeMax: number;
+  readonly #characterBits: number;
+  /** In ascending order. */
+  readonly #permitted: readonly number[] | undefined;
+  /** Characters go by their place in the alphabet when their own codes do not fit (30.5.4). */
+  readonly #byPlace: readonly number[] | undefined;
+
+  constructor(range: Range, codeMax: number, alphabet: string | undefined) {
+    const permitted = alphabet
+      ?.split('')
+      .sort()
+      .map((character) => character.charCodeAt(0));
+    const neededBits = bitsFor(permitted ? permitted.length - 1 : codeMax);
+    const characterBits = [1, 2, 4, 8].find((each) => each >= neededBits) ?? 16;
+    super(range, range.min === range.max ? range.max * characterBits > 16 : range.max * characterBits >= 16);
+    this.#codeMax = codeMax;
+    this.#characterBits = characterBits;
+    this.#permitted = permitted;
+    this.#byPlace = permitted?.some((code) => bitsFor(code) > characterBits) ? permitted : undefined;
+  }
+
+  protected sizeOf(value: string): number {
+    return value.length;
+  }
+
+  protected readItems(reader: Reader, count: number): string {
+    reader.need(count * this.#characterBits);
+    // Joined at the end: a string that grew by `+=` stays a chain of pieces for as long as a call keeps it.
+    const characters: string[] = [];
+    while (characters.length < count) {
+      const sent = reader.bits(this.#characterBits);
+      characters.push(String.fromCharCode(this.#checked(this.#byPlace ? this.#byPlace[sent] : sent)));
+    }
+    return characters.join('');
+  }
+
+  protected writeItems(writer: Writer, value: string, from: number, count: number): void {
+    for (let index = from; index < from + count; index++) {
+      const code = this.#checked(value.charCodeAt(index));
+      writer.bits(this.#byPlace ? this.#byPlace.indexOf(code) : code, this.#characterBits);
+    }
+  }
+
+  protected join(first: string, second: string): string {
+    return first + second;
+  }
+
+  #checked(code: number | undefined): number {
+    if (code !== undefined && (this.#permitted ? this.#permitted.includes(code) : code <= this.#codeMax)) return code;
+    throw new Refusal('invalid', 'a character outside the alphabet');
+  }
+}
+
+export class ListCoder extends SizedCoder<readonly unknown[]> {
+  readonly #item: Coder;
+
+  constructor(range: Range, item: Coder) {
+    super(range, false);
+    this.#item = item;
+  }
+
+  protected sizeOf(value: readonly unknown[]): number {
+    return value.length;
+  }
+
+  protected readItems(reader: Reader, count: number): unknown[] {
+    reader.enter();
+    reader.spend(count);
+    const items: unknown[] = [];
+    while (items.length < count) items.push(this.#item.read(reader));
+    reader.leave();
+    return items;
+  }
+
+  protected writeItems(writer: Writer, value: readonly unknown[], from: number, count: number): void {
+    for (let index = from; index < from + count; index++) this.#item.write(writer, value[index]);
+  }
+
+  protected join(first: readonly unknown[], second: readonly unknown[]): unknown[] {
+    return first.concat(second);
+  }
+}

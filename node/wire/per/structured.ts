@@ -1,0 +1,230 @@
+// The coders of SEQUENCE, CHOICE and open types (ITU-T X.691, clauses 19, 23 and 11.2). What follows a type's `...` travels
+// with its length, so an addition that the table lacks, or that holds something which the table leaves out, is kept as bytes
+// and written again in its place.
+
+import { FRAGMENT, type Reader, Refusal } from './reader.ts';
+import type { OtherVersion, UnknownExtension } from './schema.ts';
+import type { Coder } from './simple.ts';
+import { OctetsCoder } from './sized.ts';
+import type { Writer } from './writer.ts';
+
+export interface Member {
+  readonly name: string;
+  /** Of an addition: that of the open type around it. */
+  readonly coder: Coder;
+  readonly isOptional: boolean;
+}
+
+type Sequence = Record<string, unknown> & { otherVersion?: OtherVersion };
+type Choice = Record<string, unknown> & { unknownExtension?: UnknownExtension };
+
+/** An open type that is not looked into. */
+export const opaqueCoder = new OctetsCoder({ min: 0, max: Infinity });
+
+export class OpenCoder implements Coder {
+  readonly #inner: Coder;
+
+  constructor(inner: Coder) {
+    this.#inner = inner;
+  }
+
+  read(reader: Reader): unknown {
+    const { bytes, atBit, endBit } = reader;
+    const byteCount = reader.length();
+    let fromBit = 0;
+    if (byteCount < FRAGMENT) {
+      fromBit = reader.skip(byteCount * 8);
+      reader.endBit = reader.atBit;
+    } else {
+      reader.atBit = atBit;
+      reader.bytes = opaqueCoder.read(reader);
+      reader.endBit = reader.bytes.length * 8;
+    }
+    const nextBit = reader.atBit;
+    reader.atBit = fromBit;
+    try {
+      return this.#inner.read(reader);
+    } finally {
+      reader.bytes = bytes;
+      reader.atBit = nextBit;
+      reader.endBit = endBit;
+    }
+  }
+
+  /** Written in place behind one byte for the length, and moved if that turns out too few. */
+  write(writer: Writer, value: unknown): void {
+    writer.align();
+    const lengthAt = writer.reserve(8) >> 3;
+    this.#inner.write(writer, value);
+    const byteCount = writer.complete(lengthAt + 1);
+    if (byteCount < 0x80) writer.replaceByte(lengthAt, byteCount);
+    else {
+      const encoding = writer.copy(lengthAt + 1);
+      writer.atBit = lengthAt * 8;
+      opaqueCoder.write(writer, encoding);
+    }
+  }
+}
+
+function within(name: string, thrown: unknown): unknown {
+  if (thrown instanceof Refusal) thrown.path.push(name);
+  return thrown;
+}
+
+function readMember(reader: Reader, { name, coder }: Member, into: Record<string, unknown>): void {
+  try {
+    into[name] = coder.read(reader);
+  } catch (thrown) {
+    throw within(name, thrown);
+  }
+}
+
+function writeMember(writer: Writer, { name, coder }: Member, value: unknown): void {
+  try {
+    coder.write(writer, value);
+  } catch (thrown) {
+    throw within(name, thrown);
+  }
+}
+
+/** False, with the reader where it was, if the addition has to be kept as bytes. */
+function maybeReadAddition(reader: Reader, member: Member | undefined, into: Record<string, unknown>): boolean {
+  if (member === undefined) return false;
+  const { atBit, depth } = reader;
+  try {
+    readMember(reader, member, into);
+    return true;
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal) || thrown.kind !== 'unsupported') throw thrown;
+    reader.atBit = atBit;
+    reader.depth = depth;
+    return false;
+  }
+}
+
+/** The longest sequence of H.323 has about thirty. */
+const ADDITIONS_MAX = 256;
+
+export class SequenceCoder implements Coder<Sequence> {
+  readonly #root: readonly Member[];
+  readonly #additions: readonly Member[] | undefined;
+  readonly #optionalCount: number;
+
+  constructor(root: readonly Member[], additions: readonly Member[] | undefined) {
+    this.#root = root;
+    this.#additions = additions;
+    this.#optionalCount = root.filter((member) => member.isOptional).length;
+  }
+
+  read(reader: Reader): Sequence {
+    reader.enter();
+    const value: Sequence = {};
+    const additions = this.#additions;
+    const isExtended = additions !== undefined && reader.flag();
+    let presenceBit = reader.skip(this.#optionalCount);
+    for (const member of this.#root) if (!member.isOptional || reader.isSet(presenceBit++)) readMember(reader, member, value);
+    if (isExtended) readAdditions(reader, additions, value);
+    reader.leave();
+    return value;
+  }
+
+  write(writer: Writer, value: Sequence): void {
+    const additions = this.#additions;
+    const extensionBit = writer.reserve(additions ? 1 : 0);
+    let presenceBit = writer.reserve(this.#optionalCount);
+    for (const member of this.#root) {
+      const field = value[member.name];
+      if (field !== undefined) {
+        if (member.isOptional) writer.set(presenceBit);
+        writeMember(writer, member, field);
+      } else if (!member.isOptional) throw new Refusal('invalid', `${member.name} is missing`);
+      if (member.isOptional) presenceBit++;
+    }
+    if (additions && maybeWriteAdditions(writer, additions, value)) writer.set(extensionBit);
+  }
+}
+
+function readAdditions(reader: Reader, additions: readonly Member[], into: Sequence): void {
+  const additionCount = reader.flag() ? reader.length() : reader.bits(6) + 1;
+  if (additionCount === 0 || additionCount > ADDITIONS_MAX) throw new Refusal('invalid', `${additionCount} additions`);
+  const presenceBit = reader.skip(additionCount);
+  const unknown: UnknownExtension[] = [];
+  for (let index = 0; index < additionCount; index++) {
+    if (!reader.isSet(presenceBit + index)) continue;
+    reader.spend(1);
+    if (!maybeReadAddition(reader, additions[index], into)) unknown.push({ index, bytes: opaqueCoder.read(reader) });
+  }
+  if (additionCount !== additions.length || unknown.length > 0) into.otherVersion = { additionCount, unknown };
+}
+
+function maybeWriteAdditions(writer: Writer, additions: readonly Member[], value: Sequence): boolean {
+  const { otherVersion } = value;
+  const usedCount = additions.findLastIndex((member) => value[member.name] !== undefined) + 1;
+  if (usedCount === 0 && otherVersion === undefined) return false;
+  const count = Math.max(usedCount, otherVersion?.additionCount ?? additions.length);
+  writer.flag(count > 64);
+  if (count > 64) writer.length(count);
+  else writer.bits(count - 1, 6);
+  const presenceBit = writer.reserve(count);
+  for (let index = 0; index < count; index++) {
+    const member = index < usedCount ? additions[index] : undefined;
+    const field = member && value[member.name];
+    const kept = otherVersion?.unknown.find((each) => each.index === index);
+    if (member && field !== undefined) writeMember(writer, member, field);
+    else if (kept) opaqueCoder.write(writer, kept.bytes);
+    else continue;
+    writer.set(presenceBit + index);
+  }
+  return true;
+}
+
+/** The name of the alternative that a CHOICE's value holds; `unknownExtension` for one that the table lacks. */
+export function chosen<Value extends object>(value: Value): keyof Value & string {
+  for (const name in value) if (value[name] !== undefined) return name;
+  throw new Refusal('invalid', 'no alternative is chosen');
+}
+
+export class ChoiceCoder implements Coder<Choice> {
+  /** The root, then the additions. */
+  readonly #members: readonly Member[];
+  readonly #indexes: ReadonlyMap<string, number>;
+  readonly #rootCount: number;
+  readonly #isExtensible: boolean;
+
+  constructor(root: readonly Member[], additions: readonly Member[] | undefined) {
+    this.#members = root.concat(additions ?? []);
+    this.#indexes = new Map(this.#members.map(({ name }, index) => [name, index]));
+    this.#rootCount = root.length;
+    this.#isExtensible = additions !== undefined;
+  }
+
+  read(reader: Reader): Choice {
+    reader.enter();
+    const value: Choice = {};
+    if (this.#isExtensible && reader.flag()) {
+      const index = reader.small();
+      const isKnown = maybeReadAddition(reader, this.#members[this.#rootCount + index], value);
+      if (!isKnown) value.unknownExtension = { index, bytes: opaqueCoder.read(reader) };
+    } else readMember(reader, this.#members[reader.whole(this.#rootCount - 1)] as Member, value);
+    reader.leave();
+    return value;
+  }
+
+  write(writer: Writer, value: Choice): void {
+    const name = chosen(value);
+    const index = this.#indexes.get(name);
+    if (index !== undefined) {
+      this.#writeIndex(writer, index);
+      writeMember(writer, this.#members[index] as Member, value[name]);
+    } else if (this.#isExtensible && value.unknownExtension) {
+      this.#writeIndex(writer, this.#rootCount + value.unknownExtension.index);
+      opaqueCoder.write(writer, value.unknownExtension.bytes);
+    } else throw new Refusal('invalid', `${name} is no alternative`);
+  }
+
+  #writeIndex(writer: Writer, index: number): void {
+    if (this.#isExtensible) writer.flag(index >= this.#rootCount);
+    if (index < this.#rootCount) writer.whole(index, this.#rootCount - 1);
+    else writer.small(index - this.#rootCount);
+  }
+}

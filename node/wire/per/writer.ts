@@ -1,0 +1,133 @@
+// Writes the fields that aligned PER is made of (ITU-T X.691, clause 11): the mirror of reader.ts. One writer serves many
+// messages. A byte is cleared when its first bit is written, so padding is zero and nothing is cleared between messages.
+
+import { bitsFor, bytesFor, FRAGMENT } from './reader.ts';
+import type { Bits } from './schema.ts';
+
+export class Writer {
+  atBit = 0;
+  #bytes = new Uint8Array(2048);
+
+  align(): void {
+    this.atBit = (this.atBit + 7) & ~7;
+  }
+
+  flag(isSet: boolean): void {
+    this.bits(isSet ? 1 : 0, 1);
+  }
+
+  /** At most 16, and `value` fits them. */
+  bits(value: number, count: number): void {
+    const bytes = this.#withRoom(3);
+    const at = this.atBit >> 3;
+    const usedBits = this.atBit & 7;
+    const window = value << (24 - usedBits - count);
+    bytes[at] = (usedBits === 0 ? 0 : (bytes[at] as number)) | (window >> 16);
+    bytes[at + 1] = window >> 8;
+    bytes[at + 2] = window;
+    this.atBit += count;
+  }
+
+  /** Writes zeros that `set` may change later, and returns where they begin. */
+  reserve(bitCount: number): number {
+    for (let left = bitCount; left > 0; left -= 16) this.bits(0, Math.min(left, 16));
+    return this.atBit - bitCount;
+  }
+
+  set(atBit: number): void {
+    this.#bytes[atBit >> 3] = (this.#bytes[atBit >> 3] as number) | (0x80 >> (atBit & 7));
+  }
+
+  field(source: Uint8Array, fromByte: number, bitCount: number): void {
+    const wholeBytes = bitCount >> 3;
+    if ((this.atBit & 7) === 0) {
+      const bytes = this.#withRoom(wholeBytes);
+      const at = this.atBit >> 3;
+      for (let index = 0; index < wholeBytes; index++) bytes[at + index] = source[fromByte + index] as number;
+      this.atBit += wholeBytes * 8;
+    } else {
+      for (let index = 0; index < wholeBytes; index++) this.bits(source[fromByte + index] as number, 8);
+    }
+    if ((bitCount & 7) > 0) this.bits((source[fromByte + wholeBytes] as number) >> (-bitCount & 7), bitCount & 7);
+  }
+
+  /** A negative value comes out in two's complement. */
+  number(value: number, byteCount: number): void {
+    if (byteCount > 1) this.number(Math.floor(value / 256), byteCount - 1);
+    this.align();
+    this.bits(value & 0xff, 8);
+  }
+
+  numberWithLength(value: number, byteCount = bytesFor(value)): void {
+    this.length(byteCount);
+    this.number(value, byteCount);
+  }
+
+  /** A constrained whole number from 0 to `largest` (11.5.7). */
+  whole(value: number, largest: number): void {
+    if (largest < 255) this.bits(value, bitsFor(largest));
+    else if (largest < 65_536) this.number(value, largest === 255 ? 1 : 2);
+    else {
+      this.whole(bytesFor(value) - 1, bytesFor(largest) - 1);
+      this.number(value, bytesFor(value));
+    }
+  }
+
+  /** A normally small number (11.6). */
+  small(value: number): void {
+    this.flag(value > 63);
+    if (value > 63) this.numberWithLength(value);
+    else this.bits(value, 6);
+  }
+
+  /** An unconstrained length (11.9.3.5). Returns how much of `count` it announced; from FRAGMENT on, another must follow. */
+  length(count: number): number {
+    this.align();
+    const fragments = Math.min(Math.floor(count / FRAGMENT), 4);
+    if (fragments > 0) this.bits(0xc0 | fragments, 8);
+    else if (count < 0x80) this.bits(count, 8);
+    else this.bits(0x8000 | count, 16);
+    return fragments > 0 ? fragments * FRAGMENT : count;
+  }
+
+  /** Ends an encoding that began at `fromByte`: whole bytes, and one at least (11.1). Returns how many. */
+  complete(fromByte: number): number {
+    if (this.atBit === fromByte * 8) this.bits(0, 8);
+    this.align();
+    return (this.atBit >> 3) - fromByte;
+  }
+
+  replaceByte(at: number, value: number): void {
+    this.#bytes[at] = value;
+  }
+
+  copy(fromByte: number): Uint8Array {
+    return this.#bytes.slice(fromByte, (this.atBit + 7) >> 3);
+  }
+
+  /** What was written from `fromBit` on, behind as many zeros as came before it in its first byte. */
+  since(fromBit: number): Bits {
+    const bytes = this.copy(fromBit >> 3);
+    bytes[0] = (bytes[0] ?? 0) & (0xff >> (fromBit & 7));
+    return { bytes, bitCount: this.atBit - (fromBit & ~7) };
+  }
+
+  /** Writes what `since` gave, at the same bit of a byte. */
+  repeat({ bytes, bitCount }: Bits): void {
+    const at = this.atBit >> 3;
+    const before = (this.atBit & 7) === 0 ? 0 : (this.#bytes[at] as number);
+    this.#withRoom(bytes.length).set(bytes, at);
+    this.#bytes[at] = before | (bytes[0] ?? 0);
+    this.atBit = at * 8 + bitCount;
+  }
+
+  #withRoom(byteCount: number): Uint8Array {
+    const neededBytes = (this.atBit >> 3) + byteCount;
+    if (neededBytes > this.#bytes.length) {
+      const larger = new Uint8Array(neededBytes * 2);
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+    }
+    return this.#bytes;
+  }
+}
