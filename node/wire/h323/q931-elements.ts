@@ -1,0 +1,159 @@
+// The contents of the information elements that H.323 uses (ITU-T Q.931, 4.5, as H.225.0, 7.2.2 narrows it). Octets come in
+// groups, and the high bit marks the last of a group. Finding elements in a message is left to q931.ts.
+
+/** Information transfer capability. */
+export const TRANSFER = { speech: 0, unrestrictedDigital: 8, audio: 16, video: 24 } as const;
+/** User information layer 1 protocol. A video call says `h221`. */
+export const LAYER_1 = { g711Ulaw: 2, g711Alaw: 3, h221: 5 } as const;
+
+export interface BearerCapability {
+  readonly transfer: number;
+  /** The call's rate in channels of 64 kbit/s, up to 127. Packet mode has 0. */
+  readonly channelCount: number;
+  readonly layer1?: number;
+}
+
+/** A cause of Q.850 or a progress description, and where it arose: 0 is the user. */
+export interface Located {
+  readonly value: number;
+  readonly location: number;
+}
+
+export interface PartyNumber {
+  readonly digits: string;
+  /** Type of number and numbering plan, octet 3. Unless given: type unknown, plan E.164. */
+  readonly typeAndPlan?: number;
+  /** Presentation and screening, octet 3a. Of a calling number only. */
+  readonly presentation?: number;
+}
+
+export interface Elements {
+  bearerCapability?: BearerCapability;
+  cause?: Located;
+  callState?: number;
+  /** A Facility message has one, mostly empty. */
+  facility?: Uint8Array;
+  progress?: Located;
+  /** Sent in UTF-8, and cut to what the element holds. */
+  display?: string;
+  keypad?: string;
+  callingNumber?: PartyNumber;
+  calledNumber?: PartyNumber;
+  /** An encoded H323UserInformation. Decoded, it is a view of the message's bytes; nothing else is. */
+  userUser?: Uint8Array;
+}
+
+interface Format<Value> {
+  /** Undefined for contents that make no sense. */
+  read(contents: Uint8Array): Value | undefined;
+  write(value: Value): ArrayLike<number>;
+}
+
+const LAST = 0x80;
+const low7 = (octet: number): number => octet & 0x7f;
+/** Where the second group of octets begins. */
+const afterGroup = (contents: Uint8Array): number => contents.findIndex((octet) => octet >= LAST) + 1 || contents.length;
+
+const PACKET_MODE = 0x40;
+const MULTIRATE = 0x18;
+const LAYER_1_MARK = 0x20;
+/** Mode and rate, octet 4, with the channels that it stands for. */
+const RATES = [
+  { code: PACKET_MODE, channelCount: 0 },
+  { code: 0x10, channelCount: 1 },
+  { code: 0x11, channelCount: 2 },
+  { code: 0x13, channelCount: 6 },
+  { code: 0x15, channelCount: 24 },
+  { code: 0x17, channelCount: 30 },
+];
+
+const bearerCapability: Format<BearerCapability> = {
+  read(contents) {
+    let at = afterGroup(contents);
+    const rate = low7(contents[at++] ?? 0);
+    const channels = rate === MULTIRATE ? contents[at++] : RATES.find(({ code }) => code === rate)?.channelCount;
+    if (channels === undefined) return undefined;
+    const next = contents[at] ?? 0;
+    const layer1 = (next & 0x60) === LAYER_1_MARK ? next & 0x1f : undefined;
+    return { transfer: (contents[0] as number) & 0x1f, channelCount: low7(channels), layer1 };
+  },
+  write({ transfer, channelCount, layer1 }) {
+    const rate = RATES.find((each) => each.channelCount === channelCount);
+    const octets = rate ? [LAST | transfer, LAST | rate.code] : [LAST | transfer, MULTIRATE, LAST | Math.min(channelCount, 127)];
+    if (layer1 !== undefined) octets.push(LAST | LAYER_1_MARK | layer1);
+    return octets;
+  },
+};
+
+const located: Format<Located> = {
+  read(contents) {
+    const value = contents[afterGroup(contents)];
+    return value === undefined ? undefined : { value: low7(value), location: (contents[0] as number) & 0x0f };
+  },
+  write: ({ value, location }) => [LAST | location, LAST | value],
+};
+
+const callState: Format<number> = { read: ([state]) => (state === undefined ? undefined : state & 0x3f), write: (state) => [state] };
+const facility: Format<Uint8Array> = { read: (contents) => new Uint8Array(contents), write: (contents) => contents };
+const ascii: Format<string> = { read: (contents) => Buffer.from(contents).toString('ascii'), write: (text) => Buffer.from(text, 'ascii') };
+
+const DISPLAY_BYTES_MAX = 80;
+const utf8 = new TextEncoder();
+
+const display: Format<string> = {
+  read(contents) {
+    // Some stacks send the end mark of a string of C.
+    const end = contents.indexOf(0);
+    return Buffer.from(contents).toString('utf8', 0, end < 0 ? contents.length : end);
+  },
+  write(text) {
+    const room = Buffer.allocUnsafe(DISPLAY_BYTES_MAX);
+    return room.subarray(0, utf8.encodeInto(text, room).written);
+  },
+};
+
+const partyNumber: Format<PartyNumber> = {
+  read(contents) {
+    const [first, second] = contents;
+    if (first === undefined) return undefined;
+    const presentation = first < LAST && second !== undefined ? low7(second) : undefined;
+    return { digits: Buffer.from(contents).toString('ascii', first < LAST ? 2 : 1), typeAndPlan: low7(first), presentation };
+  },
+  write({ digits, typeAndPlan = 1, presentation }) {
+    const head = presentation === undefined ? [LAST | typeAndPlan] : [typeAndPlan, LAST | presentation];
+    return [...head, ...Buffer.from(digits, 'ascii')];
+  },
+};
+
+export const USER_USER = 0x7e;
+/** The protocol discriminator "X.208 and X.209 coded user information". */
+const ASN1 = Uint8Array.of(5);
+
+const userUser: Format<Uint8Array> = {
+  read: (contents) => (contents[0] === ASN1[0] ? contents.subarray(1) : undefined),
+  write: (encoding) => Buffer.concat([ASN1, encoding]),
+};
+
+interface KnownElement {
+  readonly id: number;
+  readonly name: keyof Elements;
+  readonly format: Format<unknown>;
+}
+
+function known<Name extends keyof Elements>(id: number, name: Name, format: Format<Required<Elements>[Name]>): KnownElement {
+  return { id, name, format };
+}
+
+/** Of codeset 0, in the order in which they are sent. */
+export const KNOWN_ELEMENTS = [
+  known(0x04, 'bearerCapability', bearerCapability),
+  known(0x08, 'cause', located),
+  known(0x14, 'callState', callState),
+  known(0x1c, 'facility', facility),
+  known(0x1e, 'progress', located),
+  known(0x28, 'display', display),
+  known(0x2c, 'keypad', ascii),
+  known(0x6c, 'callingNumber', partyNumber),
+  known(0x70, 'calledNumber', partyNumber),
+  known(USER_USER, 'userUser', userUser),
+];
