@@ -1,0 +1,113 @@
+// The codecs of H.323: every field of every message comes back as it was sent, and damaged bytes are either refused or read
+// as something that can be sent again. That the tables are the ITU's is shown by test/long/h323-tables.test.ts.
+
+import { deepStrictEqual } from 'node:assert';
+import { randomInt } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { createRng, type Rng } from '../../node/base/rng.ts';
+import { H323UserInformation } from '../../node/wire/h323/h225.ts';
+import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/wire/h323/h245.ts';
+import { decodeQ931, encodeQ931 } from '../../node/wire/h323/q931.ts';
+import { RasMessage } from '../../node/wire/h323/ras.ts';
+import { encodeTpkt, TpktFramer } from '../../node/wire/h323/tpkt.ts';
+import { decodePer, encodePer } from '../../node/wire/per/codec.ts';
+import type { Type } from '../../node/wire/per/schema.ts';
+import { hex } from '../support/captures.ts';
+import { oneOf, pathsOf, randomBytes, randomValue } from '../support/per-values.ts';
+
+/** `npm run fuzz` has a tenth of its turns for each decoder here, and others each time. */
+const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
+const seed = fuzzTurns === '' ? 323 : randomInt(1e6);
+const turns = Number(fuzzTurns || 3000) / 10;
+const patience = { timeout: 30_000 + turns * 5 };
+
+function damaged(rng: Rng, bytes: Uint8Array): Uint8Array {
+  const at = rng.below(bytes.length);
+  const spliced = (dropped: number, put: Uint8Array) => Buffer.concat([bytes.subarray(0, at), put, bytes.subarray(at + dropped)]);
+  const lengthByte = oneOf(rng, [0, 1, 0x7f, 0x80, 0xbf, 0xc1, 0xc4, 0xff]);
+  const once = oneOf(rng, [
+    () => spliced(1, Uint8Array.of((bytes[at] ?? 0) ^ (1 << rng.below(8)))),
+    () => spliced(1, Uint8Array.of(lengthByte)),
+    () => spliced(rng.below(4), randomBytes(rng, rng.below(4))),
+    () => spliced(bytes.length, randomBytes(rng, rng.below(2) * 40)),
+    () => spliced(0, Buffer.concat(Array(rng.below(100)).fill(bytes.subarray(at, at + 1 + rng.below(6))))),
+    () => spliced(0, Buffer.alloc(rng.below(rng.below(50) === 0 ? 65_536 : 64), lengthByte)),
+  ])();
+  return rng.below(3) === 0 ? damaged(rng, once) : once;
+}
+
+/** `isRead` throws where something is wrong. Both answers must be common, or the damage tests nothing. */
+function fuzz(corpus: readonly Uint8Array[], isRead: (bytes: Uint8Array, rng: Rng) => boolean): void {
+  const rng = createRng(seed);
+  let readCount = 0;
+  for (let turn = 0; turn < turns; turn++) {
+    const bytes = damaged(rng, oneOf(rng, corpus));
+    try {
+      if (isRead(bytes, rng)) readCount++;
+    } catch (cause) {
+      throw new Error(`seed ${seed}, turn ${turn}: ${Buffer.from(bytes).toString('hex', 0, 1000)}`, { cause });
+    }
+  }
+  expect(Math.min(readCount, turns - readCount)).toBeGreaterThan(turns / 20);
+}
+
+describe.each(Object.entries<Type>({ H323UserInformation, RasMessage, MultimediaSystemControlMessage, OpenLogicalChannel }))(
+  '%s',
+  (_, type) => {
+    const rng = createRng(seed);
+    const values = pathsOf(type).map((path) => randomValue(type, { rng }, path));
+    const corpus = values.map((value) => encodePer(type, value));
+
+    it(`comes back with each of its fields, and keeps no view of the bytes (seed ${seed})`, () => {
+      expect(corpus.length).toBeGreaterThan(100);
+      for (const [index, bytes] of corpus.entries()) {
+        const received = Buffer.from(bytes);
+        const result = decodePer(type, received);
+        received.fill(0);
+        deepStrictEqual(result, { ok: true, value: values[index], byteLength: bytes.length });
+      }
+    });
+
+    it(`stands ${turns} damaged messages`, patience, () => {
+      fuzz(corpus, (bytes) => {
+        const result = decodePer(type, bytes);
+        if (!result.ok) return false;
+        const again = encodePer(type, result.value);
+        deepStrictEqual(decodePer(type, again), { ok: true, value: result.value, byteLength: again.length });
+        return true;
+      });
+    });
+  },
+);
+
+const q931Messages = [
+  hex('08020001 05 a1 040488188ca5 2803414200 6c0301a037 7003813439 7e000305abcd'),
+  hex('08028001 7d 08028291 14010a 1c00 1e028088 2c0123 9e010100 96020100'),
+];
+
+it(`Q.931 stands ${turns} damaged messages`, patience, () => {
+  fuzz(q931Messages, (bytes) => {
+    const result = decodeQ931(bytes);
+    if (!result.ok) return false;
+    const again = decodeQ931(encodeQ931(result.value));
+    // Sending cuts the display and sorts the elements.
+    const changing = { display: '', others: [] };
+    deepStrictEqual(again.ok && { ...again.value, ...changing }, { ...result.value, ...changing });
+    return true;
+  });
+});
+
+it(`TPKT finds the same in ${turns} damaged streams, however they are cut`, patience, () => {
+  function framed(bytes: Uint8Array, pieceBytes: number) {
+    const packets: string[] = [];
+    const framer = new TpktFramer({ onPacket: (payload) => packets.push(Buffer.from(payload).toString('hex')) });
+    let failure = null;
+    for (let at = 0; at < bytes.length; at += pieceBytes) failure = framer.push(bytes.subarray(at, at + pieceBytes));
+    return { packets, failure, pendingBytes: framer.pendingBytes };
+  }
+  fuzz([encodeTpkt([hex(''), ...q931Messages])], (bytes, rng) => {
+    const whole = framed(bytes, bytes.length);
+    deepStrictEqual(framed(bytes, 1 + rng.below(40)), whole);
+    return whole.failure === null;
+  });
+});

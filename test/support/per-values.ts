@@ -1,0 +1,105 @@
+// Random values of any PER table, and the ways down to each of its fields, so that a field is tested because it exists.
+
+import { unreachable } from '../../node/base/assert.ts';
+import type { Rng } from '../../node/base/rng.ts';
+import type { Range, Shape, Type } from '../../node/wire/per/schema.ts';
+
+/** Names of fields and alternatives, from the outside in. */
+export type Path = readonly string[];
+
+export interface Draw {
+  readonly rng: Rng;
+  /** Whether an optional field or an alternative that is not on the path may be drawn. */
+  readonly allows?: (name: string, type: Type) => boolean;
+  /** A value to take instead of a random one. */
+  readonly given?: (name: string, type: Type) => unknown;
+}
+
+export const randomBytes = (rng: Rng, count: number): Uint8Array => new Uint8Array(count).map(() => rng.below(256));
+export const oneOf = <Item>(rng: Rng, items: readonly Item[]): Item => items[rng.below(items.length)] as Item;
+
+export const membersOf = (shape: Shape): [string, Type][] => ('root' in shape ? Object.entries({ ...shape.root, ...shape.additions }) : []);
+
+function isPossible({ shape }: Type): boolean {
+  return shape.kind === 'choice' ? membersOf(shape).some(([, type]) => isPossible(type)) : shape.kind !== 'unsupported';
+}
+
+/** To every member of every type within `type`. A type that stands in several places is entered at the first. */
+export function pathsOf({ shape }: Type, seen = new Set<Shape>()): Path[] {
+  if (shape.kind === 'list') return pathsOf(shape.item, seen);
+  if (shape.kind === 'open') return pathsOf(shape.inner, seen);
+  if (shape.kind === 'recursive') return pathsOf(shape.resolve(), seen);
+  const members = seen.has(shape) ? [] : membersOf(shape).filter(([, type]) => isPossible(type));
+  seen.add(shape);
+  return members.length === 0 ? [[]] : members.flatMap(([name, type]) => pathsOf(type, seen).map((path) => [name, ...path]));
+}
+
+/** The ends of a range come often, and so does every number of bytes. */
+function randomInteger(rng: Rng, range: Range): number {
+  const min = Math.max(range.min, -(2 ** 31));
+  const max = range.max === Infinity ? 2 ** 31 - 1 : range.max;
+  const span = Math.min(max - min + 1, 256 ** (1 + rng.below(4)));
+  return oneOf(rng, [min, max, min + Math.floor(rng.float() * span), min + Math.floor(rng.float() * (max - min))]);
+}
+
+const randomSize = (rng: Rng, { min, max }: Range): number => Math.min(min + rng.below(rng.below(16) === 0 ? 200 : 8), max);
+
+/** Has what `path` names. Values thin out with depth, so that recursive ones end. */
+export function randomValue(type: Type, draw: Draw, path: Path = [], depth = 0): unknown {
+  const { shape } = type;
+  const { rng, allows, given } = draw;
+  const mayHave = ([name, member]: [string, Type]): boolean => isPossible(member) && (allows?.(name, member) ?? true);
+  const filled = (members: [string, Type][]): unknown =>
+    Object.fromEntries(
+      members.map(([name, member]) => [
+        name,
+        given?.(name, member) ?? randomValue(member, draw, name === path[0] ? path.slice(1) : [], depth + 1),
+      ]),
+    );
+  switch (shape.kind) {
+    case 'null':
+      return null;
+    case 'boolean':
+      return rng.below(2) === 0;
+    case 'integer':
+      return randomInteger(rng, shape.range);
+    case 'oid':
+      return `1.3.9999.${rng.below(200)}.${rng.below(2 ** 24)}`;
+    case 'opaque':
+      return randomBytes(rng, 1 + rng.below(6));
+    case 'octets':
+      return randomBytes(rng, randomSize(rng, shape.range));
+    case 'bits': {
+      const bitCount = randomSize(rng, shape.range);
+      const bytes = randomBytes(rng, Math.ceil(bitCount / 8));
+      return { bytes: bytes.map((byte, at) => (at === bitCount >> 3 ? byte & (0xff00 >> (bitCount & 7)) : byte)), bitCount };
+    }
+    case 'text': {
+      const alphabet = [...(shape.alphabet ?? (shape.codeMax > 0xff ? 'Room7éЖ会' : 'Room7.:z'))];
+      return Array.from({ length: randomSize(rng, shape.range) }, () => oneOf(rng, alphabet)).join('');
+    }
+    case 'list': {
+      const count = Math.max(shape.range.min, path.length > 0 ? 1 : 0, depth < 10 ? rng.below(3) : 0);
+      return Array.from({ length: Math.min(count, shape.range.max) }, () => randomValue(shape.item, draw, path, depth + 1));
+    }
+    case 'sequence': {
+      const isNeeded = ([name, member]: [string, Type]): boolean => name === path[0] || (name in shape.root && !('isOptional' in member));
+      return filled(membersOf(shape).filter((member) => isNeeded(member) || (rng.below(3) === 0 && mayHave(member))));
+    }
+    case 'choice':
+      return filled([
+        oneOf(
+          rng,
+          membersOf(shape).filter((member) => (path.length > 0 ? member[0] === path[0] : mayHave(member))),
+        ),
+      ]);
+    case 'open':
+      return randomValue(shape.inner, draw, path, depth);
+    case 'recursive':
+      return randomValue(shape.resolve(), draw, path, depth);
+    case 'unsupported':
+      throw new Error('a table demands a field that it does not support');
+    default:
+      return unreachable(shape);
+  }
+}
