@@ -22,6 +22,8 @@ export interface H323Timers {
   readonly connectMs: number;
   /** T303: from Setup to the first answer. */
   readonly setupMs: number;
+  /** T301: from the first answer to Connect. */
+  readonly ringMs: number;
   /** T101 to T109 of H.245: for the answer to any request. */
   readonly controlMs: number;
   /** For the answer to a RAS request, which is sent three times. */
@@ -31,8 +33,41 @@ export interface H323Timers {
 /** Overflow is counted, and the newcomer refused. */
 export interface H323Limits {
   readonly calls: number;
+  /** Connections to one terminal that have sent no Setup yet. */
+  readonly strangers: number;
   /** Bytes waiting in one connection before it counts as stuck. */
   readonly connectionQueueBytes: number;
+}
+
+/** TCP from and at the stack's address. */
+export interface Tcp {
+  connect(to: Address, reader: PipeReader): Pipe;
+  /** Port 0: any. A connection that gets no reader is closed. */
+  listen(port: number, onPipe: (pipe: Pipe) => PipeReader | null): Promise<TcpListener>;
+}
+
+export interface TcpListener {
+  readonly port: number;
+  /** Its connections stay. */
+  close(): void;
+}
+
+export interface Pipe {
+  localHost(): string;
+  /** Written, and not taken by the kernel yet. */
+  queuedBytes(): number;
+  write(bytes: Uint8Array): void;
+  destroy(): void;
+}
+
+/** Hears nothing within a call of its own. */
+export interface PipeReader {
+  /** Of an outgoing connection. */
+  onOpen(): void;
+  /** Valid during the call only. */
+  onBytes(bytes: Uint8Array): void;
+  /** The system's error code; null: the peer has closed. */
+  onEnd(code: string | null): void;
 }
 
 export interface H323StackInit {
@@ -42,7 +77,9 @@ export interface H323StackInit {
   /** 0 <= x < 1. */
   readonly random: () => number;
   readonly network: UdpNetwork;
-  /** IP literal to bind to. */
+  /** Absent: Node's sockets. */
+  readonly tcp?: Tcp;
+  /** IP literal to bind to; a wildcard for terminals that do not register. */
   readonly host: string;
   /** What peers are told in its place, behind a NAT. */
   readonly advertisedHost?: string;
@@ -77,7 +114,7 @@ export interface TerminalInit {
   readonly aliases: readonly Alias[];
   readonly displayName: string;
   readonly procedures: Procedures;
-  /** Where calls come in; absent: any free port, and only if it registers or takes calls. */
+  /** Where calls come in; 0: any. One that registers needs it or `onCall`: without both it does not listen. */
   readonly listenPort?: number;
   /** Absent: calls are refused. */
   readonly onCall?: (call: IncomingCall) => void;

@@ -1,0 +1,85 @@
+// Addresses, aliases and identifiers between the stack's words and the values of H.225.0. What a peer names that we
+// cannot use (IPX, a party number, port 0) comes out as nothing.
+
+import { formatIpv6, parseIpv4, parseIpv6 } from '../media/ip-text.ts';
+import type { AliasAddress, EndpointType, TransportAddress, VendorIdentifier } from '../wire/h323/h225-common.ts';
+import type { Address, Alias, TerminalInit } from './types.ts';
+
+/** Of a peer's. They are said again to gatekeepers and other peers, and must fit a message. */
+const ALIASES_MAX = 16;
+
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
+
+export const addressText = ({ host, port }: Address): string => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+
+export const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+
+function bytesOf(words: readonly number[]): Uint8Array {
+  const bytes = new Uint8Array(words.length * 4);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = (words[at >> 2] as number) >>> (24 - 8 * (at & 3));
+  return bytes;
+}
+
+/** Four bytes, or sixteen. */
+export const ipBytesOf = (host: string): Uint8Array => bytesOf(host.includes(':') ? parseIpv6(host) : [parseIpv4(host)]);
+
+export function ipTextOf(ip: Uint8Array): string {
+  if (ip.length === 4) return `${ip[0]}.${ip[1]}.${ip[2]}.${ip[3]}`;
+  const bytes = Buffer.from(ip);
+  return formatIpv6([0, 4, 8, 12].map((at) => bytes.readInt32BE(at)));
+}
+
+export function toTransport({ host, port }: Address): TransportAddress {
+  const ip = ipBytesOf(host);
+  return ip.length === 4 ? { ipAddress: { ip, port } } : { ip6Address: { ip, port } };
+}
+
+/** Null also for a wildcard, which the kernel would take for this machine. */
+export function fromTransport(value: TransportAddress | undefined): Address | null {
+  const place = value?.ipAddress ?? value?.ip6Address;
+  if (place === undefined || place.port === 0 || place.ip.every((byte) => byte === 0)) return null;
+  return { host: ipTextOf(place.ip), port: place.port };
+}
+
+const aliasKinds = {
+  digits: { key: 'dialledDigits', form: /^[0-9#*,]{1,128}$/ },
+  url: { key: 'urlID', form: /^h323:[!-~]{1,507}$/i },
+  email: { key: 'emailID', form: /^[!-~]{1,255}@[!-~]{1,255}$/ },
+  name: { key: 'h323ID', form: /^.{1,256}$/s },
+} as const;
+const kinds = Object.keys(aliasKinds) as readonly Alias['kind'][];
+
+/** By its form: keys of a telephone, h323:..., a@b, else a name. Null: empty, or too long for H.225.0. */
+export function parseAlias(text: string): Alias | null {
+  const kind = kinds.find((each) => aliasKinds[each].form.test(text));
+  return kind === undefined ? null : { kind, text };
+}
+
+export const toAliases = (aliases: readonly Alias[]): AliasAddress[] => aliases.map(({ kind, text }) => ({ [aliasKinds[kind].key]: text }));
+
+export function fromAliases(values: readonly AliasAddress[] = []): Alias[] {
+  const aliases: Alias[] = [];
+  for (const value of values.slice(0, ALIASES_MAX)) {
+    for (const kind of kinds) {
+      const text = value[aliasKinds[kind].key];
+      if (text !== undefined) aliases.push({ kind, text });
+    }
+  }
+  return aliases;
+}
+
+export const createGuid = (random: () => number): Uint8Array =>
+  bytesOf([random() * 2 ** 32, random() * 2 ** 32, random() * 2 ** 32, random() * 2 ** 32]);
+
+/** We have no code of T.35, and take nobody's: peers choose their work-arounds by it. */
+export const vendorOf = (product: string): VendorIdentifier => ({
+  vendor: { t35CountryCode: 255, t35Extension: 0, manufacturerCode: 0 },
+  productId: new TextEncoder().encode(product).subarray(0, 256),
+});
+
+export const endpointTypeOf = (role: TerminalInit['role'], product: string): EndpointType => ({
+  vendor: vendorOf(product),
+  ...(role === 'mcu' ? { mcu: {} } : { terminal: {} }),
+  mc: role === 'mcu',
+  undefinedNode: false,
+});

@@ -1,0 +1,156 @@
+// One TCP connection that carries TPKT packets, of call signalling or of H.245. It bounds what a peer can cost: the time
+// to connect and to finish a packet, packets a second, bytes that wait. It ends once, and tells why unless we ended it.
+
+import { encodeTpkt, TpktFramer } from '../wire/h323/tpkt.ts';
+import { addressText } from './addresses.ts';
+import type { Core, Sleeper } from './core.ts';
+import { socketFailure, targetFailure } from './failure.ts';
+import type { Address, H323Failure, Pipe, PipeReader } from './types.ts';
+
+export interface ConnectionOwner {
+  onOpen?(): void;
+  /** `payload` is valid during the call only. */
+  onPacket(payload: Uint8Array, connection: Connection): void;
+  onLost(failure: H323Failure, connection: Connection): void;
+}
+
+/** A whole call takes some twenty. */
+const PACKETS_A_SECOND_MAX = 500;
+/** For the peer to read our last words, which a reset could take from it. Who closes first also keeps the TIME_WAIT. */
+const LINGER_MS = 1000;
+
+export class Connection implements PipeReader, Sleeper {
+  dueMs = Infinity;
+  tick = 0;
+  readonly #core: Core;
+  readonly #framer = new TpktFramer(this);
+  /** Null: the peer has connected. */
+  readonly #to: Address | null;
+  #pipe: Pipe | null = null;
+  #owner: ConnectionOwner | null;
+  /** A stranger's has not said yet which call it brings. */
+  #state: 'connecting' | 'stranger' | 'open' | 'lingering' | 'closed';
+  #secondEndMs = 0;
+  #packetCount = 0;
+
+  /** The one way out of the stack by TCP, so nothing passes by `admit`. */
+  static dial(core: Core, to: Address, owner: ConnectionOwner): Connection | H323Failure {
+    try {
+      core.init.admit?.(to.host, to.port);
+    } catch (error) {
+      return targetFailure('redirect-refused', (error as Error).message);
+    }
+    const connection = new Connection(core, to, owner);
+    connection.#pipe = core.tcp.connect(to, connection);
+    return connection;
+  }
+
+  /** It is lost unless somebody adopts it in time. */
+  static accept(core: Core, pipe: Pipe, owner: ConnectionOwner): Connection {
+    const connection = new Connection(core, null, owner);
+    connection.#pipe = pipe;
+    return connection;
+  }
+
+  private constructor(core: Core, to: Address | null, owner: ConnectionOwner) {
+    this.#core = core;
+    this.#to = to;
+    this.#owner = owner;
+    this.#state = to === null ? 'stranger' : 'connecting';
+    core.connections.add(this);
+    this.#waitFor(core.timers.connectMs);
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+
+  localHost(): string {
+    return this.#core.init.advertisedHost ?? this.#pipe?.localHost() ?? this.#core.init.host;
+  }
+
+  adopt(owner: ConnectionOwner): void {
+    this.#owner = owner;
+    this.#state = 'open';
+    this.dueMs = Infinity;
+  }
+
+  /** In one write. */
+  send(payloads: readonly Uint8Array[]): void {
+    if (this.#pipe === null || !this.isOpen || payloads.length === 0) return;
+    if (this.#pipe.queuedBytes() <= this.#core.limits.connectionQueueBytes) this.#pipe.write(encodeTpkt(payloads));
+    else this.#refuse('connection-stuck', 'stuck', 'the peer does not read what we send');
+  }
+
+  /** As soon as the peer closes or answers. */
+  close(): void {
+    if (!this.isOpen) return this.destroy();
+    this.#owner = null;
+    this.#state = 'lingering';
+    this.#waitFor(LINGER_MS);
+  }
+
+  destroy(): void {
+    this.#state = 'closed';
+    this.#pipe?.destroy();
+    // The wheel may hold this object for seconds yet, but then nothing else.
+    this.#pipe = null;
+    this.#owner = null;
+    this.dueMs = Infinity;
+    this.#core.connections.delete(this);
+  }
+
+  onOpen(): void {
+    this.#state = 'open';
+    this.dueMs = Infinity;
+    this.#owner?.onOpen?.();
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    if (this.#owner === null) return this.destroy();
+    const fault = this.#framer.push(bytes);
+    if (fault !== null) return this.#refuse('malformed', 'garbage', fault.detail);
+    if (!this.isOpen) return;
+    if (this.#framer.pendingBytes === 0) this.dueMs = Infinity;
+    else if (this.dueMs === Infinity) this.#waitFor(this.#core.timers.connectMs);
+  }
+
+  onPacket(payload: Uint8Array): void {
+    if (this.#owner === null) return;
+    // The time for the rest of a packet runs anew.
+    if (this.isOpen) this.dueMs = Infinity;
+    const nowMs = this.#core.nowMs();
+    if (nowMs >= this.#secondEndMs) {
+      this.#secondEndMs = nowMs + 1000;
+      this.#packetCount = 0;
+    }
+    if (++this.#packetCount > PACKETS_A_SECOND_MAX) this.#refuse('flood', 'flood', `more than ${PACKETS_A_SECOND_MAX} packets a second`);
+    else this.#owner.onPacket(payload, this);
+  }
+
+  onEnd(code: string | null): void {
+    if (this.#owner === null) return this.destroy();
+    const place = this.#to === null ? 'the peer' : addressText(this.#to);
+    this.#lose(code === null ? targetFailure('reset', `${place} has closed the connection`) : socketFailure(code, place));
+  }
+
+  onWake(): void {
+    if (this.isOpen) this.#refuse('malformed', 'timeout', 'the rest of a packet has not come');
+    else this.onEnd('ETIMEDOUT');
+  }
+
+  #waitFor(waitMs: number): void {
+    this.#core.wheel.wait(this, this.#core.nowMs() + waitMs);
+  }
+
+  #refuse(countKind: string, cause: string, detail: string): void {
+    this.#core.count(countKind);
+    this.#lose(targetFailure(cause, detail));
+  }
+
+  #lose(failure: H323Failure): void {
+    const owner = this.#owner;
+    this.destroy();
+    owner?.onLost(failure, this);
+  }
+}

@@ -1,0 +1,192 @@
+// The way of a call's H.245 PDUs (H.323, 8.2): tunnelled in call signalling while both sides say so, else on a
+// connection of their own. Who is told an address connects; who needs H.245 and was told none listens. What the PDUs
+// mean is left to control/.
+
+import { ipBytesOf } from './addresses.ts';
+import { Connection, type ConnectionOwner } from './connection.ts';
+import type { Core } from './core.ts';
+import { socketFailure } from './failure.ts';
+import type { ReadSignal, Signal } from './signal.ts';
+import type { Address, H323Failure, Pipe, TcpListener } from './types.ts';
+
+export interface PathOwner {
+  localHost(): string;
+  /** Something may be possible now that was not. */
+  onPathChange(): void;
+  onPdu(bytes: Uint8Array): void;
+  onPathLost(failure: H323Failure, wasOpen: boolean): void;
+}
+
+/** Of the PDUs in one message, which must fit a packet of 64 KiB with all else that it has. */
+const TUNNELLED_BYTES_MAX = 32_768;
+
+const isBelow = (one: Address, other: Address): boolean =>
+  (Buffer.compare(ipBytesOf(one.host), ipBytesOf(other.host)) || one.port - other.port) < 0;
+
+const canName = ({ kind }: Signal): boolean => kind === 'setup' || kind === 'alerting' || kind === 'connect';
+
+export class ControlPath implements ConnectionOwner {
+  readonly #core: Core;
+  readonly #owner: PathOwner;
+  /** Once the peer has used it, only startH245 ends it: gatekeepers send messages of their own that lack the flag. */
+  #tunnel: 'offered' | 'used' | 'off';
+  #own: 'none' | 'binding' | 'bound' | 'named' | 'asked' | 'dialling' | 'open' | 'closed' = 'none';
+  #isAskedFor = false;
+  #peerAddress: Address | null = null;
+  #listener: TcpListener | null = null;
+  #connection: Connection | null = null;
+  #pdus: Uint8Array[] = [];
+
+  constructor(core: Core, owner: PathOwner, isTunnelling: boolean) {
+    this.#core = core;
+    this.#owner = owner;
+    this.#tunnel = isTunnelling ? 'offered' : 'off';
+  }
+
+  get isTunnelling(): boolean {
+    return this.#tunnel !== 'off';
+  }
+
+  get isUsable(): boolean {
+    return this.isTunnelling || this.#own === 'open';
+  }
+
+  get isWantedByPeer(): boolean {
+    return this.isTunnelling ? this.#tunnel === 'used' : this.#isAskedFor || this.#peerAddress !== null;
+  }
+
+  /** Messages wait meanwhile: one of them is to name the port. */
+  get isBinding(): boolean {
+    return this.#own === 'binding';
+  }
+
+  take(signal: ReadSignal): void {
+    const isAsking = signal.reason === 'startH245';
+    if (this.#tunnel === 'offered' && signal.isTunnelling === false) {
+      this.#tunnel = 'off';
+      this.#pdus = [];
+    }
+    if (this.isTunnelling) {
+      for (const pdu of signal.parallelH245 ?? signal.h245 ?? []) {
+        this.#tunnel = 'used';
+        this.#owner.onPdu(pdu);
+      }
+    }
+    if (isAsking) {
+      this.#tunnel = 'off';
+      this.#isAskedFor = true;
+    }
+    if (signal.h245Address == null) return;
+    // Both have asked at once: the lower address gives way (8.2.3).
+    const ours = isAsking && this.#own === 'asked' ? this.#address() : null;
+    if (ours === null || isBelow(ours, signal.h245Address)) this.#peerAddress = signal.h245Address;
+  }
+
+  /** Takes the next step towards a way, unless there is one. */
+  establish(): void {
+    if (this.isTunnelling || this.#connection !== null || this.#own === 'closed') return;
+    if (this.#peerAddress !== null) this.#dial(this.#peerAddress);
+    else if (this.#own === 'none') void this.#listen();
+  }
+
+  send(pdu: Uint8Array): void {
+    if (pdu.length > TUNNELLED_BYTES_MAX) this.#core.count('oversized');
+    else if (this.isTunnelling || this.#own !== 'closed') this.#pdus.push(pdu);
+  }
+
+  /** Sends what waits, or adds it to the messages that are about to go; so too our address. */
+  flush(signals: Signal[]): void {
+    if (this.#listener !== null) this.#nameAddress(signals);
+    if (this.#pdus.length === 0 || !this.isUsable) return;
+    if (this.isTunnelling) this.#fillTunnel(signals);
+    else this.#connection?.send(this.#pdus.splice(0));
+  }
+
+  /** The tunnel stays for last words. */
+  close(isSilent: boolean): void {
+    this.#become('closed');
+    if (isSilent) return this.#connection?.destroy();
+    this.#connection?.send(this.#pdus.splice(0));
+    this.#connection?.close();
+  }
+
+  onOpen(): void {
+    this.#become('open');
+    this.#owner.onPathChange();
+  }
+
+  onPacket(payload: Uint8Array): void {
+    this.#owner.onPdu(payload);
+  }
+
+  onLost(failure: H323Failure): void {
+    if (this.#own === 'closed') return;
+    const wasOpen = this.#own === 'open';
+    this.#become('closed');
+    this.#owner.onPathLost({ ...failure, detail: `H.245: ${failure.detail}` }, wasOpen);
+  }
+
+  #become(own: 'dialling' | 'open' | 'closed'): void {
+    this.#own = own;
+    this.#listener?.close();
+    this.#listener = null;
+  }
+
+  #dial(to: Address): void {
+    this.#become('dialling');
+    const dialled = Connection.dial(this.#core, to, this);
+    if (dialled instanceof Connection) this.#connection = dialled;
+    else this.onLost(dialled);
+  }
+
+  /** Nothing on an H.245 connection says whose it is, so each call has a port. */
+  async #listen(): Promise<void> {
+    this.#own = 'binding';
+    try {
+      const listener = await this.#core.tcp.listen(0, (pipe) => this.#accept(pipe));
+      if (!this.isBinding) return listener.close();
+      this.#listener = listener;
+      this.#own = 'bound';
+      this.#owner.onPathChange();
+    } catch (error) {
+      if (this.isBinding) this.onLost(socketFailure((error as NodeJS.ErrnoException).code ?? '', 'listening'));
+    }
+  }
+
+  #accept(pipe: Pipe): Connection | null {
+    if (this.#listener === null) return null;
+    this.#connection = Connection.accept(this.#core, pipe, this);
+    this.#connection.onOpen();
+    return this.#connection;
+  }
+
+  #address(): Address | null {
+    return this.#listener && { host: this.#owner.localHost(), port: this.#listener.port };
+  }
+
+  #nameAddress(signals: Signal[]): void {
+    const h245Address = this.#address();
+    const carriers = signals.filter(canName);
+    for (const signal of carriers) signal.h245Address = h245Address;
+    if (this.#own !== 'bound') return;
+    this.#own = carriers.length > 0 ? 'named' : 'asked';
+    if (carriers.length === 0) signals.push({ kind: 'facility', reason: 'startH245', h245Address });
+  }
+
+  #fillTunnel(signals: Signal[]): void {
+    let carrier = signals.at(-1);
+    while (this.#pdus.length > 0) {
+      let bytes = 0;
+      const beyond = this.#pdus.findIndex((pdu, index) => {
+        bytes += pdu.length + 2;
+        return index > 0 && bytes > TUNNELLED_BYTES_MAX;
+      });
+      const pdus = this.#pdus.splice(0, beyond < 0 ? Infinity : beyond);
+      if (carrier === undefined) signals.push({ kind: 'facility', h245: pdus });
+      // In h245Control they would call fast connect off (8.2.4).
+      else if (carrier.kind === 'setup' && carrier.fastStart !== undefined) carrier.parallelH245 = pdus;
+      else carrier.h245 = pdus;
+      carrier = undefined;
+    }
+  }
+}

@@ -1,0 +1,232 @@
+// A call's dealings with one peer: the signalling connection, the way of H.245 and the session on it. A call that is
+// forwarded gets a new leg. It decides when the session starts, or starts again because the peer has not read it, and
+// sends all that a turn has brought in one write. What messages mean for the call is left to call.ts.
+
+import { Connection, type ConnectionOwner } from './connection.ts';
+import { createControl } from './control/session.ts';
+import type { Control, ControlEvent, ControlOwner, LocalMedia } from './control/types.ts';
+import { ControlPath, type PathOwner } from './control-path.ts';
+import type { CallIdentity, Home } from './core.ts';
+import { type Release, releases, targetFailure } from './failure.ts';
+import { type ReadSignal, readSignal, type Signal } from './signal.ts';
+import { writeSignal } from './signal-write.ts';
+import type { Address, H323Failure } from './types.ts';
+
+export interface LegOwner {
+  readonly identity: CallIdentity;
+  /** There may be something to send. */
+  touch(): void;
+  onOpen?(): void;
+  onSignal(signal: ReadSignal): void;
+  tell(event: ControlEvent): void;
+  /** `release` null: nothing more is sent. */
+  end(by: string, failure: H323Failure, release: Release | null): void;
+}
+
+/** The end of H.245 may overtake the ReleaseComplete that says why. */
+const RELEASE_WAIT_MS = 500;
+/** PDUs that may come before we answer any: capabilities, determination and a few indications. */
+const EARLY_PDUS_MAX = 16;
+
+export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
+  /** Null before the call knows its media, and once the session is over. */
+  control: Control | null = null;
+  readonly #home: Home;
+  readonly #owner: LegOwner;
+  readonly #path: ControlPath;
+  #connection: Connection | null = null;
+  #signals: Signal[] = [];
+  #earlyPdus: Uint8Array[] = [];
+  #isStarted = false;
+  #isHeard = false;
+  /** Our first PDUs went beside fastStart, where peers before version 4 do not look, and have no answer yet. */
+  #isParallel = false;
+  /** A peer may leave H.245 alone while it rings, so nothing of it is overdue before this. */
+  #patientUntilMs = Infinity;
+  #ending: { readonly by: string; readonly failure: H323Failure; readonly atMs: number } | null = null;
+
+  constructor(home: Home, owner: LegOwner) {
+    this.#home = home;
+    this.#owner = owner;
+    this.#path = new ControlPath(home.core, this, home.init.procedures.isTunnelling);
+  }
+
+  /** Either side wants H.245 before Connect. */
+  get isEarly(): boolean {
+    return this.#home.init.procedures.isEarlyH245 || this.#path.isWantedByPeer;
+  }
+
+  dial(to: Address): void {
+    const dialled = Connection.dial(this.#home.core, to, this);
+    if (dialled instanceof Connection) this.#connection = dialled;
+    else this.onLost(dialled);
+  }
+
+  adopt(connection: Connection, setup: ReadSignal): void {
+    this.#connection = connection;
+    connection.adopt(this);
+    this.#path.take(setup);
+  }
+
+  beginControl(media: LocalMedia): Control {
+    const { core, init } = this.#home;
+    this.control = createControl(this, { media, role: init.role, name: init.displayName, timeoutMs: core.timers.controlMs });
+    return this.control;
+  }
+
+  onConnected(): void {
+    this.#patientUntilMs = this.nowMs() + this.#home.core.timers.controlMs;
+  }
+
+  send(signal: Signal): void {
+    this.#signals.push(signal);
+  }
+
+  flush(): void {
+    if (this.#connection?.isOpen !== true) return;
+    if (this.control !== null && (this.isEarly || this.#patientUntilMs < Infinity)) {
+      this.#path.establish();
+      this.#maybeStart();
+    }
+    if (!this.#path.isBinding) this.#write();
+  }
+
+  dueMs(): number {
+    if (this.#ending !== null) return this.#ending.atMs;
+    return Math.max(this.#patientUntilMs, this.#isStarted ? (this.control?.dueMs() ?? Infinity) : 0);
+  }
+
+  expire(): void {
+    if (this.#ending !== null) this.#owner.end(this.#ending.by, this.#ending.failure, releases.normal);
+    else if (this.#isStarted) this.control?.expire();
+    else this.onPathLost(targetFailure('h245-timeout', 'the peer has neither tunnelled H.245 nor made a connection for it'), false);
+  }
+
+  /** `release` null: without a word. */
+  close(release: Release | null): void {
+    if (release === null || this.#connection?.isOpen !== true || this.#signals[0]?.kind === 'setup') {
+      this.control = null;
+      this.#path.close(true);
+      this.#connection?.destroy();
+      return;
+    }
+    // Keys that were pressed last would not be read in a ReleaseComplete.
+    this.#write();
+    this.#endControl();
+    this.#path.close(false);
+    this.send({ kind: 'releaseComplete', cause: release.cause, reason: release.reason });
+    this.#write();
+    this.#connection.close();
+  }
+
+  onOpen(): void {
+    this.#owner.onOpen?.();
+  }
+
+  onPacket(payload: Uint8Array): void {
+    const signal = readSignal(payload);
+    if (typeof signal === 'string') {
+      this.count('malformed');
+      return this.#owner.end('protocol', targetFailure('garbage', signal), releases.protocol);
+    }
+    if (signal.callReference !== this.#owner.identity.callReference) return this.count('stray');
+    if (signal.fault !== undefined) this.count('malformed');
+    this.#owner.touch();
+    // Fast connect first: the PDUs of the same message build on it.
+    this.#owner.onSignal(signal);
+    if (this.#connection?.isOpen !== true) return;
+    this.#path.take(signal);
+    const isTunnelRefused = !this.#path.isUsable && !this.#isHeard;
+    const isOverlooked = this.#isParallel && (this.#isHeard || signal.kind === 'connect');
+    if (isTunnelRefused || isOverlooked) {
+      this.#isStarted = false;
+      this.#isParallel = false;
+    }
+  }
+
+  onLost(failure: H323Failure): void {
+    this.#owner.end(this.#ending?.by ?? 'transport', this.#ending?.failure ?? failure, null);
+  }
+
+  localHost(): string {
+    return this.#connection?.localHost() ?? this.#home.core.init.host;
+  }
+
+  onPathChange(): void {
+    this.#owner.touch();
+  }
+
+  onPdu(bytes: Uint8Array): void {
+    this.#isHeard = true;
+    this.#owner.touch();
+    this.#maybeStart();
+    if (this.#isStarted) this.control?.receive(bytes);
+    else if (this.#earlyPdus.length < EARLY_PDUS_MAX) this.#earlyPdus.push(new Uint8Array(bytes));
+    else this.#owner.end('protocol', targetFailure('flood', `more than ${EARLY_PDUS_MAX} PDUs of H.245 before ours`), releases.protocol);
+  }
+
+  onPathLost(failure: H323Failure, wasOpen: boolean): void {
+    if (wasOpen) return this.#awaitRelease('transport', failure);
+    const isFastAlone = failure.cause === 'h245-timeout' && (this.control?.channels().length ?? 0) > 0;
+    if (!isFastAlone) return this.#owner.end(failure.cause, failure, releases.unavailable);
+    // Simple endpoints (Annex F) have no H.245, and fast connect has done its work.
+    this.count('no-h245');
+    this.#path.close(true);
+    this.#patientUntilMs = Infinity;
+  }
+
+  nowMs(): number {
+    return this.#home.core.nowMs();
+  }
+
+  random(): number {
+    return this.#home.core.init.random();
+  }
+
+  count(kind: string): void {
+    this.#home.core.count(kind);
+  }
+
+  sendControl(pdu: Uint8Array): void {
+    this.#path.send(pdu);
+  }
+
+  onControl(event: ControlEvent): void {
+    if (event.kind === 'response' && event.request === 'TCS') this.#isParallel = false;
+    this.#owner.tell(event);
+  }
+
+  onControlEnd(cause: string, detail: string): void {
+    if (cause === 'remote') return this.#awaitRelease(cause, targetFailure('declined', detail));
+    this.#owner.end(cause, targetFailure(cause, detail), cause === 'no-common-codec' ? releases.incompatible : releases.protocol);
+  }
+
+  #maybeStart(): void {
+    if (this.#isStarted || this.control === null || !this.#path.isUsable) return;
+    this.#isStarted = true;
+    this.control.start();
+    for (const pdu of this.#earlyPdus.splice(0)) this.control?.receive(pdu);
+  }
+
+  #endControl(): void {
+    this.control?.end();
+    this.control = null;
+  }
+
+  #awaitRelease(by: string, failure: H323Failure): void {
+    this.#endControl();
+    this.#ending ??= { by, failure, atMs: this.nowMs() + RELEASE_WAIT_MS };
+    this.#owner.touch();
+  }
+
+  #write(): void {
+    this.#path.flush(this.#signals);
+    const payloads: Uint8Array[] = [];
+    for (const signal of this.#signals.splice(0)) {
+      signal.isTunnelling = this.#path.isTunnelling;
+      if (signal.parallelH245 !== undefined) this.#isParallel = true;
+      payloads.push(writeSignal(signal, this.#owner.identity, this.#home));
+    }
+    this.#connection?.send(payloads);
+  }
+}

@@ -1,0 +1,106 @@
+// A call of ours until it is connected (H.323, 8.1): admission, Setup, the callee's answers with its word on fast
+// connect, and being sent elsewhere. Whether the Setup goes to the callee or to its gatekeeper is the gatekeeper's choice.
+
+import { createGuid } from './addresses.ts';
+import { Call } from './call.ts';
+import type { Destination, Home } from './core.ts';
+import { releases, targetFailure } from './failure.ts';
+import { Leg } from './leg.ts';
+import type { Grant } from './ras/types.ts';
+import type { Detour, ReadSignal } from './signal.ts';
+import type { CallInit } from './types.ts';
+
+/** Peers that forward to each other end here. */
+const DETOURS_MAX = 5;
+
+export class OutgoingCall extends Call {
+  #to: Destination;
+  #detourCount = 0;
+  #isJoining = false;
+  #isFastOffered = false;
+
+  constructor(home: Home, callReference: number, init: CallInit) {
+    const { random } = home.core.init;
+    super(home, { direction: 'out', callReference, callId: createGuid(random), conferenceId: createGuid(random) }, init.bitsPerSecond);
+    this.listener = init.onEvent;
+    this.media = init.media;
+    this.#to = { aliases: init.to, address: init.address };
+    if (!this.maybeOverflow()) this.#begin();
+  }
+
+  override onAdmitted(grant: Grant): void {
+    super.onAdmitted(grant);
+    this.#setUp(grant);
+  }
+
+  onOpen(): void {
+    this.waitFor(this.home.core.timers.setupMs);
+  }
+
+  override onSignal(signal: ReadSignal): void {
+    super.onSignal(signal);
+    if (this.leg === null || this.state === 'active') return;
+    const { kind, detour, fault } = signal;
+    if (detour !== undefined) return this.#follow(detour);
+    if (kind === 'connect' && fault !== undefined)
+      return this.end('protocol', targetFailure('garbage', `Connect: ${fault}`), releases.protocol);
+    if (kind === 'alerting') this.#advance('delivered');
+    else if (kind === 'callProceeding' || kind === 'progress' || kind === 'setupAcknowledge') this.#advance('proceeding');
+    if (this.#isFastOffered) this.#takeFast(signal);
+    if (kind === 'connect') this.becomeActive();
+  }
+
+  #begin(): void {
+    const { aliases, address } = this.#to;
+    if (this.home.ras !== null) this.askAdmission(this.home.ras, this.#to);
+    else if (address !== null) this.#setUp({ address, peerAliases: aliases, bitsPerSecond: this.bitsPerSecond, endpointId: null });
+    else this.end('local', targetFailure('not-found', 'no address, and no gatekeeper to ask for one'), null);
+  }
+
+  #setUp({ address, peerAliases, bitsPerSecond, endpointId }: Grant): void {
+    if (this.media === null) return;
+    const leg = new Leg(this.home, this);
+    this.leg = leg;
+    const control = leg.beginControl(this.media);
+    const offers = this.home.init.procedures.isFastConnect ? control.offerFast() : [];
+    this.#isFastOffered = offers.length > 0;
+    if (!this.#isFastOffered) control.openChannels();
+    // A routing gatekeeper is told the address that was dialled, not its own.
+    const to = { aliases: peerAliases, address: endpointId === null ? address : this.#to.address };
+    const invitation = { to, bitsPerSecond, endpointId, isJoining: this.#isJoining };
+    leg.send({ kind: 'setup', invitation, fastStart: this.#isFastOffered ? offers : undefined });
+    leg.dial(address);
+  }
+
+  #advance(state: 'proceeding' | 'delivered'): void {
+    if (this.state === state || this.state === 'delivered') return;
+    if (this.state === 'initiated') this.waitFor(this.home.core.timers.ringMs);
+    this.state = state;
+    this.tell({ kind: state === 'delivered' ? 'alerting' : 'proceeding' });
+  }
+
+  /** The first message that speaks of it decides, and a Connect that does not refuses it (8.1.7). */
+  #takeFast({ kind, fastStart = [], isFastRefused }: ReadSignal): void {
+    if (fastStart.length === 0 && isFastRefused !== true && kind !== 'connect') return;
+    this.#isFastOffered = false;
+    if (fastStart.length > 0) this.leg?.control?.takeFast(fastStart);
+    this.leg?.control?.openChannels();
+  }
+
+  #follow({ aliases, address, conferenceId }: Detour): void {
+    if (++this.#detourCount > DETOURS_MAX)
+      return this.end('protocol', targetFailure('redirect-limit', `forwarded more than ${DETOURS_MAX} times`), releases.normal);
+    if (this.channels().length > 0) this.tell({ kind: 'channels' });
+    this.leavePeer(releases.forwarded);
+    if (this.state === 'over') return;
+    this.state = 'initiated';
+    // Without a gatekeeper, a name alone can only mean one at the same host.
+    const known = this.home.ras === null ? this.#to.address : null;
+    this.#to = { aliases: aliases.length > 0 ? aliases : this.#to.aliases, address: address ?? known };
+    if (conferenceId !== undefined) {
+      this.identity.conferenceId = conferenceId;
+      this.#isJoining = true;
+    }
+    this.#begin();
+  }
+}

@@ -1,0 +1,136 @@
+// Our messages of call signalling as bytes: which elements and fields each has (H.225.0, 7.3), signed where the
+// terminal has a password. Every call has a connection of its own, and says so.
+
+import { unreachable } from '../base/assert.ts';
+import { type H323MessageBody, H323UserInformation, type Setup } from '../wire/h323/h225.ts';
+import { H225_PROTOCOL } from '../wire/h323/h225-common.ts';
+import { encodeQ931, Q931_TYPE, type Q931Message } from '../wire/h323/q931.ts';
+import { LAYER_1, type PartyNumber, TRANSFER } from '../wire/h323/q931-elements.ts';
+import { encodePer } from '../wire/per/codec.ts';
+import { isWildcard, toAliases, toTransport } from './addresses.ts';
+import type { CallIdentity, Home } from './core.ts';
+import { CHANNEL_BITS_PER_SECOND, type Signal } from './signal.ts';
+import type { Address, Alias } from './types.ts';
+
+export type Sender = Pick<Home, 'init' | 'endpointType' | 'address' | 'ras'>;
+
+const NOTHING = new Uint8Array(0);
+
+const transportOf = (address: Address | null | undefined) =>
+  address == null || isWildcard(address.host) ? undefined : toTransport(address);
+const aliasesOf = (aliases: readonly Alias[]) => (aliases.length === 0 ? undefined : toAliases(aliases));
+
+function numberOf(aliases: readonly Alias[]): PartyNumber | undefined {
+  const alias = aliases.find(({ kind }) => kind === 'digits');
+  return alias && { digits: alias.text };
+}
+
+/** Without TPKT. */
+export function writeSignal(signal: Signal, identity: CallIdentity, sender: Sender): Uint8Array {
+  const { kind, cause } = signal;
+  const h323UuPdu = { h323MessageBody: bodyOf(signal, identity, sender), h245Tunnelling: signal.isTunnelling, h245Control: signal.h245 };
+  const message: Q931Message = {
+    type: Q931_TYPE[kind],
+    callReference: identity.callReference,
+    isFromCallee: identity.direction === 'in',
+    cause: cause === undefined ? undefined : { value: cause, location: 0 },
+    callState: signal.callState,
+    facility: kind === 'facility' ? NOTHING : undefined,
+    display: kind === 'setup' || kind === 'connect' ? sender.init.displayName || undefined : undefined,
+    userUser: encodePer(H323UserInformation, { h323UuPdu }),
+  };
+  if (signal.kind === 'setup') {
+    const { bitsPerSecond, to } = signal.invitation;
+    const channelCount = Math.max(1, Math.ceil(bitsPerSecond / CHANNEL_BITS_PER_SECOND));
+    message.bearerCapability = { transfer: TRANSFER.unrestrictedDigital, channelCount, layer1: LAYER_1.h221 };
+    message.callingNumber = numberOf(sender.init.aliases);
+    message.calledNumber = numberOf(to.aliases);
+  }
+  const bytes = encodeQ931(message);
+  sender.ras?.signer?.seal(bytes);
+  return bytes;
+}
+
+function bodyOf(signal: Signal, identity: CallIdentity, sender: Sender): H323MessageBody {
+  if (signal.kind === 'setup') return { setup: setupOf(signal, identity, sender) };
+  const { kind, reason } = signal;
+  const cryptoTokens = sender.ras?.signer?.tokens();
+  // Peers of every version read H.245 beside an empty body, but that has no place for a signature.
+  if (kind === 'facility' && reason === undefined && cryptoTokens === undefined) return { empty: null };
+  const protocolIdentifier = H225_PROTOCOL;
+  const callIdentifier = { guid: identity.callId };
+  const h245Address = transportOf(signal.h245Address);
+  switch (kind) {
+    case 'status':
+      return { status: { protocolIdentifier, callIdentifier, cryptoTokens } };
+    case 'releaseComplete':
+      return {
+        releaseComplete: {
+          protocolIdentifier,
+          callIdentifier,
+          cryptoTokens,
+          reason: reason === undefined ? undefined : { [reason]: null },
+        },
+      };
+    case 'facility': {
+      const why = { [reason ?? 'transportedInformation']: null };
+      return {
+        facility: {
+          protocolIdentifier,
+          callIdentifier,
+          cryptoTokens,
+          h245Address,
+          reason: why,
+          multipleCalls: false,
+          maintainConnection: false,
+        },
+      };
+    }
+    case 'callProceeding':
+    case 'alerting':
+    case 'connect': {
+      // The other two have these fields of Connect but the conference.
+      const answer: H323MessageBody['connect'] = {
+        protocolIdentifier,
+        callIdentifier,
+        cryptoTokens,
+        h245Address,
+        destinationInfo: sender.endpointType,
+        conferenceID: identity.conferenceId,
+        fastStart: signal.fastStart,
+        fastConnectRefused: signal.isFastRefused ? null : undefined,
+        multipleCalls: false,
+        maintainConnection: false,
+      };
+      return { [kind]: answer };
+    }
+    default:
+      return unreachable(kind);
+  }
+}
+
+function setupOf(signal: Extract<Signal, { kind: 'setup' }>, identity: CallIdentity, sender: Sender): Setup {
+  const { to, isJoining, endpointId } = signal.invitation;
+  return {
+    protocolIdentifier: H225_PROTOCOL,
+    h245Address: transportOf(signal.h245Address),
+    sourceAddress: aliasesOf(sender.init.aliases),
+    sourceInfo: sender.endpointType,
+    destinationAddress: aliasesOf(to.aliases),
+    destCallSignalAddress: transportOf(to.address),
+    activeMC: false,
+    conferenceID: identity.conferenceId,
+    conferenceGoal: isJoining ? { join: null } : { create: null },
+    callType: { pointToPoint: null },
+    sourceCallSignalAddress: transportOf(sender.address),
+    callIdentifier: { guid: identity.callId },
+    cryptoTokens: sender.ras?.signer?.tokens(),
+    fastStart: signal.fastStart,
+    mediaWaitForConnect: false,
+    canOverlapSend: false,
+    endpointIdentifier: endpointId ?? undefined,
+    multipleCalls: false,
+    maintainConnection: false,
+    parallelH245Control: signal.parallelH245,
+  };
+}

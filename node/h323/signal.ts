@@ -1,0 +1,129 @@
+// A message of call signalling in the call's own words, and how one is read. H.225.0 spreads the same things over Q.931
+// elements and thirteen kinds of body; here each has one name. The Q.931 type says what a message is, so one whose
+// user-user element cannot be read still counts: a ReleaseComplete releases all the same.
+
+import { type Facility, type H323MessageBody, H323UserInformation, type Setup } from '../wire/h323/h225.ts';
+import { decodeQ931, Q931_TYPE, type Q931Message } from '../wire/h323/q931.ts';
+import type { PartyNumber } from '../wire/h323/q931-elements.ts';
+import { chosen, decodePer } from '../wire/per/codec.ts';
+import { fromAliases, fromTransport, parseAlias } from './addresses.ts';
+import type { Destination } from './core.ts';
+import type { Address, Alias } from './types.ts';
+
+/** The unit of a bearer capability's rate. */
+export const CHANNEL_BITS_PER_SECOND = 64_000;
+
+interface SignalFields {
+  fastStart?: readonly Uint8Array[];
+  isFastRefused?: boolean;
+  /** Absent: the message leaves it open. */
+  isTunnelling?: boolean;
+  h245?: readonly Uint8Array[];
+  parallelH245?: readonly Uint8Array[];
+  h245Address?: Address | null;
+  /** Of Facility and ReleaseComplete, by its name in the ASN.1. */
+  reason?: string;
+  /** Q.850. */
+  cause?: number;
+  callState?: number;
+}
+
+/** One that we send. */
+export type Signal = SignalFields &
+  (
+    | { readonly kind: 'setup'; readonly invitation: Invitation }
+    | { readonly kind: 'callProceeding' | 'alerting' | 'connect' | 'facility' | 'status' | 'releaseComplete' }
+  );
+
+/** What our Setup says. */
+export interface Invitation {
+  readonly to: Destination;
+  readonly bitsPerSecond: number;
+  readonly endpointId: string | null;
+  readonly isJoining: boolean;
+}
+
+export interface ReadSignal extends SignalFields {
+  readonly kind: keyof typeof Q931_TYPE | 'unknown';
+  readonly callReference: number;
+  readonly keypad?: string;
+  arrival?: Arrival;
+  detour?: Detour;
+  /** Why its user-user element could not be read. */
+  fault?: string;
+}
+
+/** What a peer's Setup says. */
+export interface Arrival {
+  readonly from: Destination;
+  readonly to: readonly Alias[];
+  readonly callId: Uint8Array;
+  readonly conferenceId: Uint8Array;
+  readonly bitsPerSecond: number;
+}
+
+/** Where a Facility sends the caller. */
+export interface Detour extends Destination {
+  /** The one to join there. */
+  readonly conferenceId: Uint8Array | undefined;
+}
+
+const kinds = new Map<number, ReadSignal['kind']>(Object.entries(Q931_TYPE).map(([kind, type]) => [type, kind as ReadSignal['kind']]));
+
+/** Or why it is no Q.931. Nothing in it is a view of `payload`. */
+export function readSignal(payload: Uint8Array): ReadSignal | string {
+  const message = decodeQ931(payload);
+  if (!message.ok) return message.failure.detail;
+  const { type, callReference, cause, callState, keypad, userUser } = message.value;
+  const kind = kinds.get(type) ?? 'unknown';
+  const signal: ReadSignal = { kind, callReference, cause: cause?.value, callState, keypad };
+  if (userUser === undefined) return kind === 'connect' ? { ...signal, fault: 'no user-user element' } : signal;
+  const information = decodePer(H323UserInformation, userUser);
+  if (!information.ok) return { ...signal, fault: information.failure.detail };
+  const pdu = information.value.h323UuPdu;
+  // A gatekeeper that answers before the callee cannot know what that will do (H.323, 8.2.1).
+  if (pdu.provisionalRespToH245Tunnelling === undefined || kind === 'connect') signal.isTunnelling = pdu.h245Tunnelling === true;
+  signal.h245 = pdu.h245Control;
+  readBody(pdu.h323MessageBody, message.value, signal);
+  return signal;
+}
+
+function readBody(body: H323MessageBody, message: Q931Message, into: ReadSignal): void {
+  const { setup, facility } = body;
+  const answer = body.callProceeding ?? body.alerting ?? body.connect ?? body.progress ?? facility;
+  const reason: object | undefined = (facility ?? body.releaseComplete)?.reason;
+  into.fastStart = (setup ?? answer ?? body.information)?.fastStart;
+  into.isFastRefused = (answer ?? body.information)?.fastConnectRefused !== undefined;
+  into.h245Address = fromTransport((setup ?? answer)?.h245Address);
+  into.parallelH245 = setup?.parallelH245Control;
+  into.reason = reason && chosen(reason);
+  if (setup !== undefined && into.kind === 'setup') into.arrival = arrivalOf(setup, message);
+  if (facility !== undefined) into.detour = detourOf(facility);
+}
+
+function arrivalOf(setup: Setup, { bearerCapability, callingNumber, calledNumber }: Q931Message): Arrival {
+  return {
+    from: { aliases: withNumber(fromAliases(setup.sourceAddress), callingNumber), address: fromTransport(setup.sourceCallSignalAddress) },
+    to: withNumber(fromAliases(setup.destinationAddress), calledNumber),
+    // Version 1 knows a call by its conference.
+    callId: setup.callIdentifier?.guid ?? setup.conferenceID,
+    conferenceId: setup.conferenceID,
+    bitsPerSecond: (bearerCapability?.channelCount || 1) * CHANNEL_BITS_PER_SECOND,
+  };
+}
+
+/** Gateways name numbers in Q.931 only. */
+function withNumber(aliases: Alias[], number: PartyNumber | undefined): Alias[] {
+  const alias = number === undefined || aliases.some(({ text }) => text === number.digits) ? null : parseAlias(number.digits);
+  return alias === null ? aliases : [...aliases, alias];
+}
+
+function detourOf({ reason, alternativeAddress, alternativeAliasAddress, conferenceID }: Facility): Detour | undefined {
+  const isToMc = reason.routeCallToMC !== undefined;
+  if (!isToMc && reason.callForwarded === undefined && reason.routeCallToGatekeeper === undefined) return undefined;
+  return {
+    aliases: fromAliases(alternativeAliasAddress),
+    address: fromTransport(alternativeAddress),
+    conferenceId: isToMc ? conferenceID : undefined,
+  };
+}
