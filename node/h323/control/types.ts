@@ -31,6 +31,8 @@ export interface Channel {
   readonly ptimeMs: number | null;
   /** Of audio: as its receiver takes telephone events; null: it does not, or has not said yet. */
   readonly dtmfPayloadType: number | null;
+  /** Of one that we send, where its receiver has set a limit: by its capabilities, or by flow control. 0: send nothing. */
+  readonly bitsPerSecondMax?: number;
   /** The peer's. Of a channel that we receive, RTP is the port below its RTCP. */
   readonly rtp: Address;
   readonly rtcp: Address;
@@ -63,10 +65,13 @@ export interface ControlOwner {
 export interface ControlInit {
   readonly media: LocalMedia;
   readonly role: 'terminal' | 'mcu';
+  /** For any answer. It runs from `openChannels` at the earliest: a callee may leave early H.245 lying while it rings. */
   readonly timeoutMs: number;
+  /** What an MCU is told that asks who we are. */
+  readonly name?: string;
 }
 
-/** Made by `createControl(owner, init)` of session.ts. */
+/** Made by `createControl(owner, init)` of session.ts. Events are told at the end of a method, and may call the next. */
 export interface Control {
   /** Caller: the fastStart of its Setup. */
   offerFast(): Uint8Array[];
@@ -78,7 +83,7 @@ export interface Control {
   start(): void;
   /** Fast connect is settled either way: what it has not opened is opened as soon as the session is ready. */
   openChannels(): void;
-  /** One PDU or several in a row. */
+  /** One PDU or several in a row. Starts the session, if need be. */
   receive(bytes: Uint8Array): void;
   /** When `expire` is due; Infinity: never. */
   dueMs(): number;
@@ -88,6 +93,6 @@ export interface Control {
   setContent(isPresenting: boolean): void;
   setHeld(isHeld: boolean): void;
   roundTrip(): void;
-  /** Sends endSessionCommand, if it was started. */
+  /** Sends endSessionCommand, if it was started; also after `onControlEnd`. */
   end(): void;
 }

@@ -1,0 +1,29 @@
+// Answers to the requests that change nothing in a session: round trips, loops, rates, and what an MCU asks of a
+// terminal (H.243). There is no chair here, and no password of H.243.
+
+import type { RequestMessage, ResponseMessage } from '../../wire/h323/h245.ts';
+
+export interface TerminalLabel {
+  readonly mcuNumber: number;
+  readonly terminalNumber: number;
+}
+
+const TERMINAL_ID_BYTES_MAX = 128;
+
+/** Null: not supported. */
+export function plainAnswer(request: RequestMessage, terminalLabel: TerminalLabel, name: string | undefined): ResponseMessage | null {
+  const { roundTripDelayRequest: roundTrip, maintenanceLoopRequest: loop, logicalChannelRateRequest: rate, conferenceRequest } = request;
+  if (roundTrip) return { roundTripDelayResponse: { sequenceNumber: roundTrip.sequenceNumber } };
+  if (loop && !loop.type.unknownExtension) return { maintenanceLoopReject: { type: loop.type, cause: { canNotPerformLoop: null } } };
+  if (rate) {
+    const { sequenceNumber, logicalChannelNumber } = rate;
+    return { logicalChannelRateReject: { sequenceNumber, logicalChannelNumber, rejectReason: { undefinedReason: null } } };
+  }
+  if (conferenceRequest?.enterH243TerminalID === null) {
+    const terminalID = new TextEncoder().encode(name || 'quilt-swarm').subarray(0, TERMINAL_ID_BYTES_MAX);
+    return { conferenceResponse: { terminalIDResponse: { terminalLabel, terminalID } } };
+  }
+  if (conferenceRequest?.terminalListRequest === null) return { conferenceResponse: { terminalListResponse: [terminalLabel] } };
+  if (conferenceRequest?.makeMeChair === null) return { conferenceResponse: { makeMeChairResponse: { deniedChairToken: null } } };
+  return conferenceRequest?.dropTerminal ? { conferenceResponse: { terminalDropReject: null } } : null;
+}

@@ -1,0 +1,70 @@
+// Capability exchange (H.245, C.3), both ways. An empty set pauses whoever gets it (H.323, 8.4.6): that is how a call is
+// held, and how a gatekeeper moves it to somebody else. Only the answer to our latest set counts.
+
+import type { Link } from './link.ts';
+import { emptySet, SEQUENCE_NUMBER_AT } from './own-capabilities.ts';
+import { isEmptySet, type PeerCapabilities, updated } from './peer-capabilities.ts';
+
+export class Exchange {
+  /** Null: not told yet, or we are paused. */
+  peer: PeerCapabilities | null = null;
+  /** We keep the peer paused. */
+  isHolding = false;
+  readonly #link: Link;
+  #sequenceNumber = 0;
+  #isPaused = false;
+
+  constructor(link: Link) {
+    this.#link = link;
+  }
+
+  /** Also again, if the first was ignored. */
+  begin(): void {
+    this.#link.forget('TCS');
+    this.send();
+  }
+
+  send(): void {
+    const link = this.#link;
+    const number = (this.#sequenceNumber + 1) % 256;
+    this.#sequenceNumber = number;
+    if (!link.isExpecting('hold')) link.expect('TCS');
+    if (this.isHolding) link.send(emptySet(number));
+    else link.send(number === 1 ? link.own.pdu : link.own.pdu.with(SEQUENCE_NUMBER_AT, number));
+  }
+
+  /** `rejection`: the peer's cause; null: acknowledged. */
+  onAnswer(sequenceNumber: number, rejection: string | null): void {
+    if (sequenceNumber !== this.#sequenceNumber) return;
+    if (rejection !== null) return this.onFailure('rejected', `the peer rejected our capabilities: ${rejection}`);
+    this.#link.settle('TCS');
+    this.#link.settle('hold');
+  }
+
+  /** A call goes on that could not be held, but not one whose peer does not know what to send. */
+  onFailure(refusal: 'rejected' | 'timeout', detail: string): void {
+    const link = this.#link;
+    const isFatal = link.isExpecting('TCS');
+    if (refusal === 'timeout') link.send({ indication: { terminalCapabilitySetRelease: {} } });
+    this.isHolding = false;
+    link.settle('TCS', refusal);
+    link.settle('hold', refusal);
+    if (isFatal) link.endWith(`tcs-${refusal}`, detail);
+  }
+
+  /** `change` is null where it was too large. */
+  onSet(sequenceNumber: number, change: PeerCapabilities | null): 'refused' | 'changed' | 'resumed' {
+    const peer = change && updated(this.peer, change);
+    if (peer === null) {
+      this.#link.send({ response: { terminalCapabilitySetReject: { sequenceNumber, cause: { descriptorCapacityExceeded: null } } } });
+      return 'refused';
+    }
+    this.#link.send({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
+    const wasPaused = this.#isPaused;
+    this.#isPaused = isEmptySet(peer);
+    this.peer = this.#isPaused ? null : peer;
+    if (this.#isPaused) return 'changed';
+    this.#link.forget('peer-TCS');
+    return wasPaused ? 'resumed' : 'changed';
+  }
+}

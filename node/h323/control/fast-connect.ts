@@ -1,0 +1,87 @@
+// Fast connect (H.323, 8.1.7): the caller offers each codec in each direction, and the callee returns one a direction,
+// with its own addresses filled in. As callee we follow the caller's order, and prefer a codec that is offered both ways.
+// Content is never offered: it needs the token first.
+
+import { OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
+import { decodePer, encodePer } from '../../wire/per/codec.ts';
+import { commonFormat, type Format, isSameCodec, payloadTypeOf } from './formats.ts';
+import type { Link } from './link.ts';
+import { type Proposal, readProposal, rtcpBeside, SESSION_IDS, writeProposal } from './proposal.ts';
+import type { Receivers } from './receivers.ts';
+import type { Sender } from './sender.ts';
+import type { LocalMedia } from './types.ts';
+
+/** More are not read. */
+const PROPOSALS_MAX = 128;
+const offersByMedia = new WeakMap<LocalMedia, readonly Uint8Array[]>();
+
+const encode = (proposal: Proposal): Uint8Array => encodePer(OpenLogicalChannel, writeProposal(proposal));
+
+function decodeAll(link: Link, items: readonly Uint8Array[]): Proposal[] {
+  const proposals: Proposal[] = [];
+  for (const item of items.slice(0, PROPOSALS_MAX)) {
+    const decoded = decodePer(OpenLogicalChannel, item);
+    if (!decoded.ok) link.owner.count('h245-malformed');
+    const proposal = decoded.ok ? readProposal(decoded.value, link.own.formats) : null;
+    if (proposal !== null && proposal.format.kind !== 'content') proposals.push(proposal);
+  }
+  return proposals;
+}
+
+const sendable = (link: Link, theirs: Format): Format => commonFormat(link.own.formats.find((ours) => isSameCodec(ours, theirs))!, theirs);
+
+/** Some peers name their RTCP port in one direction only. */
+const rtcpOf = (inbound: Proposal | undefined, outbound: Proposal | undefined) =>
+  inbound?.rtcp ?? outbound?.rtcp ?? (outbound?.rtp && rtcpBeside(outbound.rtp));
+
+export function offerFast({ init: { media }, own }: Link): Uint8Array[] {
+  let offers = offersByMedia.get(media);
+  if (offers === undefined) {
+    offers = own.formats.flatMap((format, index) => {
+      if (format.kind === 'content') return [];
+      const { rtp, rtcp } = media[format.kind]!;
+      const both = { format, sessionId: SESSION_IDS[format.kind], payloadType: payloadTypeOf(format.codec), isNonInterleaved: true, rtcp };
+      return [
+        encode({ number: 2 * index + 1, isReverse: true, rtp, ...both }),
+        encode({ number: 2 * index + 2, isReverse: false, rtp: null, ...both }),
+      ];
+    });
+    offersByMedia.set(media, offers);
+  }
+  return [...offers];
+}
+
+export function answerFast(link: Link, senders: readonly Sender[], receivers: Receivers, items: readonly Uint8Array[]): Uint8Array[] {
+  const offers = decodeAll(link, items);
+  const answers: Uint8Array[] = [];
+  for (const sender of senders) {
+    const local = link.init.media[sender.kind]!;
+    const inbounds = offers.filter(({ format, isReverse }) => format.kind === sender.kind && !isReverse);
+    const outbounds = offers.filter(({ format, isReverse, rtp }) => format.kind === sender.kind && isReverse && rtp !== null);
+    const outbound = outbounds.find((one) => inbounds.some(({ format }) => format.codec === one.format.codec)) ?? outbounds[0];
+    const inbound = inbounds.find(({ format }) => format.codec === outbound?.format.codec) ?? inbounds[0];
+    const rtcp = rtcpOf(inbound, outbound);
+    if (outbound?.rtp) {
+      const proposal = { ...outbound, number: sender.nextNumber(), format: sendable(link, outbound.format), rtp: outbound.rtp };
+      sender.adopt(proposal);
+      answers.push(encode({ ...proposal, rtp: null, rtcp: local.rtcp }));
+    }
+    if (inbound && rtcp) {
+      const sessionId = receivers.add(inbound, rtcp);
+      answers.push(encode({ ...inbound, sessionId, rtp: local.rtp, rtcp: local.rtcp }));
+    }
+  }
+  return answers;
+}
+
+export function takeFast(link: Link, senders: readonly Sender[], receivers: Receivers, items: readonly Uint8Array[]): void {
+  const answers = decodeAll(link, items);
+  for (const sender of senders) {
+    const outbound = answers.find(({ format, isReverse }) => format.kind === sender.kind && !isReverse);
+    const inbound = answers.find(({ format, isReverse }) => format.kind === sender.kind && isReverse);
+    const rtcp = rtcpOf(inbound, outbound);
+    if (outbound?.rtp && sender.proposal === null)
+      sender.adopt({ ...outbound, format: sendable(link, outbound.format), rtp: outbound.rtp });
+    if (inbound && rtcp && receivers.of(sender.kind) === undefined) receivers.add(inbound, rtcp);
+  }
+}

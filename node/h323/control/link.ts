@@ -1,0 +1,113 @@
+// What the procedures of one H.245 session share: the way to the peer, the answers that are awaited, and the way to the
+// call. Events wait until `flush`, so that a listener who calls back never finds a procedure half done.
+
+import type { ControlMessage } from '../../wire/h323/h245.ts';
+import { encodeControl, type OwnCapabilities, ownCapabilities } from './own-capabilities.ts';
+import type { ControlEvent, ControlInit, ControlOwner, ControlRequest } from './types.ts';
+
+/** What can be awaited, one of each at a time, and the request as which its end is told. */
+const WAITS = {
+  MSD: 'MSD',
+  TCS: 'TCS',
+  'peer-TCS': null,
+  audio: 'OLC',
+  video: 'OLC',
+  content: 'OLC',
+  presentation: 'content',
+  hold: 'hold',
+  'round-trip': 'round-trip',
+} as const satisfies Record<string, ControlRequest | null>;
+export type Wait = keyof typeof WAITS;
+
+const CHANNELS: ControlEvent = { kind: 'channels' };
+
+/** A PDU that never changes, encoded at its first use. */
+export function constantPdu(message: ControlMessage): () => Uint8Array {
+  let pdu: Uint8Array | undefined;
+  return () => (pdu ??= Uint8Array.from(encodeControl(message)));
+}
+
+export class Link {
+  readonly owner: ControlOwner;
+  readonly init: ControlInit;
+  readonly own: OwnCapabilities;
+  isOver = false;
+  /** Oldest first. */
+  readonly #waits: { readonly wait: Wait; readonly sinceMs: number }[] = [];
+  readonly #events: ControlEvent[] = [];
+  #timedFromMs = Infinity;
+  #untoldEnd: { readonly cause: string; readonly detail: string } | null = null;
+
+  constructor(owner: ControlOwner, init: ControlInit) {
+    this.owner = owner;
+    this.init = init;
+    this.own = ownCapabilities(init);
+  }
+
+  send(message: ControlMessage | Uint8Array): void {
+    if (!this.isOver) this.owner.sendControl(message instanceof Uint8Array ? message : encodeControl(message));
+  }
+
+  /** One that is awaited already keeps its deadline. */
+  expect(wait: Wait): void {
+    if (!this.isExpecting(wait)) this.#waits.push({ wait, sinceMs: this.owner.nowMs() });
+  }
+
+  isExpecting(wait: Wait): boolean {
+    return this.#waits.some((one) => one.wait === wait);
+  }
+
+  /** Ends a wait without a word, and gives when it began. */
+  forget(wait: Wait): number | undefined {
+    const index = this.#waits.findIndex((one) => one.wait === wait);
+    return index < 0 ? undefined : this.#waits.splice(index, 1)[0]!.sinceMs;
+  }
+
+  /** Does nothing unless it is awaited. */
+  settle(wait: Wait, refusal: string | null = null): void {
+    const sinceMs = this.forget(wait);
+    const request = WAITS[wait];
+    if (sinceMs !== undefined && request !== null)
+      this.tell({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, refusal });
+  }
+
+  startTimers(): void {
+    this.#timedFromMs = Math.min(this.#timedFromMs, this.owner.nowMs());
+  }
+
+  dueMs(): number {
+    const oldest = this.#waits[0];
+    return oldest === undefined || this.isOver ? Infinity : Math.max(oldest.sinceMs, this.#timedFromMs) + this.init.timeoutMs;
+  }
+
+  overdue(): Wait | undefined {
+    return this.dueMs() <= this.owner.nowMs() ? this.#waits[0]?.wait : undefined;
+  }
+
+  tell(event: ControlEvent): void {
+    if (!this.isOver) this.#events.push(event);
+  }
+
+  tellChannels(): void {
+    if (!this.#events.includes(CHANNELS)) this.tell(CHANNELS);
+  }
+
+  endWith(cause: string, detail: string): void {
+    if (!this.isOver) this.#untoldEnd = { cause, detail };
+    this.isOver = true;
+  }
+
+  /** Nothing is sent or told any more. */
+  close(): void {
+    this.isOver = true;
+    this.#untoldEnd = null;
+    this.#events.length = 0;
+  }
+
+  flush(): void {
+    for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift()) this.owner.onControl(event);
+    const end = this.#untoldEnd;
+    this.#untoldEnd = null;
+    if (end !== null) this.owner.onControlEnd(end.cause, end.detail);
+  }
+}

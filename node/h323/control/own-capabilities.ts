@@ -1,0 +1,96 @@
+// What we tell a peer that we can receive. It does not depend on ports, so all calls with the same codecs share one set,
+// encoded once. There are receive capabilities only: a peer is free to send another codec than we do.
+
+import { type ControlMessage, MultimediaSystemControlMessage } from '../../wire/h323/h245.ts';
+import type { Capability, TerminalCapabilitySet } from '../../wire/h323/h245-capabilities.ts';
+import { encodePer } from '../../wire/per/codec.ts';
+import { dataTypeOf, EVENTS_PAYLOAD_TYPE, type Format, formatsOf, H264, OIDS } from './formats.ts';
+import type { ControlInit } from './types.ts';
+
+export interface OwnCapabilities {
+  /** By preference. */
+  readonly formats: readonly Format[];
+  /** The whole request, with sequence number 1. */
+  readonly pdu: Uint8Array;
+}
+
+export const KINDS = ['audio', 'video', 'content'] as const;
+/** The byte of an encoded terminalCapabilitySet request that holds its sequence number, whatever else it has. */
+export const SEQUENCE_NUMBER_AT = 2;
+
+const PROTOCOL = '0.0.8.245.0.15';
+/** Some peers do not shorten their packets for a receiver: they take the codec for one that it lacks. */
+const RECEIVED_PTIME_MS = 60;
+/** A worker has about one for each group. */
+const SETS_MAX = 64;
+const sets = new Map<string, OwnCapabilities>();
+
+export const encodeControl = (message: ControlMessage): Uint8Array => encodePer(MultimediaSystemControlMessage, message);
+
+export const emptySet = (sequenceNumber: number): Uint8Array =>
+  encodeControl({ request: { terminalCapabilitySet: { sequenceNumber, protocolIdentifier: PROTOCOL } } });
+
+function multiplexOf(isMcu: boolean, hasH264: boolean): TerminalCapabilitySet['multiplexCapability'] {
+  const centralized = { centralizedControl: true, centralizedAudio: true, centralizedVideo: true };
+  const distribution = { ...centralized, distributedControl: false, distributedAudio: false, distributedVideo: false };
+  const multipoint = { multicastCapability: false, multiUniCastConference: false, mediaDistributionCapability: [distribution] };
+  const modes = [OIDS.singleNalUnit, OIDS.nonInterleaved].map((oid) => ({ payloadDescriptor: { oid } }));
+  return {
+    h2250Capability: {
+      maximumAudioDelayJitter: 250,
+      receiveMultipointCapability: multipoint,
+      transmitMultipointCapability: multipoint,
+      receiveAndTransmitMultipointCapability: multipoint,
+      mcCapability: { centralizedConferenceMC: isMcu, decentralizedConferenceMC: false },
+      rtcpVideoControlCapability: false,
+      mediaPacketizationCapability: { h261aVideoPacketization: false, rtpPayloadType: hasH264 ? modes : undefined },
+      logicalChannelSwitchingCapability: false,
+      t120DynamicPortCapability: false,
+    },
+  };
+}
+
+function capabilityOf(format: Format): Capability {
+  if (format.kind !== 'audio') return { receiveVideoCapability: dataTypeOf(format).videoData };
+  return { receiveAudioCapability: dataTypeOf({ ...format, size: Math.max(format.size, RECEIVED_PTIME_MS) }).audioData };
+}
+
+function build({ media, role }: ControlInit): OwnCapabilities {
+  const formats = KINDS.flatMap((kind) => {
+    const stream = media[kind];
+    return stream === null ? [] : formatsOf(kind, stream);
+  });
+  const alternatives = KINDS.map((kind) => formats.filter((format) => format.kind === kind).map(capabilityOf));
+  if (media.content !== null) alternatives.push([{ genericControlCapability: { capabilityIdentifier: { standard: OIDS.h239Control } } }]);
+  alternatives.push([{ receiveUserInputCapability: { basicString: null } }, { receiveUserInputCapability: { dtmf: null } }]);
+  if (media.hasTelephoneEvents) {
+    const events = { dynamicRTPPayloadType: EVENTS_PAYLOAD_TYPE, audioTelephoneEvent: '0-16' };
+    alternatives.push([{ receiveRTPAudioTelephonyEventCapability: events }]);
+  }
+  const table = alternatives.flat();
+  const simultaneousCapabilities = alternatives.filter((set) => set.length > 0).map((set) => set.map((one) => table.indexOf(one) + 1));
+  const hasH264 = formats.some(({ codec }) => codec === H264);
+  const terminalCapabilitySet = {
+    sequenceNumber: 1,
+    protocolIdentifier: PROTOCOL,
+    multiplexCapability: multiplexOf(role === 'mcu', hasH264),
+    capabilityTable: table.map((capability, index) => ({ capabilityTableEntryNumber: index + 1, capability })),
+    capabilityDescriptors: [{ capabilityDescriptorNumber: 1, simultaneousCapabilities }],
+  };
+  return { formats, pdu: Uint8Array.from(encodeControl({ request: { terminalCapabilitySet } })) };
+}
+
+export function ownCapabilities(init: ControlInit): OwnCapabilities {
+  let key = `${init.role} ${init.media.hasTelephoneEvents}`;
+  for (const kind of KINDS) {
+    const stream = init.media[kind];
+    if (stream !== null) key += ` ${kind} ${stream.codecs} ${stream.bitsPerSecond} ${stream.ptimeMs}`;
+  }
+  let set = sets.get(key);
+  if (set === undefined) {
+    if (sets.size === SETS_MAX) sets.clear();
+    set = build(init);
+    sets.set(key, set);
+  }
+  return set;
+}

@@ -1,0 +1,80 @@
+// An openLogicalChannel in plain words, to and from its PDU. Fast connect uses the same PDU, and writes a channel from
+// the callee to the caller as the reverse half of one that has no forward half (H.323, 8.1.7.1).
+
+import type { H2250LogicalChannelParameters, OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
+import type { TransportAddress } from '../../wire/h323/h245-common.ts';
+import { fromTransport, ipBytesOf } from '../addresses.ts';
+import type { Address } from '../types.ts';
+import { dataTypeOf, type Format, H264, isSameCodec, OIDS, payloadTypeOf, readFormats } from './formats.ts';
+
+export interface Proposal {
+  readonly number: number;
+  readonly isReverse: boolean;
+  readonly format: Format;
+  /** 0: the master is to choose. */
+  readonly sessionId: number;
+  readonly payloadType: number;
+  /** Of H.264; else single NAL units. */
+  readonly isNonInterleaved: boolean;
+  /** Of whoever sends the PDU. */
+  readonly rtp: Address | null;
+  readonly rtcp: Address | null;
+}
+
+/** H.323 fixes the first two. The third is what we choose as master. */
+export const SESSION_IDS = { audio: 1, video: 2, content: 32 } as const;
+const DYNAMIC_PAYLOAD_TYPE_MIN = 96;
+const NO_FORWARD = { dataType: { nullData: null }, multiplexParameters: { none: null } };
+
+export function writeAddress({ host, port }: Address): TransportAddress {
+  const place = { network: ipBytesOf(host), tsapIdentifier: port };
+  return { unicastAddress: place.network.length === 4 ? { iPAddress: place } : { iP6Address: place } };
+}
+
+export function readAddress(value: TransportAddress | undefined): Address | null {
+  const place = value?.unicastAddress?.iPAddress ?? value?.unicastAddress?.iP6Address;
+  return place ? fromTransport({ ipAddress: { ip: place.network, port: place.tsapIdentifier } }) : null;
+}
+
+export const rtcpBeside = ({ host, port }: Address): Address => ({ host, port: Math.min(65535, port + 1) });
+export const rtpBeside = ({ host, port }: Address): Address => ({ host, port: Math.max(1, port - 1) });
+
+export function writeProposal(proposal: Proposal): OpenLogicalChannel {
+  const { number, format, payloadType, rtp, rtcp } = proposal;
+  const oid = proposal.isNonInterleaved ? OIDS.nonInterleaved : OIDS.singleNalUnit;
+  const h2250LogicalChannelParameters: H2250LogicalChannelParameters = {
+    sessionID: proposal.sessionId,
+    mediaChannel: rtp ? writeAddress(rtp) : undefined,
+    mediaControlChannel: rtcp ? writeAddress(rtcp) : undefined,
+    silenceSuppression: format.kind === 'audio' ? false : undefined,
+    dynamicRTPPayloadType: payloadType >= DYNAMIC_PAYLOAD_TYPE_MIN ? payloadType : undefined,
+    mediaPacketization: format.codec === H264 ? { rtpPayloadType: { payloadDescriptor: { oid }, payloadType } } : undefined,
+  };
+  const half = { dataType: dataTypeOf(format), multiplexParameters: { h2250LogicalChannelParameters } };
+  return {
+    forwardLogicalChannelNumber: number,
+    forwardLogicalChannelParameters: proposal.isReverse ? NO_FORWARD : half,
+    reverseLogicalChannelParameters: proposal.isReverse ? half : undefined,
+  };
+}
+
+/** Null: it is not one direction of RTP with a codec of `ours`. */
+export function readProposal(pdu: OpenLogicalChannel, ours: readonly Format[]): Proposal | null {
+  const { forwardLogicalChannelParameters: forward, reverseLogicalChannelParameters: reverse } = pdu;
+  if (reverse && forward.dataType.nullData === undefined) return null;
+  const { dataType, multiplexParameters } = reverse ?? forward;
+  const parameters = multiplexParameters?.h2250LogicalChannelParameters;
+  const format = readFormats(dataType)[0];
+  if (!parameters || !format || !ours.some((own) => isSameCodec(own, format))) return null;
+  const packetization = parameters.mediaPacketization?.rtpPayloadType;
+  return {
+    number: pdu.forwardLogicalChannelNumber,
+    isReverse: reverse !== undefined,
+    format,
+    sessionId: parameters.sessionID,
+    payloadType: parameters.dynamicRTPPayloadType ?? packetization?.payloadType ?? payloadTypeOf(format.codec),
+    isNonInterleaved: packetization?.payloadDescriptor.oid === OIDS.nonInterleaved,
+    rtp: readAddress(parameters.mediaChannel),
+    rtcp: readAddress(parameters.mediaControlChannel),
+  };
+}

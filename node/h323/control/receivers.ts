@@ -1,0 +1,74 @@
+// The channels that the peer sends on. Any codec of ours is accepted at any time, so we never see a conflict. Of several
+// of one kind the newest counts, since a peer may open the next before it closes the last.
+
+import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../../wire/h323/h245-channels.ts';
+import type { Address } from '../types.ts';
+import { EVENTS_PAYLOAD_TYPE } from './formats.ts';
+import type { Link } from './link.ts';
+import { type Proposal, readProposal, rtpBeside, SESSION_IDS, writeAddress } from './proposal.ts';
+import type { Channel, ChannelKind } from './types.ts';
+
+interface Receiver {
+  readonly number: number;
+  readonly sessionId: number;
+  readonly channel: Channel;
+}
+
+/** Three kinds, each while it is replaced, and two to spare. */
+const OPEN_MAX = 8;
+/** In a row, with none accepted between them. */
+const REJECTED_MAX = 64;
+
+export class Receivers {
+  readonly #link: Link;
+  #open: readonly Receiver[] = [];
+  #rejectedCount = 0;
+
+  constructor(link: Link) {
+    this.#link = link;
+  }
+
+  of(kind: ChannelKind): Receiver | undefined {
+    return this.#open.findLast(({ channel }) => channel.kind === kind);
+  }
+
+  /** Gives its session. */
+  add({ number, format: { kind, codec, size }, payloadType, sessionId: wishedId }: Proposal, rtcp: Address): number {
+    const ptimeMs = kind === 'audio' ? size : null;
+    const dtmfPayloadType =
+      kind === 'audio' && this.#link.init.media.hasTelephoneEvents && payloadType !== EVENTS_PAYLOAD_TYPE ? EVENTS_PAYLOAD_TYPE : null;
+    const channel: Channel = { kind, direction: 'receive', codec, payloadType, ptimeMs, dtmfPayloadType, rtp: rtpBeside(rtcp), rtcp };
+    const sessionId = wishedId || SESSION_IDS[kind];
+    this.#open = this.#open.filter((one) => one.number !== number).concat({ number, sessionId, channel });
+    if (this.#open.length > OPEN_MAX) this.#link.endWith('too-many-channels', `the peer opened more than ${OPEN_MAX} channels`);
+    this.#link.tellChannels();
+    return sessionId;
+  }
+
+  onOpen(pdu: OpenLogicalChannel): void {
+    const { forwardLogicalChannelNumber } = pdu;
+    const proposal = readProposal(pdu, this.#link.own.formats);
+    if (proposal === null || proposal.isReverse) return this.#reject(forwardLogicalChannelNumber, { dataTypeNotSupported: null });
+    if (proposal.rtcp === null) return this.#reject(forwardLogicalChannelNumber, { unspecified: null });
+    this.#rejectedCount = 0;
+    const { rtp, rtcp } = this.#link.init.media[proposal.format.kind]!;
+    const sessionID = this.add(proposal, proposal.rtcp);
+    const parameters = { sessionID, mediaChannel: writeAddress(rtp), mediaControlChannel: writeAddress(rtcp), flowControlToZero: false };
+    const forwardMultiplexAckParameters = { h2250LogicalChannelAckParameters: parameters };
+    this.#link.send({ response: { openLogicalChannelAck: { forwardLogicalChannelNumber, forwardMultiplexAckParameters } } });
+  }
+
+  onClose(number: number): void {
+    const rest = this.#open.filter((one) => one.number !== number);
+    if (rest.length < this.#open.length) this.#link.tellChannels();
+    this.#open = rest;
+    this.#link.send({ response: { closeLogicalChannelAck: { forwardLogicalChannelNumber: number } } });
+  }
+
+  #reject(forwardLogicalChannelNumber: number, cause: OpenLogicalChannelReject['cause']): void {
+    this.#link.send({ response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause } } });
+    if (++this.#rejectedCount === REJECTED_MAX) {
+      this.#link.endWith('too-many-channels', `the peer tried ${REJECTED_MAX} channels in a row that we had not offered`);
+    }
+  }
+}

@@ -1,0 +1,187 @@
+// The one channel of a kind that we send on (H.245, C.4). Many peers need the same codec both ways, so we take the one
+// that the peer sends already, else the master's first choice (C.4.1.3); after a rejection, the next. When it is wanted
+// is the session's to say.
+
+import type { OpenLogicalChannelAck } from '../../wire/h323/h245-channels.ts';
+import type { Address } from '../types.ts';
+import { type Codec, commonFormat, type Format, isSameCodec, payloadTypeOf } from './formats.ts';
+import type { Link } from './link.ts';
+import type { PeerCapabilities } from './peer-capabilities.ts';
+import { type Proposal, readAddress, rtcpBeside, SESSION_IDS, writeProposal } from './proposal.ts';
+import type { Receivers } from './receivers.ts';
+import type { Channel, ChannelKind } from './types.ts';
+
+/** Each kind goes round in a range of its own, above the numbers of fast connect's offers. */
+const FIRST_NUMBERS = { audio: 101, video: 1101, content: 2101 } as const;
+const NUMBERS_A_KIND = 1000;
+/** A peer that counts frames of G.722 in tens of milliseconds must not get a packet every two. */
+const PTIME_MS_MIN = 10;
+
+export class Sender {
+  readonly kind: ChannelKind;
+  /** Of the channel that is open or asked for; with the peer's addresses once it is open. */
+  proposal: Proposal | null = null;
+  /** Why none is opened, until the peer has new capabilities. */
+  failure: { readonly refusal: string; readonly detail: string } | null = null;
+  /** Of the last one closed, until that is acknowledged. */
+  closingNumber: number | null = null;
+  readonly #link: Link;
+  #openedCount = 0;
+  #sessionId = 0;
+  #rejected: readonly { readonly codec: Codec; readonly cause: string }[] = [];
+  #requestedCodec: Codec | null = null;
+  #flowBitsPerSecond = Infinity;
+
+  constructor(link: Link, kind: ChannelKind) {
+    this.#link = link;
+    this.kind = kind;
+  }
+
+  isOpen(): boolean {
+    return this.proposal !== null && this.proposal.rtp !== null;
+  }
+
+  nextNumber(): number {
+    return FIRST_NUMBERS[this.kind] + (this.#openedCount % NUMBERS_A_KIND);
+  }
+
+  channel(peer: PeerCapabilities | null): Channel | null {
+    if (!this.proposal?.rtp) return null;
+    const { format, payloadType, rtp, rtcp } = this.proposal;
+    const { kind, codec, size, bitsPerSecond = Infinity } = format;
+    const { media } = this.#link.init;
+    const limit = Math.min(this.#flowBitsPerSecond, bitsPerSecond < media[kind]!.bitsPerSecond ? bitsPerSecond : Infinity);
+    return {
+      kind,
+      direction: 'send',
+      codec,
+      payloadType,
+      ptimeMs: kind === 'audio' ? Math.max(PTIME_MS_MIN, size) : null,
+      dtmfPayloadType: kind === 'audio' && media.hasTelephoneEvents ? (peer?.eventsPayloadType ?? null) : null,
+      bitsPerSecondMax: limit === Infinity ? undefined : limit,
+      rtp,
+      rtcp: rtcp ?? rtcpBeside(rtp),
+    };
+  }
+
+  /** What is left to try, best first. */
+  candidates(peer: PeerCapabilities, isMaster: boolean): Format[] {
+    const pairs: { readonly format: Format; readonly peerRank: number }[] = [];
+    for (const ours of this.#link.own.formats) {
+      if (ours.kind !== this.kind || this.#rejected.some(({ codec }) => codec === ours.codec)) continue;
+      const peerRank = peer.formats.findIndex((theirs) => isSameCodec(ours, theirs));
+      if (peerRank >= 0) pairs.push({ format: commonFormat(ours, peer.formats[peerRank]!), peerRank });
+    }
+    if (!isMaster) pairs.sort((one, other) => one.peerRank - other.peerRank);
+    return pairs.map(({ format }) => format);
+  }
+
+  /** Unless there is one, or a failure. */
+  open(peer: PeerCapabilities, isMaster: boolean, receivers: Receivers): void {
+    if (this.proposal !== null || this.failure !== null) return;
+    const { kind } = this;
+    const opposite = receivers.of(kind);
+    const candidates = this.candidates(peer, isMaster);
+    const favourite = this.#requestedCodec ?? opposite?.channel.codec;
+    const format = candidates.find(({ codec }) => codec === favourite) ?? candidates[0];
+    if (format === undefined) return this.#failForCodecs(peer);
+    const usualType = payloadTypeOf(format.codec);
+    this.proposal = {
+      number: this.nextNumber(),
+      isReverse: false,
+      format,
+      sessionId: opposite?.sessionId ?? (isMaster || kind !== 'content' ? SESSION_IDS[kind] : this.#sessionId),
+      payloadType: kind === 'audio' && usualType === peer.eventsPayloadType ? usualType + 1 : usualType,
+      isNonInterleaved: peer.hasNonInterleaved === true,
+      rtp: null,
+      rtcp: this.#link.init.media[kind]!.rtcp,
+    };
+    this.#openedCount++;
+    this.#link.expect(kind);
+    this.#link.send({ request: { openLogicalChannel: writeProposal(this.proposal) } });
+  }
+
+  /** One that fast connect has opened. */
+  adopt(proposal: Proposal & { readonly rtp: Address }): void {
+    this.proposal = proposal;
+    this.#openedCount++;
+    this.#link.tellChannels();
+  }
+
+  onAck(ack: OpenLogicalChannelAck): void {
+    if (this.proposal === null || this.isOpen()) return;
+    const parameters = ack.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters;
+    const rtp = readAddress(parameters?.mediaChannel);
+    if (!parameters || rtp === null) return this.fail('no-address', 'acknowledged without an address to send to');
+    const payloadType = parameters.dynamicRTPPayloadType ?? this.proposal.payloadType;
+    this.proposal = { ...this.proposal, payloadType, rtp, rtcp: readAddress(parameters.mediaControlChannel) };
+    this.#sessionId = parameters.sessionID ?? this.proposal.sessionId;
+    if (parameters.flowControlToZero) this.#flowBitsPerSecond = 0;
+    this.#link.settle(this.kind);
+    this.#link.tellChannels();
+  }
+
+  /** The request stays open for the next codec: a conflict that is resolved is no failure. */
+  onReject(cause: string): void {
+    if (this.proposal === null) return;
+    this.#rejected = [...this.#rejected, { codec: this.proposal.format.codec, cause }];
+    this.#drop();
+  }
+
+  /** `peer` is null where we are paused. A first set need not repeat what fast connect has opened. */
+  onCapabilities(peer: PeerCapabilities | null, isFirst: boolean): void {
+    const format = this.proposal?.format;
+    this.retry();
+    if (peer === null) {
+      this.#sessionId = 0;
+      this.#requestedCodec = null;
+      this.close();
+    } else if (format && !isFirst && !peer.formats.some((theirs) => isSameCodec(theirs, format))) this.close();
+    else if (this.kind === 'audio' && this.isOpen()) this.#link.tellChannels();
+  }
+
+  retry(): void {
+    this.failure = null;
+    this.#rejected = [];
+  }
+
+  switchTo(codec: Codec): void {
+    this.#requestedCodec = codec;
+    this.failure = null;
+    if (this.proposal?.format.codec !== codec) this.close();
+  }
+
+  limit(bitsPerSecond: number): void {
+    if (this.isOpen() && bitsPerSecond !== this.#flowBitsPerSecond) this.#link.tellChannels();
+    this.#flowBitsPerSecond = bitsPerSecond;
+  }
+
+  fail(refusal: string, detail: string): void {
+    this.failure = { refusal, detail: `${this.kind}: ${detail}` };
+    this.#link.settle(this.kind, refusal);
+    this.close(refusal === 'timeout' ? 'lcse' : 'user');
+  }
+
+  close(source: 'user' | 'lcse' = 'user'): void {
+    this.#link.forget(this.kind);
+    if (this.proposal === null) return;
+    this.closingNumber = this.proposal.number;
+    const closeLogicalChannel = { forwardLogicalChannelNumber: this.closingNumber, source: { [source]: null }, reason: { unknown: null } };
+    this.#link.send({ request: { closeLogicalChannel } });
+    this.#drop();
+  }
+
+  #drop(): void {
+    if (this.isOpen()) this.#link.tellChannels();
+    this.proposal = null;
+    this.#flowBitsPerSecond = Infinity;
+  }
+
+  #failForCodecs(peer: PeerCapabilities): void {
+    const rejections = this.#rejected.map(({ codec, cause }) => `${codec.name} (${cause})`);
+    if (rejections.length > 0) return this.fail('rejected', `the peer rejected ${rejections.join(', ')}`);
+    const theirs = new Set(peer.formats.filter(({ kind }) => kind === this.kind).map(({ codec }) => codec.name));
+    const ours = this.#link.init.media[this.kind]!.codecs;
+    this.fail('no-common-codec', `we have ${ours.join(', ')}, the peer takes ${[...theirs].join(', ') || 'none that we know'}`);
+  }
+}

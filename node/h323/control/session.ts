@@ -1,0 +1,369 @@
+// One call's H.245 session. It hands each PDU to its procedure, and after every step opens what is wanted and missing:
+// so the first channels, the next codec after a rejection and the channels after a pause come about in one way.
+// What is not understood is returned as functionNotSupported, indications aside (H.323, 6.2.8).
+
+import {
+  type CommandMessage,
+  type ControlMessage,
+  type IndicationMessage,
+  MultimediaSystemControlMessage,
+  type RequestMessage,
+  type ResponseMessage,
+  SIGNAL_TYPES,
+} from '../../wire/h323/h245.ts';
+import type { RequestMode } from '../../wire/h323/h245-channels.ts';
+import { chosen, decodePer } from '../../wire/per/codec.ts';
+import { plainAnswer, type TerminalLabel } from './answers.ts';
+import { Exchange } from './exchange.ts';
+import { answerFast, offerFast, takeFast } from './fast-connect.ts';
+import { codecOfMode } from './formats.ts';
+import { constantPdu, Link, type Wait } from './link.ts';
+import { MasterSlave } from './master-slave.ts';
+import { KINDS, SEQUENCE_NUMBER_AT } from './own-capabilities.ts';
+import { digest, knownDigest, type PeerCapabilities } from './peer-capabilities.ts';
+import { Presentation } from './presentation.ts';
+import { Receivers } from './receivers.ts';
+import { Sender } from './sender.ts';
+import type { Channel, Control, ControlInit, ControlOwner } from './types.ts';
+
+/** In one packet. Two bytes can ask for our whole capability set. */
+const PDUS_MAX = 256;
+/** In a row. */
+const MALFORMED_MAX = 16;
+const RETURNED_BYTES_MAX = 512;
+/** Of those that wait for the session to start, and of those told from one indication. */
+const KEYS_MAX = 256;
+const SIGNAL_MS = 100;
+/** The first three bits of an indication. */
+const INDICATION_BITS = 0b011;
+const NO_LABEL: TerminalLabel = { mcuNumber: 0, terminalNumber: 0 };
+
+const endSession = constantPdu({ command: { endSessionCommand: { disconnect: null } } });
+
+export const createControl = (owner: ControlOwner, init: ControlInit): Control => new Session(owner, init);
+
+class Session implements Control {
+  readonly #link: Link;
+  readonly #masterSlave: MasterSlave;
+  readonly #exchange: Exchange;
+  readonly #receivers: Receivers;
+  readonly #senders: readonly Sender[];
+  readonly #presentation: Presentation | null;
+  /** 'answering': the peer spoke first, and `start` is still to come. */
+  #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
+  #opening: 'not-yet' | 'wanted' | 'told' = 'not-yet';
+  #label = NO_LABEL;
+  #roundTripNumber = 0;
+  #malformedCount = 0;
+  #waitingKeys = '';
+
+  constructor(owner: ControlOwner, init: ControlInit) {
+    const link = new Link(owner, init);
+    this.#link = link;
+    this.#masterSlave = new MasterSlave(link);
+    this.#exchange = new Exchange(link);
+    this.#receivers = new Receivers(link);
+    this.#senders = KINDS.filter((kind) => init.media[kind] !== null).map((kind) => new Sender(link, kind));
+    const content = this.#senders.find(({ kind }) => kind === 'content');
+    this.#presentation = content ? new Presentation(link, content) : null;
+  }
+
+  offerFast(): Uint8Array[] {
+    return offerFast(this.#link);
+  }
+
+  answerFast(offers: readonly Uint8Array[]): Uint8Array[] {
+    const answers = answerFast(this.#link, this.#senders, this.#receivers, offers);
+    this.#advance();
+    return answers;
+  }
+
+  takeFast(accepted: readonly Uint8Array[]): void {
+    takeFast(this.#link, this.#senders, this.#receivers, accepted);
+    this.#advance();
+  }
+
+  start(): void {
+    const phase = this.#phase;
+    if (this.#link.isOver) return;
+    this.#phase = 'started';
+    if (phase === 'new') this.#begin();
+    if (phase !== 'started') return;
+    if (this.#link.isExpecting('TCS')) this.#exchange.begin();
+    this.#masterSlave.repeat();
+    if (this.#link.forget('peer-TCS') !== undefined) this.#link.expect('peer-TCS');
+  }
+
+  openChannels(): void {
+    if (this.#opening === 'not-yet') this.#opening = 'wanted';
+    this.#link.startTimers();
+    this.#advance();
+  }
+
+  receive(bytes: Uint8Array): void {
+    if (this.#phase === 'new') {
+      this.#phase = 'answering';
+      this.#begin();
+    }
+    for (let at = 0, count = 0; at < bytes.length && !this.#link.isOver; count++) {
+      if (count === PDUS_MAX) this.#link.endWith('protocol', `more than ${PDUS_MAX} messages of H.245 in one packet`);
+      else at += this.#takeFirst(at === 0 ? bytes : bytes.subarray(at));
+    }
+    this.#advance();
+  }
+
+  dueMs(): number {
+    return this.#link.dueMs();
+  }
+
+  expire(): void {
+    for (let wait = this.#link.overdue(); wait !== undefined; wait = this.#link.overdue()) this.#onTimeout(wait);
+    this.#advance();
+  }
+
+  channels(): readonly Channel[] {
+    const channels: Channel[] = [];
+    for (const sender of this.#senders) {
+      const sent = sender.channel(this.#exchange.peer);
+      const received = this.#receivers.of(sender.kind);
+      if (sent) channels.push(sent);
+      if (received) channels.push(received.channel);
+    }
+    return channels;
+  }
+
+  sendInput(digits: string): void {
+    if (this.#phase === 'new') {
+      this.#waitingKeys = (this.#waitingKeys + digits).slice(0, KEYS_MAX);
+      return;
+    }
+    for (const key of digits.replace(/[^ -~]/g, '')) {
+      const isSignal = this.#exchange.peer?.hasSignal && SIGNAL_TYPES.includes(key);
+      this.#link.send({
+        indication: { userInput: isSignal ? { signal: { signalType: key, duration: SIGNAL_MS } } : { alphanumeric: key } },
+      });
+    }
+  }
+
+  setContent(isPresenting: boolean): void {
+    this.#expectAnew('presentation');
+    if (this.#presentation) this.#presentation.want(isPresenting);
+    else this.#link.settle('presentation', isPresenting ? 'no-common-codec' : null);
+    this.#advance();
+  }
+
+  setHeld(isHeld: boolean): void {
+    this.#expectAnew('hold');
+    this.#exchange.isHolding = isHeld;
+    if (this.#phase !== 'new') this.#exchange.send();
+    this.#link.flush();
+  }
+
+  roundTrip(): void {
+    this.#expectAnew('round-trip');
+    if (this.#phase !== 'new') this.#sendRoundTrip();
+    this.#link.flush();
+  }
+
+  end(): void {
+    const isRunning = this.#phase === 'started' || this.#phase === 'answering';
+    this.#phase = 'ended';
+    this.#link.close();
+    if (isRunning) this.#link.owner.sendControl(endSession());
+  }
+
+  #begin(): void {
+    this.#exchange.begin();
+    this.#masterSlave.begin();
+    this.#link.expect('peer-TCS');
+    if (this.#link.isExpecting('round-trip')) this.#sendRoundTrip();
+    if (this.#waitingKeys !== '') this.sendInput(this.#waitingKeys);
+  }
+
+  #expectAnew(wait: Wait): void {
+    this.#link.settle(wait, 'cancelled');
+    this.#link.expect(wait);
+  }
+
+  #sendRoundTrip(): void {
+    this.#roundTripNumber = (this.#roundTripNumber + 1) % 256;
+    this.#link.send({ request: { roundTripDelayRequest: { sequenceNumber: this.#roundTripNumber } } });
+  }
+
+  #advance(): void {
+    const isReady = this.#opening !== 'not-yet' && this.#masterSlave.isSettled() && !this.#link.isExpecting('TCS');
+    const peer = isReady ? this.#exchange.peer : null;
+    const isMaster = this.#masterSlave.isMaster === true;
+    for (const sender of this.#senders) if (peer && sender.kind !== 'content') sender.open(peer, isMaster, this.#receivers);
+    this.#presentation?.advance(peer, isMaster, this.#receivers);
+    if (this.#opening === 'wanted') this.#judgeOpening();
+    this.#link.flush();
+  }
+
+  #judgeOpening(): void {
+    const wanted = this.#senders.filter(({ kind }) => kind !== 'content');
+    const missing = wanted.filter((sender) => !sender.isOpen());
+    const hasSome = missing.length < wanted.length;
+    // After fast connect, H.245 may never come.
+    if (missing.some(({ failure }) => failure === null) && !(hasSome && this.#phase === 'new')) return;
+    this.#opening = 'told';
+    const refusal = hasSome ? undefined : missing[0]?.failure?.refusal;
+    if (refusal === undefined) return this.#link.tell({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
+    this.#link.endWith(
+      refusal === 'no-common-codec' ? refusal : `olc-${refusal}`,
+      missing.map(({ failure }) => failure?.detail).join('; '),
+    );
+  }
+
+  #onTimeout(wait: Wait): void {
+    const inTime = `in ${this.#link.init.timeoutMs} ms`;
+    if (wait === 'MSD') this.#masterSlave.onTimeout();
+    else if (wait === 'peer-TCS') this.#link.endWith('tcs-timeout', `the peer named no capabilities ${inTime}`);
+    else if (wait === 'presentation') this.#presentation?.onTimeout();
+    else if (wait === 'hold' && this.#phase === 'new') this.#exchange.isHolding = false;
+    else if (wait === 'TCS' || wait === 'hold') this.#exchange.onFailure('timeout', `no answer to our capabilities ${inTime}`);
+    else this.#senders.find(({ kind }) => kind === wait)?.fail('timeout', `no answer to openLogicalChannel ${inTime}`);
+    this.#link.settle(wait, 'timeout');
+  }
+
+  /** Gives the number of bytes that it took. */
+  #takeFirst(bytes: Uint8Array): number {
+    const known = knownDigest(bytes);
+    if (known) {
+      this.#onCapabilities(bytes[SEQUENCE_NUMBER_AT]!, known.capabilities);
+      return known.pdu.length;
+    }
+    const decoded = decodePer(MultimediaSystemControlMessage, bytes);
+    if (!decoded.ok) {
+      this.#link.owner.count('h245-malformed');
+      if (bytes[0]! >> 5 !== INDICATION_BITS) this.#sendBack(bytes, 'syntaxError');
+      if (++this.#malformedCount === MALFORMED_MAX) this.#link.endWith('protocol', `H.245 cannot be read: ${decoded.failure.detail}`);
+      return bytes.length;
+    }
+    this.#malformedCount = 0;
+    const { value, byteLength } = decoded;
+    const set = value.request?.terminalCapabilitySet;
+    if (set) this.#onCapabilities(set.sequenceNumber, digest(set, bytes.subarray(0, byteLength)));
+    else if (!this.#maybeTake(value)) {
+      this.#link.owner.count('h245-unsupported');
+      this.#sendBack(bytes.subarray(0, byteLength), 'unknownFunction');
+    }
+    return byteLength;
+  }
+
+  #sendBack(pdu: Uint8Array, cause: 'syntaxError' | 'unknownFunction'): void {
+    const returnedFunction = pdu.length <= RETURNED_BYTES_MAX ? pdu : undefined;
+    this.#link.send({ indication: { functionNotSupported: { cause: { [cause]: null }, returnedFunction } } });
+  }
+
+  #senderOf(number: number): Sender | undefined {
+    return this.#senders.find(({ proposal }) => proposal?.number === number);
+  }
+
+  #onCapabilities(sequenceNumber: number, change: PeerCapabilities | null): void {
+    const isFirst = this.#link.isExpecting('peer-TCS');
+    const outcome = this.#exchange.onSet(sequenceNumber, change);
+    if (outcome === 'refused') return;
+    const { peer } = this.#exchange;
+    for (const sender of this.#senders) sender.onCapabilities(peer, isFirst);
+    if (peer === null) this.#presentation?.release();
+    if (outcome !== 'resumed') return;
+    // It may be somebody else now, who knows nothing of us.
+    this.#exchange.send();
+    this.#masterSlave.begin();
+  }
+
+  #maybeTake({ request, response, command, indication }: ControlMessage): boolean {
+    if (request) return this.#maybeAnswer(request);
+    if (response) return this.#maybeSettle(response);
+    if (command) return this.#maybeObey(command);
+    if (indication) this.#onIndication(indication);
+    return indication !== undefined;
+  }
+
+  #maybeAnswer(request: RequestMessage): boolean {
+    const { masterSlaveDetermination: determination, requestChannelClose: close } = request;
+    if (determination) this.#masterSlave.onRequest(determination.terminalType, determination.statusDeterminationNumber);
+    else if (request.openLogicalChannel) this.#receivers.onOpen(request.openLogicalChannel);
+    else if (request.closeLogicalChannel) this.#receivers.onClose(request.closeLogicalChannel.forwardLogicalChannelNumber);
+    else if (close) this.#onCloseRequest(close.forwardLogicalChannelNumber, close.reason?.reopen === null);
+    else if (request.requestMode) this.#onModeRequest(request.requestMode);
+    else if (request.genericRequest) return this.#presentation?.maybeTake(request.genericRequest) ?? false;
+    else {
+      const response = plainAnswer(request, this.#label, this.#link.init.name);
+      if (response === null) return false;
+      this.#link.send({ response });
+    }
+    return true;
+  }
+
+  #onCloseRequest(forwardLogicalChannelNumber: number, isToReopen: boolean): void {
+    const sender = this.#senderOf(forwardLogicalChannelNumber);
+    this.#link.send({ response: { requestChannelCloseAck: { forwardLogicalChannelNumber } } });
+    if (isToReopen) sender?.close();
+    else sender?.fail('rejected', 'the peer asked us to close the channel');
+  }
+
+  /** Only the codecs of a mode are followed. */
+  #onModeRequest({ sequenceNumber, requestedModes }: RequestMode): void {
+    const { peer } = this.#exchange;
+    const possible = this.#senders.flatMap((sender) =>
+      peer && sender.kind !== 'content' ? sender.candidates(peer, true).map(({ codec }) => ({ sender, codec })) : [],
+    );
+    for (const [index, mode] of requestedModes.entries()) {
+      const choices = mode.map(codecOfMode).flatMap((wished) => possible.find(({ codec }) => codec === wished) ?? []);
+      if (choices.length < mode.length) continue;
+      const response = index === 0 ? { willTransmitMostPreferredMode: null } : { willTransmitLessPreferredMode: null };
+      this.#link.send({ response: { requestModeAck: { sequenceNumber, response } } });
+      for (const { sender, codec } of choices) sender.switchTo(codec);
+      return;
+    }
+    this.#link.send({ response: { requestModeReject: { sequenceNumber, cause: { modeUnavailable: null } } } });
+  }
+
+  #maybeSettle(response: ResponseMessage): boolean {
+    const { terminalCapabilitySetReject: setReject, openLogicalChannelAck: ack, openLogicalChannelReject: reject } = response;
+    if (response.terminalCapabilitySetAck) this.#exchange.onAnswer(response.terminalCapabilitySetAck.sequenceNumber, null);
+    else if (setReject) this.#exchange.onAnswer(setReject.sequenceNumber, chosen(setReject.cause));
+    else if (response.masterSlaveDeterminationAck) this.#masterSlave.onAck(response.masterSlaveDeterminationAck.decision.master === null);
+    else if (response.masterSlaveDeterminationReject) this.#masterSlave.onTie();
+    else if (ack) this.#senderOf(ack.forwardLogicalChannelNumber)?.onAck(ack);
+    else if (reject) this.#senderOf(reject.forwardLogicalChannelNumber)?.onReject(chosen(reject.cause));
+    else if (response.roundTripDelayResponse?.sequenceNumber === this.#roundTripNumber) this.#link.settle('round-trip');
+    else if (response.genericResponse) return this.#presentation?.maybeTake(response.genericResponse) ?? false;
+    else if (response.closeLogicalChannelAck) {
+      const number = response.closeLogicalChannelAck.forwardLogicalChannelNumber;
+      for (const sender of this.#senders) if (sender.closingNumber === number) sender.closingNumber = null;
+    }
+    return !response.nonStandard && !response.unknownExtension;
+  }
+
+  #maybeObey(command: CommandMessage): boolean {
+    if (command.endSessionCommand) this.#link.endWith('remote', 'the peer ended the H.245 session');
+    else if (command.sendTerminalCapabilitySet) this.#exchange.send();
+    else if (command.genericCommand) return this.#presentation?.maybeTake(command.genericCommand) ?? false;
+    else if (command.flowControlCommand) {
+      const { scope, restriction } = command.flowControlCommand;
+      for (const sender of this.#senders) {
+        const isMeant =
+          sender.proposal !== null && (scope.wholeMultiplex === null || scope.logicalChannelNumber === sender.proposal.number);
+        if (isMeant) sender.limit((restriction.maximumBitRate ?? Infinity) * 100);
+      }
+    } else if (command.miscellaneousCommand) {
+      // The others speak of pictures that nobody looks at here.
+      const { logicalChannelNumber, type } = command.miscellaneousCommand;
+      const of = this.#senderOf(logicalChannelNumber)?.kind;
+      if (of && of !== 'audio' && chosen(type).startsWith('videoFastUpdate')) this.#link.tell({ kind: 'fast-update', of });
+    } else return Boolean(command.maintenanceLoopOffCommand ?? command.conferenceCommand ?? command.communicationModeCommand);
+    return true;
+  }
+
+  #onIndication({ userInput, conferenceIndication }: IndicationMessage): void {
+    const digits = userInput?.alphanumeric ?? userInput?.signal?.signalType ?? userInput?.extendedAlphanumeric?.alphanumeric;
+    if (digits) this.#link.tell({ kind: 'input', digits: digits.slice(0, KEYS_MAX) });
+    if (!conferenceIndication?.terminalNumberAssign) return;
+    const { mcuNumber, terminalNumber } = conferenceIndication.terminalNumberAssign;
+    this.#label = { mcuNumber, terminalNumber };
+    if (this.#presentation) this.#presentation.terminalLabel = mcuNumber * 256 + terminalNumber;
+  }
+}
