@@ -5,7 +5,7 @@ import { formatDuration } from '../node/base/duration.ts';
 import { plainName } from '../node/base/plain-name.ts';
 
 /** Addresses that a run can begin with in place of a file. */
-export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|wh[ie]ps?):/i.test(text);
+export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh[ie]ps?):/i.test(text);
 
 export const QUICK_USERS = 10;
 export const QUICK_MS = 30_000;
@@ -94,11 +94,11 @@ interface Parts {
 }
 
 function partsOf(address: string): Parts {
-  const [, scheme = '', rest = ''] = /^([a-z]+):(?:\/\/)?(.*)$/i.exec(address) ?? [];
+  const [, scheme = '', rest = ''] = /^([a-z\d]+):(?:\/\/)?(.*)$/i.exec(address) ?? [];
   const authority = /^(?:[^/?#]*:[^/?#]*@)?[^/?#;]*/.exec(rest)?.[0] ?? '';
   const host = authority.slice(authority.lastIndexOf('@') + 1);
-  const isSip = scheme.toLowerCase().startsWith('sip');
-  return { host, origin: isSip ? `${scheme}:${host}` : `${scheme}://${authority}`, path: rest.slice(authority.length) || '/' };
+  const isCall = /^(sip|h323)/i.test(scheme);
+  return { host, origin: isCall ? `${scheme}:${host}` : `${scheme}://${authority}`, path: rest.slice(authority.length) || '/' };
 }
 
 /** DASH too: its viewers say that they cannot play it, where a test of the manifest as a page would pass. */
@@ -135,5 +135,6 @@ function kinds(scheme: string, { address, path, isArrival }: { address: string; 
     return ['websocket', [`url: ${quoted(address)}`, ...protocol], ['ws_connect_failed: rate<1%', 'ws_connecting: p(95)<2000']];
   }
   const behavior = ['server: ${targets.service}', `call: ${quoted(address)}`, 'do: [{ talk: 10s }]', `repeat: ${!isArrival}`];
-  return ['sip', behavior, ['sip_call_failed: rate<1%', 'sip_call_setup: p(95)<5000', 'sip_mos: p(5)>3.5']];
+  const type = scheme === 'h323' ? scheme : 'sip';
+  return [type, behavior, [`${type}_call_failed: rate<1%`, `${type}_call_setup: p(95)<5000`, `${type}_mos: p(5)>3.5`]];
 }

@@ -4,7 +4,7 @@
 
 import { quickParts } from './quick.ts';
 
-export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'webrtc', 'sip', 'rtp', 'sipp', 'exec'] as const;
+export const STARTER_TYPES = ['http', 'websocket', 'hls', 'viewer', 'webrtc', 'sip', 'h323', 'rtp', 'sipp', 'exec'] as const;
 export type StarterType = (typeof STARTER_TYPES)[number];
 
 export const starterText = (name: string, type: StarterType): string => [head(name), bodies[type], tail(thresholds[type])].join('\n');
@@ -28,6 +28,7 @@ const more: Readonly<Record<string, readonly string[]>> = {
   ],
   webrtc: ['  # token: secret', '# Media that comes from another address needs a line under targets, as media: 10.0.0.21:*'],
   sip: ['# auth: { user: alice, password: secret }', '# register: { expires: 10m }'],
+  h323: ['# register: { gatekeeper: 10.0.0.10 }', '# media: { video: video-150k }'],
 };
 
 /** For the user's own service: one request, one connection or one call, which need no more than that it answers. */
@@ -249,6 +250,22 @@ groups:
         # - hold: 5s           # re-INVITE, and back
       repeat: true
 `,
+  h323: `${meetings('id: $.id, passcode: $.passcode')}# The target takes calls with --h323-port 1720, and registrations with --gatekeeper-port 1719.
+groups:
+  rooms:
+    type: h323
+    perMeeting: 5              # 4 meetings of 5 are 20 endpoints: 100% below
+    load: { shape: [{ ramp: 100%, over: 10s }, { hold: 20s }, { ramp: 0, over: 5s }] }
+    behavior:
+      server: h323:127.0.0.1:1720    # bridge, gateway or gatekeeper
+      call: \${meeting.id}      # a number or a name
+      # register: { expires: 10m }
+      # pin: { digits: '\${meeting.passcode}#', after: 2s }   # keys pressed after the answer
+      joinedWhen: media        # in with the first packet, not with the Connect
+      media: { audio: audio-80k, video: video-150k }
+      do: [{ talk: 10s }, { mute: 5s }]
+      repeat: true
+`,
   rtp: `groups:
   streams:
     type: rtp
@@ -348,6 +365,7 @@ const thresholds: Readonly<Record<StarterType, readonly string[]>> = {
   viewer: ['hls_first_frame: p(95)<3000', 'hls_stalled: rate<1%', 'ws_connect_failed: rate<1%'],
   webrtc: ['webrtc_join_failed: rate<1%', 'webrtc_first_key_frame: p(95)<2000', 'webrtc_frozen: rate<1%', 'webrtc_mos: p(5)>4.0'],
   sip: ['sip_call_failed: rate<0.01', 'sip_call_setup: p(95)<1000', 'sip_mos: p(5)>4.0'],
+  h323: ['h323_call_failed: rate<0.01', 'h323_call_setup: p(95)<1000', 'h323_mos: p(5)>4.0'],
   rtp: ['rtp_lost: rate<0.005', 'rtp_mos: p(5)>4.0'],
   sipp: ['sipp_calls_failed: count==0', 'sipp_response_time: p(95)<1000'],
   exec: ['call_duration: p(95)<500', 'ep_failed: count==0'],

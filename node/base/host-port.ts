@@ -33,6 +33,9 @@ export function hostPortOf(text: string): string | null {
   return `${host.toLowerCase()}:${port}`;
 }
 
+/** The host as a URI writes it. */
+export const uriHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
+
 /** The host alone, without the brackets of an IPv6 address. */
 export const hostOf = (hostPort: string): string => hostPort.slice(0, hostPort.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 

@@ -227,18 +227,8 @@ export class Conversation<C extends Call> implements CallListener {
           call.media.setMuted(false);
           this.#act();
         });
-      case 'hold': {
-        const ms = drawThinkMs(step.think, float);
-        const resume = (): void =>
-          call.hold(
-            false,
-            this.#awaiting(() => this.#act()),
-          );
-        return call.hold(
-          true,
-          this.#awaiting(() => this.#after(ms, resume)),
-        );
-      }
+      case 'hold':
+        return this.#during(drawThinkMs(step.think, float), (isOn, done) => call.hold(isOn, done));
       case 'dtmf':
         return this.#press(step.digits);
       case 'rejoin':
@@ -246,7 +236,9 @@ export class Conversation<C extends Call> implements CallListener {
       case 'leave':
         return this.leave();
       case 'own': {
-        const { text, perform } = step.own;
+        const { own } = step;
+        if ('turn' in own) return this.#during(drawThinkMs(own.think, float), (isOn, done) => own.turn(call, isOn, done));
+        const { text, perform } = own;
         const rendered = text === null ? '' : textOf(text, this.#context);
         if (rendered !== null)
           perform(
@@ -256,6 +248,19 @@ export class Conversation<C extends Call> implements CallListener {
           );
       }
     }
+  }
+
+  /** A state that the peer has to agree to, and to its end; `ms` lie between the two. */
+  #during(ms: number, turn: (isOn: boolean, done: () => void) => void): void {
+    const end = (): void =>
+      turn(
+        false,
+        this.#awaiting(() => this.#act()),
+      );
+    turn(
+      true,
+      this.#awaiting(() => this.#after(ms, end)),
+    );
   }
 
   #press(template: Template): void {

@@ -8,15 +8,12 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { createRng } from '../base/rng.ts';
 import type { GroupContext } from '../endpoints/endpoint.ts';
-import type { MediaEngine, MediaPort, MediaSeries } from '../media/engine-types.ts';
+import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine-types.ts';
 import { localAddressToward } from '../media/local-address.ts';
 import { createMediaSeries } from '../media/metrics.ts';
 import { acquireEngine } from '../media/shared-engine.ts';
-import type { StreamOptions } from '../media/stream-options.ts';
 import { codecsOf, type ScriptChoice, scriptChoice } from '../media/stream-scripts.ts';
-
-export type MediaKind = 'audio' | 'video';
-export const MEDIA_KINDS = ['audio', 'video'] as const;
+import { MEDIA_KINDS, type MediaKind, type Streams } from './media-options.ts';
 
 /** One kind of media of a group. */
 export interface KindMedia {
@@ -29,6 +26,7 @@ export interface KindMedia {
 export interface MediaPorts {
   readonly audio: MediaPort | null;
   readonly video: MediaPort | null;
+  readonly content: MediaPort | null;
   readonly close: () => void;
 }
 
@@ -41,6 +39,7 @@ export interface MediaGroup {
   readonly host: string;
   readonly audio: KindMedia | null;
   readonly video: KindMedia | null;
+  readonly content: KindMedia | null;
   /** Throws for where nobody invited us. */
   readonly admitTarget: (url: string) => void;
   /** For one participant, who closes them. */
@@ -54,7 +53,7 @@ export interface MediaGroupInit {
   readonly server: { readonly host: string; readonly port: number };
   /** RTCP on the RTP port (RFC 5761). */
   readonly isMuxed: boolean;
-  readonly media: { readonly audio: StreamOptions; readonly video: StreamOptions; readonly ports: 'shared' | 'own' };
+  readonly media: Streams & { readonly ports: 'shared' | 'own' };
 }
 
 /** Name or literal to IP literal. */
@@ -71,7 +70,8 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
   try {
     const audio = kindOf('audio', context, init);
     const video = kindOf('video', context, init);
-    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed }, audio !== null, video !== null);
+    const content = kindOf('content', context, init);
+    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed }, media);
     const shared = media.ports === 'shared' ? await open() : null;
     const borrowed = shared === null ? null : { ...shared, close: () => {} };
     return {
@@ -80,6 +80,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
       host,
       audio,
       video,
+      content,
       admitTarget,
       openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),
       close() {
@@ -94,31 +95,27 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
 }
 
 function kindOf(kind: MediaKind, { recorder, scenarioFolder }: GroupContext<unknown>, { prefix, media }: MediaGroupInit): KindMedia | null {
-  const written = media[kind];
+  const written = media[kind] ?? false;
   if (written === false) return null;
   const scriptFor = scriptChoice(written, (path) => readFileSync(join(scenarioFolder, path)));
-  return { codecs: codecsOf(written), scriptFor, series: createMediaSeries(recorder, prefix, kind) };
+  const series = createMediaSeries(recorder, prefix, kind);
+  // A slide stands still for minutes, and a channel may stay open while nobody presents.
+  const pauses = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
+  return { codecs: codecsOf(written), scriptFor, series: { ...series, ...pauses } };
 }
 
-async function openPorts(
-  engine: MediaEngine,
-  at: { readonly host: string; readonly isMuxed: boolean },
-  hasAudio: boolean,
-  hasVideo: boolean,
-): Promise<MediaPorts> {
-  const audio = hasAudio ? await engine.openPort(at) : null;
+const UNMEASURED = { record: (): void => {} };
+
+async function openPorts(engine: MediaEngine, at: MediaPortInit, streams: Streams): Promise<MediaPorts> {
+  const ports: Record<MediaKind, MediaPort | null> = { audio: null, video: null, content: null };
+  const close = (): void => {
+    for (const kind of MEDIA_KINDS) ports[kind]?.close();
+  };
   try {
-    const video = hasVideo ? await engine.openPort(at) : null;
-    return {
-      audio,
-      video,
-      close() {
-        audio?.close();
-        video?.close();
-      },
-    };
+    for (const kind of MEDIA_KINDS) if (streams[kind]) ports[kind] = await engine.openPort(at);
+    return { ...ports, close };
   } catch (error) {
-    audio?.close();
+    close();
     throw error;
   }
 }

@@ -15,18 +15,23 @@ export const callMediaOptions = {
   silenceMax: durationShape.default(10_000).describe('Nothing received for this long during a call is the failure media-lost.'),
 };
 
-interface Streams {
+/** `content` is a presentation beside the camera's video; it comes and goes within a call. */
+export const MEDIA_KINDS = ['audio', 'video', 'content'] as const;
+export type MediaKind = (typeof MEDIA_KINDS)[number];
+
+export interface Streams {
   readonly audio: StreamOptions;
   readonly video: StreamOptions;
+  readonly content?: StreamOptions;
 }
 
-export function checkCallMedia(media: Streams, facts: MediaFacts): Problem[] {
+export function checkCallMedia(media: Streams, facts: MediaFacts, code: Problem['code']): Problem[] {
   const problems: Problem[] = [];
   if (media.audio === false && media.video === false) {
     const hint = 'leave audio out for the default';
-    problems.push({ code: 'QUILT_SIP_MEDIA', message: 'a call needs audio or video', key: 'media', hint });
+    problems.push({ code, message: 'a call needs audio or video', key: 'media', hint });
   }
-  for (const kind of ['audio', 'video'] as const) problems.push(...checkStreamFiles(media[kind], `media.${kind}`, facts));
+  for (const kind of MEDIA_KINDS) problems.push(...checkStreamFiles(media[kind] ?? false, `media.${kind}`, facts));
   return problems;
 }
 
@@ -40,10 +45,10 @@ const MILLICORES_IDLE = 0.05;
 const SIGNALLING_BPS = 1000;
 
 /** Of a participant whose packets the engine of node/media sends and receives. */
-export function callMillicores({ audio, video }: Streams): number {
-  const packets = streamPacketsPerSecond(audio) + streamPacketsPerSecond(video);
+export function callMillicores({ audio, video, content = false }: Streams): number {
+  const packets = streamPacketsPerSecond(audio) + streamPacketsPerSecond(video) + streamPacketsPerSecond(content);
   return MILLICORES_IDLE + packets * MILLICORES_PER_PACKET;
 }
 
-export const callUplinkBps = ({ audio, video }: Streams): number =>
-  streamBitsPerSecond(audio) + streamBitsPerSecond(video) + SIGNALLING_BPS;
+export const callUplinkBps = ({ audio, video, content = false }: Streams): number =>
+  streamBitsPerSecond(audio) + streamBitsPerSecond(video) + streamBitsPerSecond(content) + SIGNALLING_BPS;

@@ -40,7 +40,7 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallWo
       name: `${prefix}_call_setup`,
       kind: 'trend',
       unit: 'ms',
-      help: `from when a call was due until ${answer}, challenges and redirects included`,
+      help: `from when a call was due until ${answer}`,
       requests: { name: request, count: `${prefix}_calls`, failed: `${prefix}_call_failed`, where: { direction: 'out' } },
     },
     { name: `${prefix}_call_duration`, kind: 'trend', unit: 'ms', help: 'from the answer to the end' },
@@ -56,13 +56,52 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallWo
   ];
 }
 
+/** Of a type whose participants register. */
+export const registerMetrics = (prefix: string, { answer, request }: Omit<CallWords, 'ringing'>): MetricDeclaration[] => [
+  {
+    name: `${prefix}_register_duration`,
+    kind: 'trend',
+    unit: 'ms',
+    help: `from when a registration was due until ${answer}`,
+    requests: { name: request, failed: `${prefix}_register_failed` },
+  },
+  { name: `${prefix}_register_failed`, kind: 'rate', unit: 'percent', help: 'share of registrations that were refused or not answered' },
+  {
+    name: `${prefix}_register_recovery`,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'from when a registration that failed was due until its endpoint was registered again',
+  },
+];
+
+/** Of requests that neither register nor begin a call. */
+export const requestMetrics = (prefix: string): MetricDeclaration[] => [
+  {
+    name: `${prefix}_request_duration`,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'from request to final answer',
+    tags: ['method'],
+    requests: { by: 'method', failed: `${prefix}_request_failed` },
+  },
+  {
+    name: `${prefix}_request_failed`,
+    kind: 'rate',
+    unit: 'percent',
+    help: 'share of requests within calls that were refused or not answered',
+    tags: ['method'],
+  },
+  { name: `${prefix}_retransmissions`, kind: 'counter', unit: 'count', help: 'messages sent again because no answer came in time' },
+];
+
+type Rate = ReturnType<Recorder['rate']>;
 type Trend = ReturnType<Recorder['trend']>;
 type Counter = ReturnType<Recorder['counter']>;
 
 export interface CallSeries {
   readonly callsOut: Counter;
   readonly callsIn: Counter;
-  readonly callFailed: Readonly<Record<'out' | 'in', ReturnType<Recorder['rate']>>>;
+  readonly callFailed: Readonly<Record<'out' | 'in', Rate>>;
   readonly unanswered: Counter;
   readonly ringing: Trend;
   readonly earlyMedia: Trend;
@@ -74,7 +113,7 @@ export interface CallSeries {
 }
 
 /** Series by one tag, each made when first needed. */
-export function byTag<T>(make: (value: string) => T): (value: string) => T {
+function byTag<T>(make: (value: string) => T): (value: string) => T {
   const made = new Map<string, T>();
   return (value) => {
     let series = made.get(value);
@@ -105,4 +144,29 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
     failure: (cause) => failures(cause).add(1),
     unexpected: (kind, count) => unexpected(kind).add(count),
   };
+}
+
+/** Of `registerMetrics` and `requestMetrics`. */
+export interface RequestSeries {
+  readonly registerDuration: Trend;
+  readonly registerFailed: Rate;
+  readonly registerRecovery: Trend;
+  readonly requestDuration: (method: string) => Trend;
+  readonly requestFailed: (method: string) => Rate;
+  readonly retransmissions: Counter;
+}
+
+export const createRequestSeries = (recorder: Recorder, prefix: string): RequestSeries => ({
+  registerDuration: recorder.trend(`${prefix}_register_duration`),
+  registerFailed: recorder.rate(`${prefix}_register_failed`),
+  registerRecovery: recorder.trend(`${prefix}_register_recovery`),
+  requestDuration: byTag((method) => recorder.trend(`${prefix}_request_duration`, { method })),
+  requestFailed: byTag((method) => recorder.rate(`${prefix}_request_failed`, { method })),
+  retransmissions: recorder.counter(`${prefix}_retransmissions`),
+});
+
+/** What a signalling stack counts, into the series that it belongs to. */
+export function countOfStack(series: CallSeries & RequestSeries, kind: string, count: number): void {
+  if (kind === 'retransmission-sent') series.retransmissions.add(count);
+  else series.unexpected(kind, count);
 }

@@ -4,7 +4,7 @@
 
 import { z } from 'zod';
 import { durationShape, type Think, thinkShape } from '../plan/option-shapes.ts';
-import { compileTemplate, type Template } from '../plan/template.ts';
+import { compileTemplate, joinTemplates, type Template } from '../plan/template.ts';
 import type { Call } from './types.ts';
 
 const digitsShape = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d])+$/, 'expected digits 0-9 * # A-D, or ${...}');
@@ -64,11 +64,10 @@ export type CallOptions = z.output<typeof callShape> & {
   readonly media: { readonly firstPacketWithin: number; readonly silenceMax: number };
 };
 
-/** A step of a type's own: `text` is rendered anew each time. */
-export interface OwnStep<C extends Call> {
-  readonly text: Template | null;
-  readonly perform: (call: C, text: string, done: () => void) => void;
-}
+/** A step of a type's own: a request, whose `text` is rendered anew each time, or a state that lasts for a while. */
+export type OwnStep<C extends Call> =
+  | { readonly text: Template | null; readonly perform: (call: C, text: string, done: () => void) => void }
+  | { readonly think: Think; readonly turn: (call: C, isOn: boolean, done: () => void) => void };
 
 type CommonCallStep =
   | { readonly kind: 'talk' | 'mute' | 'hold' | 'rejoin'; readonly think: Think }
@@ -96,10 +95,14 @@ export function compileCalls<C extends Call, Own extends object>(
   return {
     options,
     isCalling,
-    pin: pin === undefined ? null : { digits: compileTemplate(pin.digits), afterMs: pin.after, isEarly: pin.early === true },
+    pin: pin === undefined ? null : { digits: compileKeys(pin.digits), afterMs: pin.after, isEarly: pin.early === true },
     steps: options.do.map((step) => compileStep(step as CommonStep) ?? { kind: 'own', own: compileOwn(step as Own) }),
   };
 }
+
+/** Invitations print a PIN as `123 456 789`, and no telephone has a key for the blanks. */
+const compileKeys = (digits: string): Template =>
+  joinTemplates([compileTemplate(digits)], ([text = '']) => text.replace(/[\s\p{Cf}.-]+/gu, ''));
 
 function unknownStep(step: object): never {
   throw new Error(`no step: ${JSON.stringify(step)}`);
@@ -110,6 +113,6 @@ function compileStep(step: CommonStep): CommonCallStep | null {
   if ('mute' in step) return { kind: 'mute', think: step.mute };
   if ('hold' in step) return { kind: 'hold', think: step.hold };
   if ('rejoin' in step) return { kind: 'rejoin', think: step.rejoin };
-  if ('dtmf' in step) return { kind: 'dtmf', digits: compileTemplate(step.dtmf) };
+  if ('dtmf' in step) return { kind: 'dtmf', digits: compileKeys(step.dtmf) };
   return 'leave' in step ? { kind: 'leave' } : null;
 }

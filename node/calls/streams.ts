@@ -2,10 +2,12 @@
 // opens, moved and closed as agreements change, directed by hold and mute. How an agreement comes about is the type's
 // signalling. RTP goes only where the run's targets allow, whatever a peer says.
 
+import { uriHost } from '../base/host-port.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
-import type { MediaPort, MediaStream, RemoteMedia, SrtpKey } from '../media/engine-types.ts';
+import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey } from '../media/engine-types.ts';
 import { scriptBitsPerSecond } from '../media/packet-script.ts';
-import type { KindMedia, MediaGroup, MediaKind, MediaPorts } from './media-group.ts';
+import type { KindMedia, MediaGroup, MediaPorts } from './media-group.ts';
+import type { MediaKind } from './media-options.ts';
 import type { CallMedia } from './types.ts';
 
 /** What was agreed on with the peer for one kind of media. */
@@ -15,6 +17,8 @@ export interface AgreedStream {
   readonly isSending: boolean;
   readonly isReceiving: boolean;
   readonly codec: { readonly name: string; readonly clockRateHz: number };
+  /** Where each direction is agreed on by itself: what comes in, and the codec whose figures its MOS takes. */
+  readonly incoming?: { readonly codec: AgreedStream['codec']; readonly scoredAs: string };
   readonly sendPayloadType: number;
   readonly receivePayloadTypes: readonly number[];
   /** Of telephone-event (RFC 4733); null: the peer does not take it. */
@@ -36,7 +40,7 @@ interface OpenStream {
 export class CallStreams implements CallMedia {
   /** What peers may be told of our streams beforehand. */
   readonly cname: string;
-  readonly ssrcs: Readonly<Record<MediaKind, number>>;
+  readonly ssrcs: Readonly<Record<'audio' | 'video', number>>;
   readonly #group: MediaGroup;
   readonly #ports: MediaPorts;
   readonly #caller: Caller;
@@ -60,17 +64,21 @@ export class CallStreams implements CallMedia {
     this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
   }
 
-  /** Takes over what was agreed, first or again, each kind once; or says why RTP may not go where the peer wants it. */
-  agree(agreed: readonly AgreedStream[]): string | null {
+  /**
+   * Takes over what was agreed, first or again, each kind once; or says why RTP may not go where the peer wants it.
+   * Streams that are new in a running call begin at `atMs`.
+   */
+  agree(agreed: readonly AgreedStream[], atMs = this.#startMs): string | null {
     for (const { isSending, remote } of agreed) {
       if (!isSending) continue;
       try {
-        this.#group.admitTarget(`${remote.host.includes(':') ? `[${remote.host}]` : remote.host}:${remote.port}`);
+        this.#group.admitTarget(`${uriHost(remote.host)}:${remote.port}`);
       } catch (error) {
         return (error as Error).message;
       }
     }
     this.#agreed = agreed;
+    this.#startMs = atMs;
     for (const { kind, isSending, isReceiving } of agreed) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
     if (this.#isStarted) this.#openStreams();
     return null;
@@ -114,8 +122,14 @@ export class CallStreams implements CallMedia {
     return audio === undefined || audio.agreed.dtmfPayloadType === null ? null : audio.stream.sendDtmf(digits);
   }
 
+  sendKeyframe(kind: MediaKind): void {
+    this.#streams.get(kind)?.stream.sendKeyframe();
+  }
+
+  /** Content is never missed, and does not make up for what is. */
   expectsPackets(): boolean {
-    return !this.#isHeld && (this.#agreed === null || this.#agreed.some((stream) => stream.isReceiving && !this.#isHeldByPeer(stream)));
+    if (this.#isHeld) return false;
+    return this.#agreed?.some((each) => each.kind !== 'content' && each.isReceiving && !this.#isHeldByPeer(each)) ?? true;
   }
 
   #isHeldByPeer({ kind, isSending }: AgreedStream): boolean {
@@ -124,7 +138,7 @@ export class CallStreams implements CallMedia {
 
   packetsReceived(): number {
     let sum = 0;
-    for (const { stream } of this.#streams.values()) sum += stream.totals().packetsReceived;
+    for (const [kind, { stream }] of this.#streams) if (kind !== 'content') sum += stream.totals().packetsReceived;
     return sum;
   }
 
@@ -166,6 +180,7 @@ export class CallStreams implements CallMedia {
       if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), agreed: each });
       else {
         if (each.isSending) open.stream.retarget(each.remote);
+        if (each.incoming && !isReceivedAs(each, open.agreed)) open.stream.recode(this.#receiveOf(each), each.dtmfPayloadType);
         // The silence of a peer that held is no gap.
         if (this.#isHeldByPeer(open.agreed) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
         open.agreed = each;
@@ -174,7 +189,20 @@ export class CallStreams implements CallMedia {
     this.#direct();
   }
 
-  #openStream({ kind, codec, ptimeMs, remote, sendPayloadType, receivePayloadTypes, dtmfPayloadType, srtp }: AgreedStream): MediaStream {
+  #receiveOf({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: AgreedStream): NonNullable<MediaStreamInit['receive']> {
+    const { name, clockRateHz } = incoming?.codec ?? codec;
+    const script = (this.#group[kind] as KindMedia).scriptFor(name, ptimeMs);
+    return {
+      payloadTypes: receivePayloadTypes,
+      clockRateHz,
+      codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
+      // What a peer makes of opus is its own choice.
+      expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
+    };
+  }
+
+  #openStream(agreed: AgreedStream): MediaStream {
+    const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp } = agreed;
     const { scriptFor, series } = this.#group[kind] as KindMedia;
     const { rng, mile } = this.#caller;
     const script = scriptFor(codec.name, ptimeMs);
@@ -182,7 +210,8 @@ export class CallStreams implements CallMedia {
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,
-      ssrc: this.ssrcs[kind],
+      // Each presentation is a source of its own: the one before has said goodbye.
+      ssrc: kind === 'content' ? rng.uint32() : this.ssrcs[kind],
       firstSequence: rng.below(0x10000),
       firstTimestamp: rng.uint32(),
       cname: this.cname,
@@ -190,18 +219,12 @@ export class CallStreams implements CallMedia {
       sendPayloadType,
       // Calls that were answered in the same millisecond must not send in the same millisecond for ever.
       startAtMs: this.#startMs + rng.float() * spacingMs,
-      receive: {
-        payloadTypes: receivePayloadTypes,
-        clockRateHz: codec.clockRateHz,
-        codec: kind === 'audio' ? codec.name : null,
-        // What a peer makes of opus is its own choice.
-        expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
-      },
+      receive: this.#receiveOf(agreed),
       dtmfPayloadType,
       srtp,
       series,
       mile,
-      onMos: (mos) => this.#caller.scored?.(kind, mos),
+      onMos: (mos) => this.#caller.scored?.('audio', mos),
       onFirstPacket: (atMs) => this.#heard(atMs),
     });
   }
@@ -218,6 +241,11 @@ export class CallStreams implements CallMedia {
 /** Another codec, number or key makes it another stream. */
 const isCodedAs = (one: AgreedStream, other: AgreedStream): boolean =>
   one.codec.name === other.codec.name && one.sendPayloadType === other.sendPayloadType && keysOf(one) === keysOf(other);
+
+const isReceivedAs = (one: AgreedStream, other: AgreedStream): boolean =>
+  one.incoming?.codec.name === other.incoming?.codec.name &&
+  one.receivePayloadTypes[0] === other.receivePayloadTypes[0] &&
+  one.dtmfPayloadType === other.dtmfPayloadType;
 
 const keysOf = ({ srtp }: AgreedStream): string =>
   srtp === null ? '' : [srtp.send, srtp.receive].map(({ keyAndSalt }) => Buffer.from(keyAndSalt).toString('base64')).join(' ');

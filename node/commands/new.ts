@@ -45,7 +45,7 @@ async function write(first: string | undefined, second: string | undefined, flag
   const isFirstAddress = first !== undefined && isAddress(first);
   const url = isFirstAddress ? first : flags.url;
   if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is no address, and two files cannot be written`);
-  if (url !== undefined && !isAddress(url)) command.error(`error: ${url} is no address: write it with http://, ws:// or sip:`);
+  if (url !== undefined && !isAddress(url)) command.error(`error: ${url} is no address: write it with http://, ws://, sip: or h323:`);
   if (url !== undefined && (flags.from ?? flags.type ?? (isFirstAddress ? flags.url : undefined)) !== undefined)
     command.error('error: an address says everything: leave out --url, --type and --from');
   const file = (isFirstAddress ? second : first) ?? fileFor(flags);
@@ -74,7 +74,7 @@ const listed = (text: string, previous: readonly string[] = []): readonly string
 export function command(): Command {
   return new Command('new')
     .description('write a scenario to start from: a commented one, one for an address, or one made of what exists')
-    .argument('[address]', 'of your service: http, ws or sip')
+    .argument('[address]', 'of your service: http, ws, sip or h323')
     .argument('[file]', 'where to write it (default: scenario.yaml)')
     .option('--from <SOURCE>', "a HAR file from a browser, a file with curl commands, SIPp's XML; - is standard input")
     .option('--keep <WHAT>', 'with --from, what is left out otherwise: static (pictures, styles, scripts), or a host (repeatable)', listed)

@@ -212,7 +212,11 @@ const madeNodes = (children: ChildNodes, scouts: ChildNodes, seedFolder: string,
 export function command(words: readonly string[] = []): Command {
   const runs = new Command('run')
     .description('run a scenario with a local swarm; the load is the total of the swarm')
-    .argument('<scenario>', 'scenario file (quilt-swarm new writes one), or the address of a service: http, ws or sip', scenarioArgument)
+    .argument(
+      '<scenario>',
+      'scenario file (quilt-swarm new writes one), or the address of a service: http, ws, sip or h323',
+      scenarioArgument,
+    )
     .addOption(nodesOption())
     .addOption(workersOption())
     .addOption(runFolderOption())

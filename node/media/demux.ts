@@ -12,7 +12,7 @@ export interface DemuxStream {
   readonly id: number;
   readonly port: number;
   readonly ownSsrc: number;
-  readonly payloadTypes: readonly number[];
+  payloadTypes: readonly number[];
   /** One of SOURCE_SILENT_MS. */
   readonly silentMs: number;
   /** NetAddress.index of where its RTP and RTCP come from. */

@@ -10,7 +10,17 @@ import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from './demux
 import { DigitQueue } from './digit-queue.ts';
 import { Detour, type DetourParts } from './engine-detour.ts';
 import type { EnginePort } from './engine-port.ts';
-import { BYTES_RECEIVED, IS_DOWN_IMPAIRED, IS_RECEIVING, IS_UP_IMPAIRED, OCTETS_SENT, PACKETS_SENT, REMOTE } from './engine-rows.ts';
+import {
+  BYTES_RECEIVED,
+  DTMF_TYPE,
+  IS_DOWN_IMPAIRED,
+  IS_RECEIVING,
+  IS_UP_IMPAIRED,
+  OCTETS_SENT,
+  PACKETS_SENT,
+  RECEIVE_TYPE,
+  REMOTE,
+} from './engine-rows.ts';
 import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
 import type { Mile } from './mile.ts';
 import { IP_UDP_BYTES } from './mile-lane.ts';
@@ -62,18 +72,21 @@ export interface StreamParts extends DetourParts {
 /** SRTP works on a copy, so that stored payloads stay what they are. */
 const scratch = new PacketScratch(PACKET_BYTES_MAX);
 
+const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
+  (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
+
 export class EngineStream implements MediaStream {
   readonly id: number;
   readonly port: EnginePort;
   readonly counts: SeriesCounts;
-  readonly init: MediaStreamInit;
+  init: MediaStreamInit;
   readonly demuxStream: DemuxStream;
   readonly rtcp = new RtcpSession();
   readonly sendPayloadType: number;
   readonly ssrc: number;
   readonly srtpReceiver: SrtpReceiver | null;
   readonly #parts: StreamParts;
-  readonly #quality: QualityMeter | null;
+  #quality: QualityMeter | null;
   readonly #srtpSender: SrtpSender | null;
   readonly #dtmfReceiver: DtmfDetector | null;
   /** Of the session, for RTCP's share of it. */
@@ -100,7 +113,7 @@ export class EngineStream implements MediaStream {
     compiled: CompiledScript<PayloadStore> | null,
     parts: StreamParts,
   ) {
-    const { port, receive, srtp, series, remote } = init;
+    const { port, receive, srtp, remote } = init;
     this.id = id;
     this.init = init;
     this.port = port as EnginePort;
@@ -120,7 +133,7 @@ export class EngineStream implements MediaStream {
       id,
       port: this.port.id,
       ownSsrc: init.ssrc >>> 0,
-      payloadTypes: [...(receive?.payloadTypes ?? []), ...(init.dtmfPayloadType === null ? [] : [init.dtmfPayloadType])],
+      payloadTypes: payloadTypesOf(init),
       silentMs: SOURCE_SILENT_MS[receive === null || receive.codec === null ? 'video' : 'audio'],
       address: this.remote.index,
       rtcpAddress: this.#remoteRtcp.index,
@@ -130,19 +143,15 @@ export class EngineStream implements MediaStream {
       isGuessed: false,
       candidate: null,
     };
-    const { table } = parts;
-    this.#quality =
-      receive === null
-        ? null
-        : new QualityMeter({
-            table,
-            row: id,
-            series,
-            codec: receive.codec,
-            expectedBitsPerSecond: receive.expectedBitsPerSecond,
-            onMos: init.onMos,
-          });
+    this.#quality = this.#newMeter();
     this.#start(compiled, countsIndex);
+  }
+
+  #newMeter(): QualityMeter | null {
+    const { receive, series, onMos } = this.init;
+    if (receive === null) return null;
+    const { codec, expectedBitsPerSecond } = receive;
+    return new QualityMeter({ table: this.#parts.table, row: this.id, series, codec, expectedBitsPerSecond, onMos });
   }
 
   #start(compiled: CompiledScript<PayloadStore> | null, countsIndex: number): void {
@@ -410,6 +419,27 @@ export class EngineStream implements MediaStream {
     demuxStream.rtcpAddress = remoteRtcp.index;
     demuxStream.toldSsrc = ssrc;
     demux.add(demuxStream, this.init.receive !== null);
+  }
+
+  recode(receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null): void {
+    const before = this.init.receive;
+    if (!this.#isOpen || before === null) return;
+    const { rows, table } = this.#parts;
+    // Digits may be under way.
+    this.init = { ...this.init, receive, dtmfPayloadType: dtmfPayloadType ?? this.init.dtmfPayloadType };
+    this.demuxStream.payloadTypes = payloadTypesOf(this.init);
+    rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
+    rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
+    if (receive.codec === before.codec && receive.clockRateHz === before.clockRateHz) return;
+    const wasReceiving = this.#isReceiving();
+    this.setReceiving(false);
+    table.open(this.id, receive.clockRateHz);
+    this.#quality = this.#newMeter();
+    this.setReceiving(wasReceiving);
+  }
+
+  sendKeyframe(): void {
+    if (this.#isOpen && this.init.script?.beginsWithKeyframe === true) this.#parts.pacer.rewind(this.id);
   }
 
   sendBye(): void {

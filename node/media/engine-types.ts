@@ -83,6 +83,10 @@ export interface MediaStream {
   readonly setReceiving: (isReceiving: boolean) => void;
   /** After a re-INVITE. */
   readonly retarget: (remote: RemoteMedia) => void;
+  /** What comes in, or how digits go, is agreed on anew; what is sent goes on. Not for streams opened without `receive`. */
+  readonly recode: (receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null) => void;
+  /** The next frame is a keyframe, where the script is known to have one. */
+  readonly sendKeyframe: () => void;
   /**
    * Digits 0-9 * # A-D. Returns the clock time at which the last one ends. Audio packets of that time are left out, as
    * RFC 4733 asks.

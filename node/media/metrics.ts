@@ -51,7 +51,7 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
   return [...metrics.map((metric) => ({ ...metric, tags: MEDIA })), rejected];
 }
 
-export function createMediaSeries(recorder: Recorder, prefix: string, media: 'audio' | 'video'): MediaSeries {
+export function createMediaSeries(recorder: Recorder, prefix: string, media: 'audio' | 'video' | 'content'): MediaSeries {
   const rtp = rtpPrefix(prefix);
   const tags = { media };
   const rejected = new Map<string, ReturnType<Recorder['counter']>>();

@@ -130,6 +130,26 @@ export class Pacer<Source> {
     this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
   }
 
+  /**
+   * The cycle begins anew in the place of the next frame; what is left of a frame under way is not sent. Sequence numbers
+   * and media time go on. Nothing changes during the cycle's first frame, or while nothing is sent.
+   */
+  rewind(stream: number): void {
+    const compiled = this.#scripts[stream];
+    if (compiled === null || compiled === undefined || !this.#wheel.has(stream * 2)) return;
+    const { ticks, dueMs, cycleMs, cycleTicks } = compiled;
+    const at = stream * INTS;
+    let next = this.#ints[at + INDEX] as number;
+    if (ticks[next] === ticks[0]) return;
+    while (ticks[next] === ticks[next - 1]) next++;
+    const cycle = this.#doubles[stream * DOUBLES + CYCLE] as number;
+    const startMs = (this.#doubles[stream * DOUBLES + START] as number) + cycle * cycleMs + (dueMs[next] ?? cycleMs);
+    this.#doubles[stream * DOUBLES + START] = startMs;
+    this.#doubles[stream * DOUBLES + CYCLE] = 0;
+    this.#ints[at + INDEX] = 0;
+    this.#ints[at + TIMESTAMP] = (this.#ints[at + TIMESTAMP] as number) + Math.round(cycle * cycleTicks) + (ticks[next] ?? cycleTicks);
+  }
+
   /** Packets of the script that are due before `untilMs` are left out (RFC 4733: events take the place of audio). */
   setQuiet(stream: number, untilMs: number): void {
     this.#doubles[stream * DOUBLES + QUIET_UNTIL] = untilMs;

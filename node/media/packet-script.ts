@@ -23,6 +23,8 @@ export interface PacketScript {
   readonly cycleMs: number;
   /** What the RTP timestamp advances in a cycle. */
   readonly cycleTicks: number;
+  /** Known of synthetic video, not of a capture. */
+  readonly beginsWithKeyframe?: boolean;
 }
 
 /** With all headers an Ethernet frame of 1,500 bytes. */

@@ -7,6 +7,7 @@ import { encodeG711, type G711Law } from '../wire/g711.ts';
 import { type CapturedRtp, type CapturedStream, readRtpStream, type StreamChoice } from '../wire/pcap-rtp.ts';
 import { readWav, SPEECH_RATE_HZ } from '../wire/wav.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript } from './packet-script.ts';
+import { audioClockHz } from './sources.ts';
 
 export type ScriptResult =
   | { readonly ok: true; readonly script: PacketScript }
@@ -30,7 +31,7 @@ export function wavScript({ bytes, codec, ptimeMs }: { bytes: Uint8Array; codec:
 
 export interface FramesInit {
   readonly bytes: Uint8Array;
-  readonly codec: 'G722' | 'G729';
+  readonly codec: 'G722' | 'G7221' | 'G729';
   readonly ptimeMs: number;
   readonly packetBytes: number;
 }
@@ -43,9 +44,9 @@ export function framesScript({ bytes, codec, ptimeMs, packetBytes }: FramesInit)
   return { ok: true, script: speechScript(codec, bytes, packetBytes, ptimeMs) };
 }
 
-/** All count 8,000 a second, though G.722 samples twice as often (RFC 3551, 4.5.2). */
-function speechScript(codec: string, encoded: Uint8Array, packetBytes: number, ptimeMs: number): PacketScript {
-  const ticks = Math.round((SPEECH_RATE_HZ * ptimeMs) / 1000);
+function speechScript(codec: G711Law | FramesInit['codec'], encoded: Uint8Array, packetBytes: number, ptimeMs: number): PacketScript {
+  const clockRateHz = audioClockHz(codec);
+  const ticks = Math.round((clockRateHz * ptimeMs) / 1000);
   const packets = Array.from({ length: Math.floor(encoded.length / packetBytes) }, (_, index) => ({
     dueMs: index * ptimeMs,
     timestamp: index * ticks,
@@ -54,7 +55,7 @@ function speechScript(codec: string, encoded: Uint8Array, packetBytes: number, p
     payload: encoded.subarray(index * packetBytes, (index + 1) * packetBytes),
   }));
   const cycle = { cycleMs: packets.length * ptimeMs, cycleTicks: packets.length * ticks };
-  return { kind: 'audio', codec, clockRateHz: SPEECH_RATE_HZ, packets, ...cycle };
+  return { kind: 'audio', codec, clockRateHz, packets, ...cycle };
 }
 
 export interface PcapScriptInit {

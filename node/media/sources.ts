@@ -4,12 +4,14 @@
 // Scripts from files are sources-files.ts.
 
 import { encodeG711, type G711Law } from '../wire/g711.ts';
+import { h263Payloads } from '../wire/h263.ts';
 import { h264Frame, h264Payloads } from '../wire/h264.ts';
 import { vp8Frame, vp8Payloads } from '../wire/vp8.ts';
 import { type PacketScript, type ScriptPacket, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import type { AudioCodec, VideoCodec } from './stream-options.ts';
 
 export interface PatternInit {
-  readonly codec: G711Law | 'opus' | 'G722' | 'G729';
+  readonly codec: AudioCodec;
   /** As check of stream-scripts.ts allows. */
   readonly ptimeMs: number;
   /** About the payload of each packet; default: Opus at 32 kbit/s. The others have one rate. */
@@ -17,7 +19,7 @@ export interface PatternInit {
 }
 
 export interface VideoInit {
-  readonly codec: 'H264' | 'VP8';
+  readonly codec: VideoCodec;
   /** On the wire. */
   readonly bitsPerSecond: number;
   readonly framesPerSecond: number;
@@ -45,12 +47,15 @@ const KEYFRAME_WEIGHT = 4;
 /** The packets of a frame are spread over this part of its interval: an encoder's pacer leaves room before the next. */
 const SPREAD_SHARE = 0.8;
 
+/** Of RTP timestamps; that of G.722 is half its sampling rate (RFC 3551, 4.5.2). */
+export const audioClockHz = (codec: AudioCodec): number => (codec === 'opus' ? 48_000 : codec === 'G7221' ? 16_000 : 8000);
+
 /**
  * One packet for ever: a 400 Hz tone in G.711, or packets of other codecs whose content is a pattern. `audio-80k` is
  * PCMU at 20 ms: 200 bytes, 50 a second.
  */
 export function patternScript({ codec, ptimeMs, bytes }: PatternInit): PacketScript {
-  const clockRateHz = codec === 'opus' ? 48_000 : 8000;
+  const clockRateHz = audioClockHz(codec);
   const ticks = (clockRateHz * ptimeMs) / 1000;
   const payload = payloadOf(codec, ptimeMs, ticks, bytes);
   return {
@@ -96,6 +101,7 @@ export function videoScript({ codec, bitsPerSecond, framesPerSecond, gop, packet
     owed += share * (isKeyframe ? KEYFRAME_WEIGHT : 1);
     const payloads = fitFrame(owed, (bytes) => {
       if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
+      if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
       // Picture ids are 7 bits and may not jump where the cycle begins again.
       return vp8Payloads(vp8Frame({ isKeyframe, bytes }), packetBytesMax, gop % 128 === 0 ? frame & 0x7f : null);
     });
@@ -110,7 +116,15 @@ export function videoScript({ codec, bitsPerSecond, framesPerSecond, gop, packet
     }
   }
   const cycleTicks = Math.round((gop * VIDEO_CLOCK_HZ) / framesPerSecond);
-  return { kind: 'video', codec, clockRateHz: VIDEO_CLOCK_HZ, packets, cycleMs: (gop * 1000) / framesPerSecond, cycleTicks };
+  return {
+    kind: 'video',
+    codec,
+    clockRateHz: VIDEO_CLOCK_HZ,
+    packets,
+    cycleMs: (gop * 1000) / framesPerSecond,
+    cycleTicks,
+    beginsWithKeyframe: true,
+  };
 }
 
 const wireBytes = (payloads: readonly Uint8Array[]): number => payloads.reduce((sum, { length }) => sum + length + WIRE_OVERHEAD_BYTES, 0);

@@ -14,39 +14,49 @@ export const bitrateShape = z
   })
   .meta({ description: 'Bits per second: 150k, 1.5M, 64000.' });
 
-const AUDIO_CODECS = ['PCMU', 'PCMA', 'opus', 'G722', 'G729'] as const;
-const VIDEO_CODECS = ['VP8', 'H264'] as const;
+export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
+export type VideoCodec = 'VP8' | 'H264' | 'H263';
 
-export const audioShape = z.union([
-  z.literal(false).describe('No audio.'),
-  z.literal('audio-80k').describe('PCMU, 20 ms: 80 kbit/s on the wire.'),
-  z.strictObject({
-    codec: z.enum(AUDIO_CODECS).default('PCMU'),
-    accept: z.array(z.enum(AUDIO_CODECS)).max(AUDIO_CODECS.length).optional().describe('Further codecs offered, in order of preference.'),
-    packetTime: durationShape.default(20).describe('Unless the peer asks for another (a=ptime).'),
-    file: z
-      .string()
-      .optional()
-      .describe(
-        'Beside the scenario, played in a loop: a WAV file for G.711, bare frames for G722 and G729; default: a tone or a pattern.',
-      ),
-    pcap: z.string().optional().describe('A capture beside the scenario whose RTP is replayed with its own timing.'),
-    bitrate: bitrateShape.optional().describe('opus only: bits per second of payload, default 32k.'),
-  }),
-]);
+/** `others`: the codecs that a protocol has beside PCMU. */
+export const audioShapeOf = (others: readonly AudioCodec[]) =>
+  z.union([
+    z.literal(false).describe('No audio.'),
+    z.literal('audio-80k').describe('PCMU, 20 ms: 80 kbit/s on the wire.'),
+    z.strictObject({
+      codec: z.enum(['PCMU', ...others]).default('PCMU'),
+      accept: z
+        .array(z.enum(['PCMU', ...others]))
+        .max(others.length + 1)
+        .optional()
+        .describe('Further codecs offered, in order of preference.'),
+      packetTime: durationShape.default(20).describe('Unless the peer asks for another (a=ptime).'),
+      file: z
+        .string()
+        .optional()
+        .describe(
+          'Beside the scenario, played in a loop: a WAV file for G.711, bare frames for G722 and G729; default: a tone or a pattern.',
+        ),
+      pcap: z.string().optional().describe('A capture beside the scenario whose RTP is replayed with its own timing.'),
+      bitrate: bitrateShape.optional().describe('opus only: bits per second of payload, default 32k.'),
+    }),
+  ]);
+
+export const audioShape = audioShapeOf(['PCMA', 'opus', 'G722', 'G729']);
+
+/** Of video in any codec. */
+export const videoKeys = {
+  bitrate: bitrateShape.default(150_000).describe('On the wire, headers included.'),
+  framesPerSecond: z.number().min(1).max(120).default(15),
+  keyframeEvery: durationShape.default(2000),
+  pcap: z.string().optional(),
+};
 
 export const videoShape = z.union([
   z.literal(false).describe('No video.'),
   z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
-  z.strictObject({
-    codec: z.enum(VIDEO_CODECS).default('VP8'),
-    bitrate: bitrateShape.default(150_000).describe('On the wire, headers included.'),
-    framesPerSecond: z.number().min(1).max(120).default(15),
-    keyframeEvery: durationShape.default(2000),
-    pcap: z.string().optional(),
-  }),
+  z.strictObject({ codec: z.enum(['VP8', 'H264']).default('VP8'), ...videoKeys }),
 ]);
 
 export type AudioOptions = Exclude<z.output<typeof audioShape>, false | string>;
-export type VideoOptions = Exclude<z.output<typeof videoShape>, false | string>;
-export type StreamOptions = z.output<typeof audioShape> | z.output<typeof videoShape>;
+export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & { codec: VideoCodec; accept?: VideoCodec[] | undefined };
+export type StreamOptions = z.output<typeof audioShape> | 'video-150k' | VideoOptions;

@@ -7,16 +7,18 @@ import type { SdpCodec } from '../wire/sdp.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import { patternScript, profileScript, videoScript } from './sources.ts';
 import { framesScript, pcapScript, type ScriptResult, wavScript } from './sources-files.ts';
-import type { AudioOptions, StreamOptions, VideoOptions } from './stream-options.ts';
+import type { AudioCodec, AudioOptions, StreamOptions, VideoCodec, VideoOptions } from './stream-options.ts';
 
 /** Static types as RFC 3551 has them; dynamic ones as most browsers and phones offer them. */
-const CODECS: Readonly<Record<AudioOptions['codec'] | VideoOptions['codec'], SdpCodec>> = {
+const CODECS: Readonly<Record<AudioCodec | VideoCodec, SdpCodec>> = {
   PCMU: { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
   PCMA: { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },
   G722: { payloadType: 9, name: 'G722', clockRateHz: 8000 },
+  G7221: { payloadType: 102, name: 'G7221', clockRateHz: 16_000, fmtp: 'bitrate=32000' },
   G729: { payloadType: 18, name: 'G729', clockRateHz: 8000 },
   opus: { payloadType: 111, name: 'opus', clockRateHz: 48_000, channels: 2, fmtp: 'useinbandfec=1' },
   VP8: { payloadType: 96, name: 'VP8', clockRateHz: 90_000 },
+  H263: { payloadType: 34, name: 'H263', clockRateHz: 90_000 },
   H264: { payloadType: 97, name: 'H264', clockRateHz: 90_000, fmtp: 'packetization-mode=1;profile-level-id=42e01f' },
 };
 
@@ -25,9 +27,9 @@ const OPUS_BPS = 32_000;
 /** RTP payload of a video packet: with all headers below the 1,280 bytes that every IPv6 path carries. */
 const VIDEO_PACKET_BYTES = 1_200;
 /** Of codecs that have one rate. */
-const BYTES_PER_MS = { PCMU: 8, PCMA: 8, G722: 8, G729: 1 } as const;
+const BYTES_PER_MS = { PCMU: 8, PCMA: 8, G722: 8, G7221: 4, G729: 1 } as const;
 /** A packet is whole frames, ms. */
-const FRAME_MS = { PCMU: 1, PCMA: 1, G722: 1, G729: 10, opus: 10 } as const;
+const FRAME_MS = { PCMU: 1, PCMA: 1, G722: 1, G7221: 20, G729: 10, opus: 10 } as const;
 const OPUS_MS_MAX = 120;
 /** Of the rate that was written; beyond it, the smallest frames there are say more than that. */
 const BITRATE_EXCESS_MAX = 0.01;
@@ -35,13 +37,12 @@ const BITRATE_EXCESS_MAX = 0.01;
 const CAPTURE_PACKETS_PER_S = 50;
 
 type Written = Exclude<StreamOptions, false>;
-type AudioCodec = AudioOptions['codec'];
-const isVideo = (written: AudioOptions | VideoOptions): written is VideoOptions => written.codec === 'VP8' || written.codec === 'H264';
+const isVideo = (written: AudioOptions | VideoOptions): written is VideoOptions => 'framesPerSecond' in written;
 
 /** By preference, each once. */
 export function codecsOf(written: Written): readonly SdpCodec[] {
   if (typeof written === 'string') return [PROFILE_CODEC[written]];
-  const names = isVideo(written) ? [written.codec] : [written.codec, ...(written.accept ?? [])];
+  const names = [written.codec, ...(written.accept ?? [])];
   return [...new Set(names)].map((name) => CODECS[name]);
 }
 
@@ -99,13 +100,16 @@ function scriptOf(
     const { clockRateHz } = CODECS[name];
     return scriptIn(written.pcap, pcapScript({ bytes: readFile(written.pcap), kind, codec: name, clockRateHz }));
   }
-  if (isVideo(written)) return syntheticVideo(written);
+  if (isVideo(written)) return syntheticVideo({ ...written, codec: name as VideoCodec });
   const codec = name as AudioCodec;
   const { file, packetTime: ptimeMs } = written;
   if (file === undefined) return patternScript({ codec, ptimeMs, bytes: packetBytes(written, codec) });
   const bytes = readFile(file);
   if (codec === 'PCMU' || codec === 'PCMA') return scriptIn(file, wavScript({ bytes, codec, ptimeMs }));
-  return scriptIn(file, framesScript({ bytes, codec: codec as 'G722' | 'G729', ptimeMs, packetBytes: packetBytes(written, codec) }));
+  return scriptIn(
+    file,
+    framesScript({ bytes, codec: codec as 'G722' | 'G7221' | 'G729', ptimeMs, packetBytes: packetBytes(written, codec) }),
+  );
 }
 
 /** RTP payload. */

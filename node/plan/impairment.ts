@@ -36,7 +36,7 @@ export interface MixPart extends Impairment {
 }
 
 /** The endpoint types whose packets go through our own engine. */
-export const IMPAIRED_TYPES: readonly string[] = ['rtp', 'sip', 'webrtc'];
+export const IMPAIRED_TYPES: readonly string[] = ['h323', 'rtp', 'sip', 'webrtc'];
 export const NETWORK_TAG = 'network';
 /** Its value for the rest of a group. */
 const CLEAN_NETWORK = 'clean';
@@ -139,6 +139,8 @@ export const mixShape = z
     if (taken !== undefined) context.addIssue(`the name '${taken}' is taken: give each part a \`name\` of its own`);
     return parts;
   })
-  .meta({ description: "The callers' own network: a preset, figures, or a list of these with a `share` each. For rtp, sip and webrtc." });
+  .meta({
+    description: "The callers' own network: a preset, figures, or a list of these with a `share` each. For h323, rtp, sip and webrtc.",
+  });
 
 export const percentText = (share: number): string => `${Number((share * 100).toFixed(4))}%`;

@@ -15,7 +15,7 @@ export interface Trouble {
 }
 
 /** The endpoint types that have `Endpoint.cut`. */
-const CUT_TYPES: readonly string[] = ['hls', 'http', 'sip', 'viewer', 'webrtc', 'websocket'];
+const CUT_TYPES: readonly string[] = ['h323', 'hls', 'http', 'sip', 'viewer', 'webrtc', 'websocket'];
 
 export const groupsShape = z
   .union([z.string().transform((name) => [name]), z.array(z.string()).min(1)])

@@ -88,6 +88,15 @@ export const samples: Readonly<Record<string, Sample>> = {
     }),
     sign: 'sip_call_setup',
   },
+  h323: {
+    behavior: (port) => ({
+      server: `h323:127.0.0.1:${port}`,
+      call: 'meeting',
+      joinedWhen: 'media',
+      redial: { attempts: 5, wait: '20ms', factor: 1 },
+    }),
+    sign: 'h323_call_setup',
+  },
   rtp: {
     behavior: (port) => ({
       streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }],

@@ -1,7 +1,7 @@
-// A server that is everything a target may be: well-behaved (HTTP, WebSocket echo, SIP, WHEP, or a plain echo, by what the
+// A server that is everything a target may be: well-behaved (HTTP, WebSocket, SIP, H.323, WHEP, or an echo, by what the
 // client says first), silent, resetting, talking rubbish, stopping half way. It knows how many connections it holds, so
 // a test can tell whether a client left any behind. On the same port it takes datagrams and echoes them, which is also
-// where its SIP side wants media.
+// where its calls want media.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -10,6 +10,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import { openServerPeers, type ServerPeers } from '../support/webrtc-server.ts';
+import { answerH323, isH323 } from './nasty-h323.ts';
 import { sipAnswer } from './nasty-sip.ts';
 
 export const moods = ['well', 'silent', 'resetting', 'garbage', 'half'] as const;
@@ -54,6 +55,7 @@ export async function startNastyServer(): Promise<NastyServer> {
     if (mood === 'resetting') socket.resetAndDestroy();
     else if (mood === 'garbage') socket.end(Buffer.from([0, 255, 10, 13, 10, 200, 201, 13, 10, 13, 10]));
     else if (mood === 'half') socket.end('HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\nhalf');
+    else if (isH323(data)) void answerH323(socket, data, self.port);
     else if (/^[A-Z]+ \S+ HTTP\//.test(data.toString('latin1'))) {
       http.emit('connection', socket);
       socket.unshift(data);

@@ -48,6 +48,7 @@ describe('a scenario for an address', () => {
     ['ftp://my-service.example', 'begin with http://', 'such as'],
     ['http:///x', 'names no host', 'such as'],
     ['sip:', 'names no host', 'such as sip:'],
+    ['h323:', 'names no host', 'such as h323:'],
     ['http://a b', 'no blanks', 'such as'],
     ['http://127.0.0.1:99999/', 'names no host', 'such as'],
   ])('is not made of what is none: %s', async (address, message, hint) => {

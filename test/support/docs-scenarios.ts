@@ -14,6 +14,7 @@ const TYPES: Readonly<Record<string, Mapping>> = {
   viewer: { stream: { url: 'http://127.0.0.1:1/live.m3u8' } },
   webrtc: { whep: { url: 'http://127.0.0.1:1/' } },
   sip: { server: 'sip:127.0.0.1:5060', call: 'sip:a@127.0.0.1' },
+  h323: { server: 'h323:127.0.0.1', call: '8000' },
   rtp: { streams: [{ to: '127.0.0.1:4000', audio: 'audio-80k' }] },
   sipp: { server: '127.0.0.1:5060' },
   exec: { command: ['program'], targets: ['127.0.0.1:1'] },

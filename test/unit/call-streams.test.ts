@@ -18,6 +18,8 @@ function createLab() {
       setSending: (isSending) => void story.push(`${name} ${isSending ? 'sends' : 'is silent'}`),
       setReceiving: (isReceiving) => void story.push(`${name} ${isReceiving ? 'hears' : 'is deaf'}`),
       retarget: ({ port }) => void story.push(`${name} moves to ${port}`),
+      recode: ({ codec }) => void story.push(`${name} takes ${codec}`),
+      sendKeyframe: () => void story.push(`${name} sends a keyframe`),
       sendDtmf: (digits) => digits.length * 100,
       sendBye: () => void story.push(`${name} says goodbye`),
       markLost: () => void story.push(`${name} is lost`),
@@ -34,17 +36,18 @@ function createLab() {
     host: '127.0.0.1',
     audio: kind('audio'),
     video: kind('video'),
+    content: kind('content'),
     admitTarget(url: string) {
       if (!url.startsWith('127.')) throw new Error('not invited');
     },
   } as unknown as MediaGroup;
   const port = {} as MediaPort;
-  const ports: MediaPorts = { audio: port, video: port, close: () => {} };
+  const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
   const streams = new CallStreams(group, ports, { rng: createRng(1) });
   return { streams, told: () => story.splice(0) };
 }
 
-const agreed = (kind: 'audio' | 'video', port: number, over: Partial<AgreedStream> = {}): AgreedStream => ({
+const agreed = (kind: AgreedStream['kind'], port: number, over: Partial<AgreedStream> = {}): AgreedStream => ({
   kind,
   isSending: true,
   isReceiving: true,
@@ -127,4 +130,16 @@ it('a peer that holds need not send, and its silence is no gap; one that only ev
   const webcast = createLab().streams;
   webcast.agree([agreed('audio', 1, { isSending: false })]);
   expect(webcast.expectsPackets()).toBe(true);
+});
+
+it('take another codec for what comes in without ending what is sent; content is never missed', () => {
+  const { streams, told } = createLab();
+  streams.agree([agreed('audio', 1)]);
+  streams.start(0, () => {});
+  told();
+  streams.agree([agreed('audio', 1, { incoming: { codec: { name: 'opus', clockRateHz: 48_000 }, scoredAs: 'opus' } })]);
+  expect(told()).toEqual(['audio moves to 1', 'audio takes opus', 'audio sends', 'audio hears']);
+  streams.agree([agreed('content', 2)]);
+  streams.sendKeyframe('content');
+  expect([told().at(-1), streams.expectsPackets(), streams.packetsReceived()]).toEqual(['content sends a keyframe', false, 0]);
 });

@@ -205,3 +205,16 @@ describe('what is not sent', () => {
     expect(() => compileScript({ ...audio, ...changes }, null)).toThrow(RangeError);
   });
 });
+
+it('a rewind makes the next frame the keyframe, and numbers and media time go on', () => {
+  const { pacer, sent, advance } = createLab(0);
+  const compiled = compileScript(profileScript('video-150k'), null);
+  pacer.open(0, { compiled, group: 0, startMs: 0, firstSequence: 0, firstTimestamp: 0 });
+  for (let atMs = 0; atMs < 4600; atMs += 10) {
+    advance(atMs);
+    // The second falls into the keyframe that the first has asked for.
+    if (atMs === 2500 || atMs === 2540) pacer.rewind(0);
+  }
+  expect(sent.filter(({ packet }) => packet === 0).map(({ timestamp }) => timestamp / 6000)).toEqual([0, 30, 38, 68]);
+  expect(sent.map(({ sequence }) => sequence)).toEqual([...sent.keys()]);
+});

@@ -169,7 +169,7 @@ describe('a phone whose registrar is away', () => {
     } as unknown as EndpointContext;
     const phone = new SipPhone(group, context);
     await phone.open(null);
-    const registered = phone.register();
+    const registered = phone.registration!.register();
     const at = () => ({ atMs: hand.nowMs() });
     return {
       hand,

@@ -22,6 +22,7 @@ describe.each([
   ["https://example.com/it's/${x}", 'http'],
   ['wss://example.com/live', 'websocket'],
   ['sip:8000@10.0.0.5', 'sip'],
+  ['h323:8000@10.0.0.5', 'h323'],
 ])('for %s', (address, type) => {
   const text = addressStarter(address);
   it('is true as it stands', () => {

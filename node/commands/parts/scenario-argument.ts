@@ -11,7 +11,7 @@ import { nearest } from '../../base/suggest.ts';
 /** A name needs its port, or it may be a file. */
 const HOST = /^((localhost|\d+\.\d+\.\d+\.\d+)(:\d{1,5})?|(\[[\da-f:.]+\]|[\w-]+(\.[\w-]+)*):\d{1,5})([/?]\S*)?$/i;
 const ANY_SCHEME = /^[a-z][\w+.-]*:\/\//i;
-export const SCHEMES_HINT = 'an address begins with http, https, ws, wss, sip or sips';
+export const SCHEMES_HINT = 'an address begins with http, https, ws, wss, sip, sips or h323';
 
 export function scenarioArgument(text: string): string {
   if (isAddress(text) && /\s/.test(text)) throw new InvalidArgumentError('An address has no blanks: quote it alone, and not the flags.');

@@ -1,8 +1,8 @@
 // From options to what endpoints use, once a group: the server's address, templates of addresses and headers, and what
 // the steps that only SIP has do.
 
+import { uriHost } from '../../base/host-port.ts';
 import { type CallBehavior, compileCalls, type OwnStep } from '../../calls/options.ts';
-import type { Call } from '../../calls/types.ts';
 import { compileTemplate, type Escape, joinTemplates, type Template } from '../../plan/template.ts';
 import type { SipTransportName } from '../../sip/types.ts';
 import { listedUser } from '../../wire/sip/uri.ts';
@@ -29,9 +29,6 @@ export function parseServer(text: string): ServerAddress | null {
   if (port < 1 || port > 65_535) return null;
   return { scheme, host: (match[2] as string).replace(/^\[|\]$/g, ''), port, transport };
 }
-
-/** The host as a URI writes it. */
-export const uriHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
 export interface CompiledSip {
   readonly server: ServerAddress;
@@ -62,17 +59,6 @@ function compileUri(uri: string): Template {
 const compileLine = (text: string): Template =>
   joinTemplates([compileTemplate(text)], ([line = '']) => line.trim().replace(/\s*[\r\n]\s*/g, ' '));
 
-/** Invitations print a PIN as `123 456 789`, and no telephone has a key for the blanks. */
-const keysOf = (digits: Template): Template => joinTemplates([digits], ([text = '']) => text.replace(/[\s\p{Cf}.-]+/gu, ''));
-
-function withKeys<C extends Call>({ pin, steps, ...others }: CallBehavior<C>): CallBehavior<C> {
-  return {
-    ...others,
-    pin: pin === null ? null : { ...pin, digits: keysOf(pin.digits) },
-    steps: steps.map((step) => (step.kind === 'dtmf' ? { ...step, digits: keysOf(step.digits) } : step)),
-  };
-}
-
 /** `options` must have passed check(): the server is an address. */
 export function compileSip(options: SipOptions): CompiledSip {
   const server = parseServer(options.server) as ServerAddress;
@@ -88,6 +74,6 @@ export function compileSip(options: SipOptions): CompiledSip {
     registrar: compileUri(options.register?.registrar ?? `${scheme}:${domain}`),
     call: call === undefined ? null : compileUri(call),
     headers: Object.entries(options.headers).map(([name, value]) => [name, compileLine(value)] as const),
-    behavior: withKeys(compileCalls(options, call !== undefined, compileOwn)),
+    behavior: compileCalls(options, call !== undefined, compileOwn),
   };
 }

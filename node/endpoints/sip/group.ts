@@ -2,12 +2,14 @@
 // group's media, and templates. Made once before the run and closed after it.
 
 import { isIP } from 'node:net';
+import { uriHost } from '../../base/host-port.ts';
 import type { CallGroup } from '../../calls/conversation.ts';
 import { addressOf, type MediaGroup, prepareMedia } from '../../calls/media-group.ts';
+import { countOfStack } from '../../calls/metrics.ts';
 import { createSipStack } from '../../sip/stack.ts';
 import type { SipStack } from '../../sip/types.ts';
 import type { GroupContext } from '../endpoint.ts';
-import { type CompiledSip, compileSip, uriHost } from './compile.ts';
+import { type CompiledSip, compileSip } from './compile.ts';
 import type { SipLine } from './line.ts';
 import { createSipSeries, type SipSeries } from './metrics.ts';
 import type { SipOptions } from './options.ts';
@@ -45,10 +47,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       // The server itself was admitted; where its redirects, routes and contacts lead is asked hop by hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),
       lookup: addressOf,
-      onCount: (kind, count) => {
-        if (kind === 'retransmission-sent') series.retransmissions.add(count);
-        else series.unexpected(kind, count);
-      },
+      onCount: (kind, count) => countOfStack(series, kind, count),
     });
     return {
       options,

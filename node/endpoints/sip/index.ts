@@ -4,11 +4,12 @@
 // node/media.
 
 import type { Problem } from '../../base/errors.ts';
+import { uriHost } from '../../base/host-port.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
 import { Participant } from '../../calls/participant.ts';
 import { mediaMetrics } from '../../media/metrics.ts';
 import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
-import { parseServer, uriHost } from './compile.ts';
+import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
 import { signallingMetrics } from './metrics.ts';
 import { optionsShape, type SipOptions } from './options.ts';
@@ -26,7 +27,7 @@ function check(options: SipOptions, facts: MachineFacts): Problem[] {
       problems.push({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'write sip:USER@HOST' });
     }
   }
-  return [...problems, ...checkCallMedia(media, facts)];
+  return [...problems, ...checkCallMedia(media, facts, 'QUILT_SIP_MEDIA')];
 }
 
 /**

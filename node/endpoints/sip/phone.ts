@@ -2,9 +2,10 @@
 // media, and the calls that it makes and takes. What is done with them is node/calls.
 
 import type { MediaPorts } from '../../calls/media-group.ts';
-import { tell, textOf, UNANSWERED_MS } from '../../calls/telling.ts';
+import { type Binder, Registering } from '../../calls/registering.ts';
+import { tell, textOf } from '../../calls/telling.ts';
 import type { CallRegistration, CallTaker, Signalling } from '../../calls/types.ts';
-import type { IncomingCall, Registration, RegistrationEvent, SipAgent } from '../../sip/types.ts';
+import type { IncomingCall, Registration, SipAgent } from '../../sip/types.ts';
 import type { EndpointContext } from '../endpoint.ts';
 import { failureOf } from './cause.ts';
 import type { SipGroup } from './group.ts';
@@ -12,28 +13,20 @@ import { IncomingSipLine, SipLine } from './line.ts';
 import { SdpMedia } from './sdp-media.ts';
 import { hostNameIn, withAddress } from './sdp-names.ts';
 
-/** Between attempts to register (RFC 5626, 4.5): doubled each time, and shortened by chance by up to a half. */
-const RETRY_MS_FIRST = 30_000;
-const RETRY_MS_MAX = 1_800_000;
 /** RFC 4028, 4. */
 const SESSION_S_MIN = 90;
 
-export class SipPhone implements Signalling<SipLine>, CallRegistration {
+export class SipPhone implements Signalling<SipLine>, Binder {
   readonly registration: CallRegistration | null;
   readonly #group: SipGroup;
   readonly #context: EndpointContext;
   #ports: MediaPorts | null = null;
   #agent: SipAgent | null = null;
-  #binding: Registration | null = null;
-  /** Registrations in a row that failed, and when the first of them was due. */
-  #failures = 0;
-  #failedMs = 0;
-  #onBinding: (event: RegistrationEvent) => void = () => {};
 
   constructor(group: SipGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.registration = group.options.register === undefined ? null : this;
+    this.registration = group.options.register === undefined ? null : new Registering(group, context, this);
   }
 
   async open(taker: CallTaker<SipLine> | null): Promise<boolean> {
@@ -69,71 +62,19 @@ export class SipPhone implements Signalling<SipLine>, CallRegistration {
     return true;
   }
 
-  /** Each attempt that fails is told, and followed by another one as telephones do it, unless it could only fail again. */
-  register(): Promise<boolean> {
-    const { options, compiled, series, clock } = this.#group;
-    const context = this.#context;
-    const registrar = textOf(compiled.registrar, context);
-    if (registrar === null || this.#agent === null) return Promise.resolve(false);
-    return new Promise((resolve) => {
-      const leave = (): void => {
-        // Nothing came, good or bad, though an answer takes milliseconds.
-        const waitedMs = clock.nowMs() - context.dueMs;
-        if (this.#binding?.state() === 'registering' && this.#failures === 0 && waitedMs > UNANSWERED_MS) {
-          series.registerFailed.add(true);
-          tell({ cause: 'register-unanswered', detail: `no answer within ${Math.round(waitedMs)} ms`, side: 'target' }, series, context);
-        }
-        resolve(false);
-      };
-      context.signal.addEventListener('abort', leave, { once: true });
-      this.#binding = this.#agent!.register({
-        registrar,
-        expiresS: Math.round(options.register!.expires / 1000),
-        dueMs: context.dueMs,
-        onState: (event) => {
-          if (event.kind === 'registered') this.#registered(event);
-          if (event.kind === 'failed' && this.#tryAgain(event)) return;
-          this.#onBinding(event);
-          context.signal.removeEventListener('abort', leave);
-          resolve(event.kind === 'registered');
-        },
-      });
-    });
-  }
-
-  #registered({ responseMs, atMs }: Extract<RegistrationEvent, { kind: 'registered' }>): void {
-    const { series } = this.#group;
-    series.registerDuration.record(responseMs);
-    series.registerFailed.add(false);
-    if (this.#failures > 0) series.registerRecovery.record(atMs - this.#failedMs);
-    this.#failures = 0;
-  }
-
-  /** False: it is pointless, or the participant leaves. */
-  #tryAgain(event: Extract<RegistrationEvent, { kind: 'failed' }>): boolean {
-    const { series, clock } = this.#group;
-    const context = this.#context;
-    const failure = failureOf(event);
-    series.registerFailed.add(true);
-    tell({ ...failure, cause: `register-${failure.cause}` }, series, context);
-    const isPassing = event.status === null || event.status === 408 || event.status >= 500;
-    if (!isPassing || failure.side === 'generator' || context.signal.aborted) return false;
-    if (this.#failures === 0) this.#failedMs = event.atMs - event.responseMs;
-    const waitMs = Math.min(RETRY_MS_MAX, RETRY_MS_FIRST * 2 ** this.#failures++) * (0.5 + context.rng.float() / 2);
-    clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), () => {
-      if (!context.signal.aborted) this.#binding?.refresh();
-    });
-    return true;
-  }
-
-  unregister(): Promise<void> {
-    const binding = this.#binding;
-    if (binding?.state() !== 'registered') return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#onBinding = (event) => {
-        if (event.kind !== 'registered') resolve();
-      };
-      binding.unregister();
+  bind(registering: Registering): Registration | null {
+    const { options, compiled } = this.#group;
+    const registrar = textOf(compiled.registrar, this.#context);
+    if (registrar === null || this.#agent === null) return null;
+    return this.#agent.register({
+      registrar,
+      expiresS: Math.round(options.register!.expires / 1000),
+      dueMs: this.#context.dueMs,
+      onState(event) {
+        if (event.kind === 'registered') return registering.registered(event);
+        if (event.kind !== 'failed') return registering.unregistered();
+        registering.failed(failureOf(event), event.status === null || event.status === 408 || event.status >= 500, event);
+      },
     });
   }
 

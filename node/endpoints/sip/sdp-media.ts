@@ -2,7 +2,7 @@
 // data (wire/sdp-negotiate.ts); this file keeps what was said last and hands over what was agreed on.
 
 import type { Rng } from '../../base/rng.ts';
-import { addressOf, MEDIA_KINDS, type MediaGroup, type MediaPorts } from '../../calls/media-group.ts';
+import { addressOf, type MediaGroup, type MediaPorts } from '../../calls/media-group.ts';
 import { type Caller, CallStreams } from '../../calls/streams.ts';
 import type { SrtpKey } from '../../media/engine-types.ts';
 import { parseSdp, type SessionDescription, writeSdp } from '../../wire/sdp.ts';
@@ -53,7 +53,7 @@ export class SdpMedia {
     this.addressOf = addressOf;
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];
-    for (const kind of MEDIA_KINDS) {
+    for (const kind of ['audio', 'video'] as const) {
       const codecs = group[kind]?.codecs;
       const port = ports[kind];
       if (codecs === undefined || port === null) continue;

@@ -74,7 +74,7 @@ export const newRequest = request(
       .string()
       .min(1)
       .max(ADDRESS_LENGTH_MAX)
-      .describe('of the service; http, https, ws, wss, sip or sips decides what people do there'),
+      .describe('of the service; http, https, ws, wss, sip, sips or h323 decides what people do there'),
     endpoints: endpoints.default(10).describe('people at once'),
     forMs: forMs.default(60_000).describe('length of the load; milliseconds'),
   }),

@@ -90,7 +90,7 @@ export const folderRoutes: readonly RouteRow[] = [
     path: '/api/v1/scenarios',
     role: 'operator',
     refused: [409],
-    summary: 'makes one for an address: http, ws or sip',
+    summary: 'makes one for an address: http, ws, sip or h323',
     body: newRequest,
     answers: addedView,
     handle: ({ body }, context) => inFolder(context, (catapult) => catapult.make(body)),

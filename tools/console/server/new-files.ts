@@ -47,15 +47,15 @@ function addressProblem(address: string): Problem | null {
   if (/\s/.test(address)) return wrongField('address', 'an address has no blanks in it', 'such as https://my-service.example/');
   if (!isAddress(address)) {
     const hint = /^[\w.-]+(:\d+)?([/?].*)?$/.test(address) ? `perhaps http://${address}` : 'such as https://my-service.example/';
-    return wrongField('address', 'begin with http://, https://, ws://, wss:// or sip:', hint);
+    return wrongField('address', 'begin with http://, https://, ws://, wss://, sip: or h323:', hint);
   }
-  const isSip = /^sips?:/i.test(address);
-  const [, host = ''] = (isSip ? /^sips?:(?:[^@]*@)?([^;?]*)/i : /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)/).exec(address) ?? [];
-  if (host !== '' && (isSip || URL.parse(address) !== null)) return null;
+  const callScheme = /^(sip|h323)/i.exec(address)?.[0].toLowerCase();
+  const [, host = ''] = (callScheme ? /^\w+:(?:[^@]*@)?([^;?]*)/i : /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)/).exec(address) ?? [];
+  if (host !== '' && (callScheme || URL.parse(address) !== null)) return null;
   return wrongField(
     'address',
     'this address names no host',
-    isSip ? 'such as sip:100@my-service.example' : 'such as https://my-service.example/',
+    callScheme ? `such as ${callScheme}:100@my-service.example` : 'such as https://my-service.example/',
   );
 }
 

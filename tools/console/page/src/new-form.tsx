@@ -123,7 +123,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
               />
             )}
           </Labelled>
-          <p class="dim">http, https, ws, wss or sip. A copied curl command works too.</p>
+          <p class="dim">http, https, ws, wss, sip or h323. A copied curl command works too.</p>
         </div>
         <Labelled title="People at once" wrong={saidOf('people')}>
           {(id) => <input {...field('people', id)} type="text" inputMode="numeric" value={form.people} />}

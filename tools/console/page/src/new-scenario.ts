@@ -23,7 +23,7 @@ export const emptyForm: NewForm = { address: '', people: '10', minutes: '1', fil
 
 const WEEK_MINUTES = 7 * 24 * 60;
 const STEM_LENGTH_MAX = 60;
-const ADDRESS = /\b(?:https?|wss?|sips?|wh[ie]ps?):(?:\/\/)?(?:[^\s/?#'"@]*@)?([^\s/?#'"@;]+)/i;
+const ADDRESS = /\b(?:https?|wss?|sips?|h323|wh[ie]ps?):(?:\/\/)?(?:[^\s/?#'"@]*@)?([^\s/?#'"@;]+)/i;
 
 export const isCommand = (address: string): boolean => /^\s*curl(\.exe)?\s/i.test(address);
 

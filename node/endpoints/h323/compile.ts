@@ -1,0 +1,54 @@
+// From options to what endpoints use, once a group: places, templates of aliases, the streams behind a profile, and what
+// the steps that only H.323 has do.
+
+import type { Streams } from '../../calls/media-options.ts';
+import { type CallBehavior, compileCalls, type OwnStep } from '../../calls/options.ts';
+import type { StreamOptions } from '../../media/stream-options.ts';
+import { compileTemplate, type Template } from '../../plan/template.ts';
+import { CALL_PORT, type Place, parsePlace, RAS_PORT } from './dialling.ts';
+import type { H323Line } from './line.ts';
+import { type H323Options, type H323Step, pictureShape } from './options.ts';
+
+/** Each is null where it is not written as one; the gatekeeper also where there is none. */
+export function placesOf(options: H323Options): { readonly server: Place | null; readonly gatekeeper: Place | null } {
+  const { register } = options;
+  const server = parsePlace(options.server, CALL_PORT);
+  if (register?.gatekeeper !== undefined) return { server, gatekeeper: parsePlace(register.gatekeeper, RAS_PORT) };
+  return { server, gatekeeper: register === undefined || server === null ? null : { host: server.host, port: RAS_PORT } };
+}
+
+/** The profile is VP8 elsewhere, which no room system has. */
+const inH264 = (written: StreamOptions): StreamOptions => (written === 'video-150k' ? pictureShape.parse({}) : written);
+
+export const streamsOf = ({ media }: H323Options): Required<Streams> => ({
+  audio: media.audio,
+  video: inH264(media.video),
+  content: inH264(media.content),
+});
+
+export interface CompiledH323 {
+  readonly from: readonly Template[];
+  readonly displayName: Template;
+  readonly auth: { readonly user: Template | null; readonly password: Template } | null;
+  /** Null: the participants wait for calls. */
+  readonly call: Template | null;
+  readonly behavior: CallBehavior<H323Line>;
+}
+
+function compileOwn(step: H323Step): OwnStep<H323Line> {
+  if ('content' in step) return { think: step.content, turn: (line, isOn, done) => line.present(isOn, done) };
+  return { text: null, perform: (line, _text, done) => line.roundTrip(done) };
+}
+
+const templateOf = (text: string | undefined): Template | null => (text === undefined ? null : compileTemplate(text));
+
+export function compileH323(options: H323Options): CompiledH323 {
+  const { auth, call, from = '${endpoint.id}', displayName = '' } = options;
+  return {
+    from: [from].flat().map((alias) => compileTemplate(alias)),
+    displayName: compileTemplate(displayName),
+    auth: auth === undefined ? null : { user: templateOf(auth.user), password: compileTemplate(auth.password) },
+    call: templateOf(call),
+    behavior: compileCalls(options, call !== undefined, compileOwn),
+  };
+}

@@ -1,0 +1,56 @@
+// How places and callees are written: h323:ALIAS@HOST:PORT and its parts (H.323, 7.1.4). A host that is the server, or an
+// IP address, says where a call goes; any other belongs to the name that is asked for, as in room@video.example.com.
+
+import { isIP } from 'node:net';
+import { parseAlias } from '../../h323/addresses.ts';
+import type { Address, Alias } from '../../h323/types.ts';
+import { listedUser } from '../../wire/sip/uri.ts';
+
+export const CALL_PORT = 1720;
+export const RAS_PORT = 1719;
+
+const SCHEME = /^h323:(\/\/)?/i;
+const PLACE = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+))(?::(\d{1,5}))?$/i;
+
+/** As written: the host may be a name. */
+export interface Place {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Of [h323:]HOST[:PORT]; null for anything else. */
+export function parsePlace(text: string, usualPort: number): Place | null {
+  const [, literal, name, digits] = PLACE.exec(text.replace(SCHEME, '')) ?? [];
+  const host = (literal ?? name)?.toLowerCase();
+  const port = Number(digits ?? usualPort);
+  return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
+}
+
+/** Tables have numbers as people print them, and H.225.0 has digits only. Null: empty, or too long. */
+export function aliasOf(text: string): Alias | null {
+  const trimmed = text.trim();
+  return parseAlias(/^\+?(\d+)$/.exec(listedUser(trimmed))?.[1] ?? trimmed);
+}
+
+export interface Callee {
+  readonly to: readonly Alias[];
+  /** Null: it names none. */
+  readonly address: Address | null;
+}
+
+/** `serverIp`: what the server's host stands for. Null: it is nobody's name. */
+export function parseCallee(text: string, server: Place, serverIp: string): Callee | null {
+  if (/^(sips?|tel):/i.test(text)) return null;
+  const rest = text.trim().replace(SCHEME, '');
+  const at = rest.lastIndexOf('@');
+  const address = addressIn(rest.slice(at + 1), server, serverIp);
+  if (address !== null && at <= 0) return { to: [], address };
+  const alias = aliasOf(address !== null ? rest.slice(0, at) : at < 0 ? rest : text);
+  return alias === null ? null : { to: [alias], address };
+}
+
+function addressIn(text: string, server: Place, serverIp: string): Address | null {
+  const place = parsePlace(text, server.port);
+  if (place?.host === server.host) return { host: serverIp, port: place.port };
+  return place === null || isIP(place.host) === 0 ? null : parsePlace(text, CALL_PORT);
+}

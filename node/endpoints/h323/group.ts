@@ -1,0 +1,89 @@
+// What the participants of one group share in a worker: the H.323 stack, the packet engine with the group's media, and the
+// addresses of server and gatekeeper. Made once before the run and closed after it.
+
+import { hostOf, uriHost } from '../../base/host-port.ts';
+import { addressOf, prepareMedia } from '../../calls/media-group.ts';
+import { countOfStack, createCallSeries, createRequestSeries } from '../../calls/metrics.ts';
+import { Participant } from '../../calls/participant.ts';
+import { addressText } from '../../h323/addresses.ts';
+import { createH323Stack } from '../../h323/stack.ts';
+import type { Address, H323Timers } from '../../h323/types.ts';
+import type { EndpointFactory, GroupContext } from '../endpoint.ts';
+import { createOffers } from './channels.ts';
+import { compileH323, placesOf, streamsOf } from './compile.ts';
+import type { Place } from './dialling.ts';
+import type { H323Options } from './options.ts';
+import { type H323Group, RoomSystem } from './room-system.ts';
+
+/** H.323 speaks of addresses only: that of a host which the scenario names is a target as far as its name is. */
+function createAddressBook(admitTarget: (url: string) => void) {
+  const names = new Map<string, string>();
+  return {
+    async resolve(place: Place): Promise<Address> {
+      admitTarget(addressText(place));
+      const host = await addressOf(place.host);
+      names.set(host, place.host);
+      return { host, port: place.port };
+    },
+    admit(hostPort: string): void {
+      const name = names.get(hostOf(hostPort));
+      admitTarget(name === undefined ? hostPort : `${uriHost(name)}${hostPort.slice(hostPort.lastIndexOf(':'))}`);
+    },
+  };
+}
+
+function timersOf({ timeouts = {}, answerTimeout }: H323Options): Partial<H323Timers> {
+  const written = Object.entries(timeouts).map(([name, ms]) => [`${name}Ms`, ms]);
+  // The participant gives up first, with the cause that every calling type has for it.
+  return { ...Object.fromEntries(written), ringMs: 2 * answerTimeout };
+}
+
+/** The options must have passed check(): the server is a place. */
+export async function prepareH323(context: GroupContext<H323Options>): Promise<EndpointFactory> {
+  const { options, recorder, clock } = context;
+  const compiled = compileH323(options);
+  const places = placesOf(options);
+  const serverPlace = places.server as Place;
+  const { resolve, admit } = createAddressBook(context.admitTarget);
+  const server = await resolve(serverPlace);
+  const gatekeeper = places.gatekeeper === null ? null : await resolve(places.gatekeeper);
+  const series = { ...createCallSeries(recorder, 'h323'), ...createRequestSeries(recorder, 'h323') };
+  // H.245 tells no SSRC: calls between two shared ports could not be told apart.
+  const ports = options.media.ports ?? (compiled.call === null ? 'own' : 'shared');
+  const media = await prepareMedia(
+    { ...context, admitTarget: admit },
+    { prefix: 'h323', server, isMuxed: false, media: { ...streamsOf(options), ports } },
+  );
+  const stack = createH323Stack({
+    clock,
+    wallMs: context.wallNowMs,
+    random: media.random,
+    network: media.engine.network,
+    host: media.host,
+    product: options.userAgent,
+    timers: timersOf(options),
+    admit: (host, port) => admit(addressText({ host, port })),
+    onCount: (kind, count) => countOfStack(series, kind, count),
+  });
+  const group: H323Group = {
+    ...compiled,
+    options,
+    series,
+    clock,
+    stack,
+    media,
+    serverPlace,
+    server,
+    gatekeeper,
+    offers: createOffers(options),
+    procedures: { isFastConnect: options.fastConnect, isTunnelling: options.tunnelling, isEarlyH245: options.earlyH245 },
+  };
+  return {
+    create: (endpoint) => new Participant(group, endpoint, new RoomSystem(group, endpoint)),
+    flush: () => media.engine.flush(),
+    async close() {
+      await stack.close();
+      media.close();
+    },
+  };
+}

@@ -1,0 +1,72 @@
+// Endpoint type `h323`: room systems that register, call into meetings or answer, with audio, video and presentations of
+// measured quality. options.ts is what a scenario may say, room-system.ts a participant's signalling, line.ts one call,
+// channels.ts its media. What a participant does with them is node/calls; the stack is node/h323, and is loaded only by
+// a worker that has such a group.
+
+import type { Problem } from '../../base/errors.ts';
+import { uriHost } from '../../base/host-port.ts';
+import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
+import { callMetrics, registerMetrics, requestMetrics } from '../../calls/metrics.ts';
+import { mediaMetrics } from '../../media/metrics.ts';
+import type { EndpointType, MachineFacts } from '../endpoint.ts';
+import { placesOf, streamsOf } from './compile.ts';
+import { aliasOf, parseCallee } from './dialling.ts';
+import { type H323Options, optionsShape } from './options.ts';
+
+/** Of a call: one B channel, and what H.245 can say of H.263. */
+const BANDWIDTH_BPS = { min: 64_000, max: 19_200_000 };
+
+const isLiteral = (text: string | undefined): text is string => text !== undefined && !text.includes('${');
+
+function check(options: H323Options, facts: MachineFacts): Problem[] {
+  const problems: Problem[] = [];
+  const complain = (key: string, message: string, hint: string): void => {
+    problems.push({ code: 'QUILT_H323_OPTION', message, key, hint });
+  };
+  const { call, from = [], register, auth, listenPort, bandwidth, media } = options;
+  const { server, gatekeeper } = placesOf(options);
+  if (server === null)
+    complain('server', `not an H.323 server: ${options.server}`, 'write h323:HOST or h323:HOST:PORT, the same for the whole group');
+  if (gatekeeper === null && register?.gatekeeper !== undefined)
+    complain('register.gatekeeper', `not a gatekeeper: ${register.gatekeeper}`, 'write HOST or HOST:PORT, the same for the whole group');
+  if (server !== null && isLiteral(call) && parseCallee(call, server, server.host) === null)
+    complain('call', `not an H.323 address: ${call}`, 'write ALIAS, h323:ALIAS@HOST or h323:HOST');
+  if ([from].flat().some((alias) => isLiteral(alias) && aliasOf(alias) === null))
+    complain('from', 'an alias has 1 to 256 characters', 'write a number or a name');
+  if (auth !== undefined && register === undefined)
+    complain('auth', 'the password is for a gatekeeper', "add register: {}; a meeting's PIN stands under pin");
+  if (call === undefined && register === undefined && listenPort === undefined)
+    complain('call', 'these endpoints call nobody, and nobody can find them', 'add call; or, to wait for calls, register or listenPort');
+  if (media.content === false && options.do.some((step) => 'content' in step))
+    complain('do', 'the step content has nothing to present', 'add content: video-150k under media');
+  if (bandwidth !== undefined && (bandwidth < BANDWIDTH_BPS.min || bandwidth > BANDWIDTH_BPS.max))
+    complain('bandwidth', `no call has ${bandwidth} bit/s`, 'write 64k to 19.2M, such as 768k');
+  return [...problems, ...checkCallMedia(streamsOf(options), facts, 'QUILT_H323_OPTION')];
+}
+
+/** Server and gatekeeper, and any port of their hosts: H.245 and media have ports that only a call tells. */
+const targetsOf = (options: H323Options): string[] =>
+  Object.values(placesOf(options)).flatMap((place) =>
+    place === null ? [] : [`${uriHost(place.host)}:${place.port}`, `${uriHost(place.host)}:*`],
+  );
+
+const calls = callMetrics('h323', { answer: 'its Connect, admission included', ringing: 'Alerting', request: 'Setup' });
+
+export const endpointType: EndpointType<H323Options> = {
+  type: 'h323',
+  summary: 'a room system: registers, calls or answers by H.323, with audio, video and presentations of measured quality',
+  options: optionsShape,
+  check,
+  targets: targetsOf,
+  metrics: [
+    // The first trend is the one that stands for the type.
+    ...calls.filter(({ name }) => name === 'h323_call_setup'),
+    ...calls.filter(({ name }) => name !== 'h323_call_setup'),
+    ...registerMetrics('h323', { answer: 'its confirmation, discovery included', request: 'RRQ' }),
+    ...requestMetrics('h323'),
+    ...mediaMetrics('h323'),
+  ],
+  costMillicores: (options) => callMillicores(streamsOf(options)),
+  uplinkBps: (options) => callUplinkBps(streamsOf(options)),
+  prepare: async (context) => (await import('./group.ts')).prepareH323(context),
+};

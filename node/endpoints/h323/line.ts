@@ -1,0 +1,168 @@
+// One H.323 call as who is in it sees it (node/calls): what the stack tells becomes what a participant is told, hold is an
+// empty capability set, a key is a userInputIndication, and the call's streams follow its logical channels.
+
+import type { MediaGroup } from '../../calls/media-group.ts';
+import type { CallSeries, RequestSeries } from '../../calls/metrics.ts';
+import type { AgreedStream, CallStreams } from '../../calls/streams.ts';
+import type { Call, CallFailure, CallListener, IncomingCall } from '../../calls/types.ts';
+import { addressText } from '../../h323/addresses.ts';
+import type { ControlRequest } from '../../h323/control/types.ts';
+import type {
+  CallEvent,
+  H323Call,
+  CallListener as H323CallListener,
+  H323Failure,
+  IncomingCall as IncomingH323Call,
+} from '../../h323/types.ts';
+import { agreedOf } from './channels.ts';
+import type { H323Options } from './options.ts';
+
+export interface LineGroup {
+  readonly options: H323Options;
+  readonly series: CallSeries & RequestSeries;
+  readonly media: MediaGroup;
+}
+
+export const failureOf = ({ cause, detail, side }: H323Failure): CallFailure => ({ cause, detail, side, retryAfterMs: null });
+
+/** `responseMs` null: it was refused, or not answered. */
+export function recordResponse(series: RequestSeries, method: string, responseMs: number | null): void {
+  series.requestFailed(method).add(responseMs === null);
+  if (responseMs !== null) series.requestDuration(method).record(responseMs);
+}
+
+export class H323Line implements Call {
+  readonly direction: 'out' | 'in';
+  readonly media: CallStreams;
+  readonly #group: LineGroup;
+  readonly #call: H323Call;
+  readonly #dueMs: number;
+  #listener: CallListener | null = null;
+  #agreed: readonly AgreedStream[] = [];
+  #stage: 'calling' | 'early' | 'connected' | 'leaving' = 'calling';
+  /** The request of the current step. */
+  #awaited: { readonly request: ControlRequest; readonly done: () => void } | null = null;
+
+  /** `connect`: makes the call, or takes it, with this listener. */
+  constructor(group: LineGroup, media: CallStreams, dueMs: number, connect: (onEvent: H323CallListener) => H323Call) {
+    this.#group = group;
+    this.media = media;
+    this.#dueMs = dueMs;
+    this.#call = connect(this.#onEvent.bind(this));
+    this.direction = this.#call.direction;
+  }
+
+  listen(listener: CallListener): void {
+    this.#listener = listener;
+  }
+
+  hold(isHeld: boolean, done: () => void): void {
+    this.#awaited = { request: 'hold', done };
+    this.media.setHeld(isHeld);
+    this.#call.setHeld(isHeld);
+  }
+
+  /** An indication has no answer. */
+  key(digit: string, done: () => void): void {
+    this.#call.sendInput(digit.toUpperCase());
+    queueMicrotask(done);
+  }
+
+  present(isPresenting: boolean, done: () => void): void {
+    this.#awaited = { request: 'content', done };
+    this.#call.setContent(isPresenting);
+  }
+
+  roundTrip(done: () => void): void {
+    this.#awaited = { request: 'round-trip', done };
+    this.#call.roundTrip();
+  }
+
+  hangUp(): void {
+    this.#stage = 'leaving';
+    this.#call.hangUp();
+  }
+
+  #onEvent(event: CallEvent, atMs: number): void {
+    const listener = this.#listener;
+    if (listener === null) return;
+    switch (event.kind) {
+      case 'proceeding':
+        return listener.underWay();
+      case 'alerting':
+        return listener.ringing(atMs - this.#dueMs);
+      case 'connected':
+        if (this.#stage !== 'leaving') this.#stage = 'connected';
+        return listener.answered(atMs, atMs - this.#dueMs);
+      case 'channels':
+        return this.#followChannels(atMs, listener);
+      case 'opened':
+        for (const kind of event.declined) this.#group.series.unexpected(`${kind}-declined`, 1);
+        return listener.opened(atMs);
+      case 'fast-update':
+        return this.media.sendKeyframe(event.of);
+      case 'input':
+        return;
+      case 'response':
+        return this.#onResponse(event, listener);
+      case 'failed':
+        return this.direction === 'in' && event.cause === 'cancelled' ? listener.withdrawn() : listener.failed(failureOf(event));
+      case 'ended':
+        return listener.ended(event.by, event.detail);
+    }
+  }
+
+  #followChannels(atMs: number, listener: CallListener): void {
+    if (this.#stage === 'leaving') return;
+    this.#agreed = agreedOf(this.#call.channels(), this.#agreed, this.#group.options);
+    if (this.#agreed.length === 0) return;
+    const refusal = this.#rtcpRefusal() ?? this.media.agree(this.#agreed, atMs);
+    if (refusal !== null) return listener.useless('media-target-refused', `a channel leads elsewhere: ${refusal}`);
+    if (this.direction === 'in' || this.#stage !== 'calling') return;
+    this.#stage = 'early';
+    // Channels that come with the Connect are told just before it, and are no early media.
+    queueMicrotask(() => {
+      if (this.#stage === 'early') listener.early(atMs, atMs - this.#dueMs);
+    });
+  }
+
+  /** Reports go to the sender of a channel that we only receive, too. */
+  #rtcpRefusal(): string | null {
+    try {
+      for (const { remote } of this.#agreed)
+        this.#group.media.admitTarget(addressText({ host: remote.host, port: remote.rtcpPort ?? remote.port }));
+      return null;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  #onResponse({ request, responseMs, refusal }: Extract<CallEvent, { kind: 'response' }>, listener: CallListener): void {
+    recordResponse(this.#group.series, request, refusal === null ? responseMs : null);
+    const awaited = this.#awaited;
+    if (awaited?.request !== request) return;
+    this.#awaited = null;
+    if (refusal !== null) listener.refused(`${request}-${refusal}`, `${request} within the call`);
+    awaited.done();
+  }
+}
+
+export class IncomingH323Line extends H323Line implements IncomingCall {
+  readonly #incoming: IncomingH323Call;
+
+  constructor(group: LineGroup, media: CallStreams, atMs: number, incoming: IncomingH323Call) {
+    super(group, media, atMs, (onEvent) => {
+      incoming.listen(onEvent);
+      return incoming;
+    });
+    this.#incoming = incoming;
+  }
+
+  ring(): void {
+    this.#incoming.ring();
+  }
+
+  answer(): void {
+    this.#incoming.answer();
+  }
+}

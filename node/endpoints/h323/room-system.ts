@@ -1,0 +1,130 @@
+// A participant's room system: its terminal under its own aliases, its registration with the gatekeeper, the local ports
+// of its media, and the calls that it makes and takes. What is done with them is node/calls.
+
+import type { Clock } from '../../base/clock.ts';
+import type { MediaPorts } from '../../calls/media-group.ts';
+import { type Binder, Registering } from '../../calls/registering.ts';
+import { CallStreams } from '../../calls/streams.ts';
+import { tell, textOf } from '../../calls/telling.ts';
+import type { CallRegistration, CallTaker, Signalling } from '../../calls/types.ts';
+import type { Address, Alias, H323Stack, IncomingCall, Procedures, Registration, Terminal } from '../../h323/types.ts';
+import type { Template } from '../../plan/template.ts';
+import type { EndpointContext } from '../endpoint.ts';
+import type { Offers } from './channels.ts';
+import type { CompiledH323 } from './compile.ts';
+import { aliasOf, type Place, parseCallee } from './dialling.ts';
+import { failureOf, H323Line, IncomingH323Line, type LineGroup, recordResponse } from './line.ts';
+
+const PORT_MAX = 65_535;
+
+export interface H323Group extends CompiledH323, LineGroup {
+  readonly clock: Clock;
+  readonly stack: H323Stack;
+  /** As the scenario names it, and where that is. */
+  readonly serverPlace: Place;
+  readonly server: Address;
+  readonly gatekeeper: Address | null;
+  readonly offers: Offers;
+  readonly procedures: Procedures;
+}
+
+export class RoomSystem implements Signalling<H323Line>, Binder {
+  readonly registration: CallRegistration | null;
+  readonly #group: H323Group;
+  readonly #context: EndpointContext;
+  #firstAlias = '';
+  #ports: MediaPorts | null = null;
+  #terminal: Terminal | null = null;
+
+  constructor(group: H323Group, context: EndpointContext) {
+    this.#group = group;
+    this.#context = context;
+    this.registration = group.gatekeeper === null ? null : new Registering(group, context, this);
+  }
+
+  async open(taker: CallTaker<H323Line> | null): Promise<boolean> {
+    const { stack, media, options, from, procedures, series } = this.#group;
+    const aliases: Alias[] = from.flatMap((template) => this.#read(template, aliasOf) ?? []);
+    const displayName = textOf(this.#group.displayName, this.#context);
+    if (aliases.length < from.length || displayName === null) return false;
+    const listenPort = options.listenPort === undefined ? 0 : options.listenPort + Number(this.#context.values['endpoint.index']);
+    if (listenPort > PORT_MAX) {
+      tell({ cause: 'listen-port', detail: `there is no port ${listenPort}: lower listenPort`, side: 'generator' }, series, this.#context);
+      return false;
+    }
+    this.#firstAlias = aliases[0]!.text;
+    this.#ports = await media.openPorts();
+    this.#terminal = await stack.createTerminal({
+      role: options.role,
+      aliases,
+      displayName: displayName || this.#firstAlias,
+      procedures,
+      ...(taker === null && this.registration === null ? {} : { listenPort }),
+      ...(taker === null ? {} : { onCall: (call: IncomingCall) => this.#called(call, taker) }),
+    });
+    return true;
+  }
+
+  /** Null, and told, where a table's value makes no address. */
+  #read<T>(template: Template, parse: (text: string) => T | null): T | null {
+    const text = textOf(template, this.#context);
+    if (text === null) return null;
+    const parsed = parse(text);
+    if (parsed === null) this.#context.broken('cannot-render', `${template.source} is no H.323 address: '${text.slice(0, 80)}'`);
+    return parsed;
+  }
+
+  bind(registering: Registering): Registration | null {
+    const { options, auth, gatekeeper, series } = this.#group;
+    const user = auth?.user ? textOf(auth.user, this.#context) : this.#firstAlias;
+    const password = auth === null ? '' : textOf(auth.password, this.#context);
+    if (user === null || password === null) return null;
+    const { id = null, discover, expires } = options.register!;
+    return this.#terminal!.register({
+      gatekeeper: gatekeeper!,
+      gatekeeperId: id,
+      isDiscovering: discover,
+      timeToLiveS: Math.max(1, Math.round(expires / 1000)),
+      auth: auth === null ? null : { user, password },
+      dueMs: this.#context.dueMs,
+      onEvent(event) {
+        if (event.kind === 'registered') registering.registered(event);
+        else if (event.kind === 'failed') registering.failed(failureOf(event), event.isPassing, event);
+        else if (event.kind === 'response') recordResponse(series, event.request, event.responseMs);
+        else registering.unregistered();
+      },
+    });
+  }
+
+  dial(dueMs: number): H323Line | null {
+    const { call, serverPlace, server, gatekeeper, offers } = this.#group;
+    const callee = call && this.#read(call, (text) => parseCallee(text, serverPlace, server.host));
+    if (callee === null) return null;
+    const address = callee.address ?? (gatekeeper === null ? server : null);
+    const media = offers.at(this.#ports!);
+    return new H323Line(this.#group, this.#newStreams(), dueMs, (onEvent) =>
+      this.#terminal!.call({ to: callee.to, address, media, bitsPerSecond: offers.bitsPerSecond, dueMs, onEvent }),
+    );
+  }
+
+  #called(call: IncomingCall, taker: CallTaker<H323Line>): void {
+    if (taker.isBusy()) return call.reject('busy');
+    const { clock, offers } = this.#group;
+    const line = new IncomingH323Line(this.#group, this.#newStreams(), clock.nowMs(), call);
+    call.accept(offers.at(this.#ports!));
+    taker.take(line);
+  }
+
+  #newStreams(): CallStreams {
+    return new CallStreams(this.#group.media, this.#ports!, this.#context);
+  }
+
+  cut(): void {
+    this.#terminal?.cut();
+  }
+
+  close(): void {
+    this.#terminal?.close();
+    this.#ports?.close();
+  }
+}

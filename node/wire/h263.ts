@@ -1,0 +1,34 @@
+// Synthetic H.263 pictures as RTP payloads (RFC 2190, mode A). Each packet begins with the start code of the picture or
+// of a group of blocks, so that a bridge that switches on intra pictures finds them; what follows is a pattern that no
+// decoder makes a picture of.
+
+const CIF = 3;
+const CIF_GROUPS = 18;
+const QUANTIZER = 10;
+const MODE_A_BYTES = 4;
+/** The picture's header, filled up to whole bytes; that of a group of blocks is shorter. */
+const HEADER_BYTES = 7;
+/** Has no run of zeros that could be taken for a start code. */
+const FILLER = 0x55;
+
+export interface H263Picture {
+  readonly isKeyframe: boolean;
+  readonly frameNumber: number;
+  /** Of the bit stream; it is never shorter than its headers. */
+  readonly bytes: number;
+}
+
+export function h263Payloads({ isKeyframe, frameNumber, bytes }: H263Picture, packetBytesMax: number): Uint8Array[] {
+  const count = Math.max(1, Math.ceil(bytes / (packetBytesMax - MODE_A_BYTES)));
+  const inter = isKeyframe ? 0 : 1;
+  const reference = frameNumber & 0xff;
+  // H.263, 5.1: start code, temporal reference, type, quantizer.
+  const picture = [0, 0, 0x80 | (reference >> 6), ((reference << 2) & 0xff) | 2, (CIF << 2) | (inter << 1), QUANTIZER, FILLER >> 2];
+  return Array.from({ length: count }, (_, index) => {
+    const payload = new Uint8Array(MODE_A_BYTES + Math.max(HEADER_BYTES, Math.floor((bytes + index) / count))).fill(FILLER);
+    // H.263, 5.2: start code, number, frame id, quantizer.
+    const group = [0, 0, 0x80 | (Math.min(index, CIF_GROUPS - 1) << 2) | inter, QUANTIZER << 3];
+    payload.set([0, (CIF << 5) | (inter << 4), 0, 0, ...(index === 0 ? picture : group)]);
+    return payload;
+  });
+}

@@ -1,0 +1,65 @@
+// The H.323 side of the nasty server when it behaves: our own stack, on a connection that the server has accepted. It
+// answers the call at once, and wants media where the server echoes datagrams.
+
+import type { Socket } from 'node:net';
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { createRng } from '../../node/base/rng.ts';
+import type { Pipe, Tcp } from '../../node/h323/types.ts';
+import type { UdpNetwork } from '../../node/media/udp.ts';
+import { createTimers } from '../../node/worker/timers.ts';
+
+const host = '127.0.0.1';
+
+/** Version 3 of TPKT. */
+export const isH323 = (first: Buffer): boolean => first[0] === 3 && first[1] === 0;
+
+export async function answerH323(socket: Socket, first: Buffer, port: number): Promise<void> {
+  socket.pause().unshift(first);
+  const { createH323Stack } = await import('../../node/h323/stack.ts');
+  let accept: Parameters<Tcp['listen']>[1] | undefined;
+  const tcp: Tcp = {
+    connect() {
+      throw new Error('H.245 is tunnelled');
+    },
+    async listen(_port, onPipe) {
+      accept = onPipe;
+      return { port, close: () => {} };
+    },
+  };
+  // Only a gatekeeper would need it.
+  const network = {} as UdpNetwork;
+  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: () => socket.destroy() });
+  const stack = createH323Stack({
+    clock,
+    wallMs: Date.now,
+    random: createRng(port).float,
+    network,
+    tcp,
+    host,
+    product: 'nasty',
+    onCount: () => {},
+  });
+  const audio = { codecs: ['PCMU'], bitsPerSecond: 64_000, rtp: { host, port }, rtcp: { host, port } };
+  await stack.createTerminal({
+    role: 'mcu',
+    aliases: [],
+    displayName: 'nasty',
+    procedures: { isFastConnect: true, isTunnelling: true, isEarlyH245: false },
+    onCall(call) {
+      call.listen(() => {});
+      call.accept({ audio, video: null, content: null, hasTelephoneEvents: false });
+      call.answer();
+    },
+  });
+  const close = () => stack.close().then(() => clock.close());
+  if (socket.destroyed) return close();
+  const pipe: Pipe = {
+    localHost: () => host,
+    queuedBytes: () => 0,
+    write: (bytes) => void socket.write(bytes),
+    destroy: () => void socket.destroy(),
+  };
+  const reader = accept?.(pipe);
+  socket.on('close', close);
+  socket.on('data', (bytes: Buffer) => reader?.onBytes(bytes)).resume();
+}

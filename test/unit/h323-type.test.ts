@@ -1,0 +1,76 @@
+// What the h323 type makes of what people write, and of the channels that a peer opens.
+
+import { expect, it } from 'vitest';
+import type { MachineFacts } from '../../node/endpoints/endpoint.ts';
+import { agreedOf } from '../../node/endpoints/h323/channels.ts';
+import { parseCallee } from '../../node/endpoints/h323/dialling.ts';
+import { endpointType } from '../../node/endpoints/h323/index.ts';
+import { optionsShape, pictureShape } from '../../node/endpoints/h323/options.ts';
+import type { Channel } from '../../node/h323/control/types.ts';
+import { scriptBitsPerSecond } from '../../node/media/packet-script.ts';
+import { scriptChoice } from '../../node/media/stream-scripts.ts';
+
+const optionsOf = (over: object = {}) => optionsShape.parse({ server: 'h323:127.0.0.1', call: '1', ...over });
+
+it.each([
+  ['8000', 'digits 8000', null],
+  ['+49 (171) 123-4567', 'digits 491711234567', null],
+  ['h323:Board room', 'name Board room', null],
+  ['room@example.com', 'email room@example.com', null],
+  ['h323:room@example.com', 'url h323:room@example.com', null],
+  ['h323:8000@Bridge.test', 'digits 8000', { host: '10.0.0.1', port: 1730 }],
+  ['h323:a@[::1]:99', 'name a', { host: '::1', port: 99 }],
+  ['h323:10.0.0.2', '', { host: '10.0.0.2', port: 1720 }],
+])('%s is dialled', (text, alias, address) => {
+  const callee = parseCallee(text, { host: 'bridge.test', port: 1730 }, '10.0.0.1');
+  expect([callee?.to.map((each) => `${each.kind} ${each.text}`).join(), callee?.address]).toEqual([alias, address]);
+});
+
+it.each([
+  ['server', { server: 'sip:bridge.test' }],
+  ['register.gatekeeper', { register: { gatekeeper: 'a:70000' } }],
+  ['call', { call: 'sip:1@bridge.test' }],
+  ['call', { call: undefined }],
+  ['from', { from: ['a', ' '] }],
+  ['auth', { auth: { password: 'x' } }],
+  ['do', { do: [{ content: '1s' }] }],
+  ['bandwidth', { bandwidth: 768 }],
+  ['media.audio.packetTime', { media: { audio: { codec: 'G7221', packetTime: '30ms' } } }],
+])('a wrong %s is told before the run', (key, over) => {
+  expect(endpointType.check?.(optionsOf(over), {} as MachineFacts)).toMatchObject([{ key }]);
+});
+
+const channel = (kind: Channel['kind'], direction: Channel['direction'], name: string, payloadType: number): Channel => ({
+  kind,
+  direction,
+  codec: { name, clockRateHz: 8000 },
+  payloadType,
+  ptimeMs: 240,
+  dtmfPayloadType: null,
+  rtp: { host: '127.0.0.1', port: 4000 },
+  rtcp: { host: '127.0.0.1', port: 4001 },
+});
+
+it('a stream follows its two channels, and only content ends with them', () => {
+  const options = optionsOf();
+  const ours = channel('audio', 'send', 'PCMA', 8);
+  const theirs = channel('audio', 'receive', 'G722', 9);
+  const first = agreedOf([ours], [], options);
+  expect(first).toMatchObject([{ isSending: true, isReceiving: true, ptimeMs: null }]);
+  const all = agreedOf([ours, theirs, channel('content', 'send', 'H264', 97)], first, options);
+  expect(all).toMatchObject([
+    { sendPayloadType: 8, receivePayloadTypes: [9], incoming: { codec: { name: 'G722' } } },
+    { kind: 'content', isSending: true, isReceiving: false },
+  ]);
+  expect(agreedOf([theirs], all, options)).toMatchObject([{ sendPayloadType: 8, isSending: false, isReceiving: true }]);
+  expect(agreedOf([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: false }]);
+});
+
+it('G.722.1 and H.263 have packets of their rate', () => {
+  const noFile = () => new Uint8Array();
+  const audio = scriptChoice({ codec: 'G7221', packetTime: 20 }, noFile)('G7221', null)!;
+  expect([audio.cycleTicks, audio.packets[0]?.payload.length]).toEqual([320, 80]);
+  const video = scriptChoice(pictureShape.parse({ accept: ['H263'] }), noFile)('H263', null)!;
+  expect(scriptBitsPerSecond(video) / 150_000).toBeCloseTo(1, 2);
+  expect([...video.packets[0]!.payload.subarray(0, 9)]).toEqual([0, 0x60, 0, 0, 0, 0, 0x80, 2, 0x0c]);
+});
