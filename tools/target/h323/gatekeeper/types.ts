@@ -26,7 +26,5 @@ export interface GatekeeperInit extends Pick<H323StackInit, 'clock' | 'wallMs' |
 export interface Gatekeeper {
   readonly port: number;
   gauges(): { readonly registrations: number; readonly calls: number; readonly bitsPerSecond: number };
-  /** As after a restart: nobody is registered, and nobody is told. */
-  forget(): void;
   close(): Promise<void>;
 }

@@ -1,0 +1,260 @@
+// One call's standing with the gatekeeper: admission, bandwidth, periodic reports and disengage (H.225.0, 7.11 to 7.15).
+// A call that was granted with the registration (preGrantedARQ) asks for nothing and gives nothing back. If the gatekeeper
+// has forgotten the terminal, the call waits for a new registration and asks once more, as room systems do.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import type { PerCallInfo, RasBody } from '../../wire/h323/ras.ts';
+import { bandwidthUnits, bitsEachWay } from '../../wire/h323/ras-messages.ts';
+import { fromAliases, fromTransport, toAliases, toTransport } from '../addresses.ts';
+import type { Address, Alias } from '../types.ts';
+import { type RasFailure, targetFailure } from './failure.ts';
+import type { Outcome, RasLink } from './link.ts';
+import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
+
+const POINT_TO_POINT = { pointToPoint: null };
+
+/** What a full registration has brought. */
+export interface Binding {
+  readonly endpointId: string;
+  readonly gatekeeperId: string | undefined;
+  /** The gatekeeper's, if it routes calls. */
+  readonly signalAddress: Address | null;
+  readonly preGranted: RasBody<'registrationConfirm'>['preGrantedARQ'];
+}
+
+export interface AdmissionOwner {
+  readonly components: RasComponents;
+  readonly terminal: RasTerminal;
+  readonly link: RasLink;
+  readonly admissions: Set<CallAdmission>;
+  /** Has the call `ask` or be refused, at once or when the registration under way has ended. */
+  place(admission: CallAdmission): void;
+  /** The gatekeeper does not know this binding. */
+  lose(binding: Binding): void;
+  report(call: PerCallInfo): void;
+}
+
+/** How the gatekeeper's requests name a call. */
+export type CallName = Pick<RasBody<'infoRequest'>, 'callReferenceValue' | 'callIdentifier'>;
+
+interface Terms {
+  readonly address: Address | null;
+  readonly peerAliases: readonly Alias[];
+  readonly units: number;
+  readonly isRouted: boolean;
+  readonly reportEveryS: number | undefined;
+}
+
+export class CallAdmission implements Admission {
+  readonly #owner: AdmissionOwner;
+  readonly #init: AdmissionInit;
+  readonly #listener: AdmissionListener;
+  #state: 'waiting' | 'asking' | 'admitted' | 'over' = 'waiting';
+  /** Under which the gatekeeper has the call in its books; null if it has not. */
+  #booking: Binding | null = null;
+  #preGrantedUnitsMax = Infinity;
+  #bitsPerSecond: number;
+  #isRouted = false;
+  #isSecondAttempt = false;
+  #bandwidthRequest = 0;
+  #reportTimer: TimerEntry | null = null;
+
+  constructor(owner: AdmissionOwner, init: AdmissionInit, listener: AdmissionListener) {
+    this.#owner = owner;
+    this.#init = init;
+    this.#listener = listener;
+    this.#bitsPerSecond = init.bitsPerSecond;
+  }
+
+  get isWaiting(): boolean {
+    return this.#state === 'waiting';
+  }
+
+  get isAdmitted(): boolean {
+    return this.#state === 'admitted';
+  }
+
+  /** By its identifier where one is given: routed calls have another reference on each leg. */
+  isNamed({ callIdentifier, callReferenceValue }: CallName): boolean {
+    if (callIdentifier?.guid.some((byte) => byte !== 0)) return Buffer.compare(callIdentifier.guid, this.#init.callId) === 0;
+    return (callReferenceValue & 0x7fff) === this.#init.callReference;
+  }
+
+  ask(binding: Binding): void {
+    this.#state = 'asking';
+    const terms = preGrantedTerms(binding, this.#init);
+    if (terms !== null) {
+      this.#preGrantedUnitsMax = terms.units;
+      return this.#soon(() => this.#grant(binding, terms));
+    }
+    const { terminal, link } = this.#owner;
+    const { direction, peerAliases, peerAddress } = this.#init;
+    const peer = { aliases: peerAliases, address: peerAddress };
+    const [caller, callee] = direction === 'out' ? [terminal, peer] : [peer, terminal];
+    const request = {
+      ...this.#names(binding),
+      callType: POINT_TO_POINT,
+      destinationInfo: callee.aliases.length > 0 ? toAliases(callee.aliases) : undefined,
+      destCallSignalAddress: callee.address === null ? undefined : toTransport(callee.address),
+      srcInfo: toAliases(caller.aliases),
+      srcCallSignalAddress: caller.address === null ? undefined : toTransport(caller.address),
+      bandWidth: bandwidthUnits(this.#bitsPerSecond),
+      activeMC: false,
+      answerCall: direction === 'in',
+      canMapAlias: true,
+      willSupplyUUIEs: false,
+      canMapSrcAlias: false,
+    };
+    link.request('ARQ', request, (outcome) => this.#onAnswer(binding, outcome));
+  }
+
+  refuseSoon(failure: RasFailure): void {
+    this.#state = 'asking';
+    this.#soon(() => this.#refuse(failure));
+  }
+
+  requestBandwidth(bitsPerSecond: number): void {
+    if (!this.isAdmitted) return;
+    if (this.#booking === null) return this.#soon(() => this.allow(Math.min(bitsPerSecond, bitsEachWay(this.#preGrantedUnitsMax))));
+    const { link } = this.#owner;
+    const answeredCall = this.#init.direction === 'in';
+    const request = { ...this.#names(this.#booking), bandWidth: bandwidthUnits(bitsPerSecond), answeredCall };
+    link.abandon(this.#bandwidthRequest);
+    this.#bandwidthRequest = link.request('BRQ', request, (outcome) => {
+      this.#bandwidthRequest = 0;
+      this.allow(outcome.ok ? Math.min(bitsPerSecond, bitsEachWay(outcome.confirm.bandWidth)) : this.#bitsPerSecond);
+    });
+  }
+
+  allow(bitsPerSecond: number): void {
+    this.#bitsPerSecond = bitsPerSecond;
+    this.#listener.onBandwidth(bitsPerSecond);
+  }
+
+  disengage(): void {
+    const booking = this.#booking;
+    this.forget();
+    if (booking === null) return;
+    const request = { ...this.#names(booking), disengageReason: { normalDrop: null }, answeredCall: this.#init.direction === 'in' };
+    this.#owner.link.request('DRQ', request, ignore);
+  }
+
+  drop(detail: string): void {
+    this.forget();
+    this.#listener.onDropped(detail);
+  }
+
+  /** Without a word to gatekeeper or call. */
+  forget(): void {
+    const { admissions, link, components } = this.#owner;
+    admissions.delete(this);
+    link.abandon(this.#bandwidthRequest);
+    if (this.#reportTimer !== null) components.clock.cancel(this.#reportTimer);
+    this.#state = 'over';
+    this.#booking = null;
+    this.#bandwidthRequest = 0;
+    this.#reportTimer = null;
+  }
+
+  info(): PerCallInfo {
+    const { callReference, conferenceId, callId, direction } = this.#init;
+    return {
+      callReferenceValue: callReference,
+      conferenceID: conferenceId,
+      originator: direction === 'out',
+      h245: {},
+      callSignalling: { recvAddress: toTransport(this.#owner.terminal.address) },
+      callType: POINT_TO_POINT,
+      bandWidth: bandwidthUnits(this.#bitsPerSecond),
+      callModel: this.#isRouted ? { gatekeeperRouted: null } : { direct: null },
+      callIdentifier: { guid: callId },
+      substituteConfIDs: [],
+    };
+  }
+
+  #names({ endpointId, gatekeeperId }: Binding) {
+    return {
+      endpointIdentifier: endpointId,
+      gatekeeperIdentifier: gatekeeperId,
+      conferenceID: this.#init.conferenceId,
+      callReferenceValue: this.#init.callReference,
+      callIdentifier: { guid: this.#init.callId },
+    };
+  }
+
+  #onAnswer(binding: Binding, outcome: Outcome<'ARQ'>): void {
+    if (outcome.ok) this.#booking = binding;
+    // What is granted after the call was given up goes back, or the gatekeeper would keep its bandwidth.
+    if (this.#state === 'over') return this.disengage();
+    if (!outcome.ok) return this.#onFailure(binding, outcome.failure);
+    const { confirm } = outcome;
+    const rewritten = fromAliases(confirm.destinationInfo);
+    this.#grant(binding, {
+      address: fromTransport(confirm.destCallSignalAddress),
+      peerAliases: this.#init.direction === 'out' && rewritten.length > 0 ? rewritten : this.#init.peerAliases,
+      units: confirm.bandWidth,
+      isRouted: confirm.callModel.gatekeeperRouted !== undefined,
+      reportEveryS: confirm.irrFrequency,
+    });
+  }
+
+  #onFailure(binding: Binding, failure: RasFailure): void {
+    const isForgotten = failure.reason === 'callerNotRegistered' || failure.reason === 'invalidEndpointIdentifier';
+    if (!isForgotten || this.#isSecondAttempt) return this.#refuse(failure);
+    this.#isSecondAttempt = true;
+    this.#state = 'waiting';
+    this.#owner.lose(binding);
+    this.#owner.place(this);
+  }
+
+  #grant({ endpointId }: Binding, terms: Terms): void {
+    const { link, terminal } = this.#owner;
+    const address = this.#init.direction === 'in' ? terminal.address : link.reach(terms.address);
+    if ('cause' in address) return this.#refuse(address);
+    if (terms.units === 0 && this.#bitsPerSecond > 0) return this.#refuse(targetFailure('rejected', 'the gatekeeper granted no bandwidth'));
+    this.#state = 'admitted';
+    this.#isRouted = terms.isRouted;
+    this.#bitsPerSecond = Math.min(this.#bitsPerSecond, bitsEachWay(terms.units));
+    if (terms.reportEveryS !== undefined) this.#reportEvery(terms.reportEveryS * 1000);
+    this.#listener.onAdmitted({
+      address,
+      peerAliases: terms.peerAliases,
+      bitsPerSecond: this.#bitsPerSecond,
+      endpointId: terms.isRouted ? endpointId : null,
+    });
+  }
+
+  #refuse({ side, cause, detail }: RasFailure): void {
+    this.disengage();
+    this.#listener.onRefused({ side, cause, detail });
+  }
+
+  #reportEvery(intervalMs: number): void {
+    const { clock } = this.#owner.components;
+    this.#reportTimer = clock.at(clock.nowMs() + intervalMs, () => {
+      this.#owner.report(this.info());
+      this.#reportEvery(intervalMs);
+    });
+  }
+
+  #soon(step: () => void): void {
+    const { clock } = this.#owner.components;
+    clock.at(clock.nowMs(), () => {
+      if (this.#state !== 'over') step();
+    });
+  }
+}
+
+function ignore(): void {}
+
+/** Null: this call has to ask. */
+function preGrantedTerms({ preGranted, signalAddress }: Binding, { direction, peerAddress, peerAliases }: AdmissionInit): Terms | null {
+  const isOut = direction === 'out';
+  if (preGranted === undefined || !(isOut ? preGranted.makeCall : preGranted.answerCall)) return null;
+  const isRouted = isOut ? preGranted.useGKCallSignalAddressToMakeCall : preGranted.useGKCallSignalAddressToAnswer;
+  const address = isRouted ? signalAddress : peerAddress;
+  if (isOut && address === null) return null;
+  if (!isOut && isRouted && peerAddress?.host !== signalAddress?.host) return null;
+  const units = preGranted.totalBandwidthRestriction ?? Infinity;
+  return { address, peerAliases, units, isRouted, reportEveryS: preGranted.irrFrequencyInCall };
+}

@@ -1,0 +1,285 @@
+// One terminal's registration with a gatekeeper (H.323, 7.2): discovery by unicast, a full RRQ, lightweight ones before it
+// runs out, and a full one again when the gatekeeper has forgotten us. It also answers what the gatekeeper asks. When to
+// try again after a failure is left to its user; alternate gatekeepers are not followed.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import { networkCause } from '../../base/network-cause.ts';
+import { Signer } from '../../wire/h323/h235-auth.ts';
+import type { PerCallInfo, RasBody, RasMessage } from '../../wire/h323/ras.ts';
+import { bitsEachWay, reasonName } from '../../wire/h323/ras-messages.ts';
+import { fromTransport } from '../addresses.ts';
+import type { RegisterInit } from '../types.ts';
+import { type AdmissionOwner, type Binding, CallAdmission, type CallName } from './admission.ts';
+import { isPassing, type RasFailure, targetFailure } from './failure.ts';
+import { type ConfirmOf, type LinkListener, RasLink, type RequestName } from './link.ts';
+import { discoveryRequest, infoReport, registrationRequest, type Self, unregistrationRequest } from './self.ts';
+import type { Admission, AdmissionInit, AdmissionListener, Ras, RasComponents, RasTerminal } from './types.ts';
+
+/** Shares of the time to live. The spread keeps terminals that came together from renewing together for ever. */
+const RENEW_SHARE_MIN = 0.7;
+const RENEW_SHARE_SPREAD = 0.1;
+/** In one IRR; more would not fit a packet. */
+const REPORTED_CALLS_MAX = 16;
+const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
+
+export class RasClient implements Ras, AdmissionOwner, LinkListener {
+  readonly components: RasComponents;
+  readonly terminal: RasTerminal;
+  readonly signer: Signer | null;
+  readonly link: RasLink;
+  readonly admissions = new Set<CallAdmission>();
+  readonly #init: RegisterInit;
+  #state: ReturnType<Ras['state']> = 'registering';
+  #binding: Binding | null = null;
+  #gatekeeperId: string | undefined;
+  #isDiscovering: boolean;
+  /** When the attempt under way was due. */
+  #dueMs: number;
+  /** Counts up whenever what is under way is given up, for the one step that cannot be cancelled: opening the socket. */
+  #attempt = 0;
+  /** The number of the GRQ, RRQ or URQ under way; 0 for none. */
+  #request = 0;
+  #timer: TimerEntry | null = null;
+
+  constructor(components: RasComponents, terminal: RasTerminal, init: RegisterInit) {
+    const { auth } = init;
+    this.components = components;
+    this.terminal = terminal;
+    this.signer = auth === null ? null : new Signer({ password: auth.password, senderId: auth.user, wallMs: components.wallMs });
+    this.link = new RasLink(components, this.signer, this);
+    this.#init = init;
+    this.#isDiscovering = init.isDiscovering;
+    this.#dueMs = init.dueMs;
+    this.#start(init.dueMs);
+  }
+
+  state(): ReturnType<Ras['state']> {
+    return this.#state;
+  }
+
+  refresh(): void {
+    const nowMs = this.components.clock.nowMs();
+    if (this.#state === 'failed') this.#start(nowMs);
+    else if (this.#state === 'registered' && this.#request === 0) this.#renew(nowMs);
+  }
+
+  unregister(): void {
+    if (this.#isLeaving) return;
+    // An RRQ that is not answered yet may have arrived.
+    const mayBeKnown = this.#state !== 'failed' && this.link.port !== 0;
+    const { clock } = this.components;
+    this.#enter('unregistering');
+    if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#self()), () => this.#onUnregistered());
+    else this.#timer = clock.at(clock.nowMs(), () => this.#onUnregistered());
+    this.#placeWaiting();
+  }
+
+  admit(init: AdmissionInit, listener: AdmissionListener): Admission {
+    const admission = new CallAdmission(this, init, listener);
+    this.admissions.add(admission);
+    this.place(admission);
+    return admission;
+  }
+
+  cut(): void {
+    for (const admission of this.admissions) admission.forget();
+    if (this.#isLeaving) return;
+    this.link.abandonAll();
+    this.#start(this.components.clock.nowMs());
+  }
+
+  close(): void {
+    this.#enter('unregistered');
+    for (const admission of this.admissions) admission.forget();
+    this.link.close();
+  }
+
+  place(admission: CallAdmission, failure = NOT_REGISTERED): void {
+    if (this.#state === 'registered' && this.#binding !== null) admission.ask(this.#binding);
+    else if (this.#state !== 'registering') admission.refuseSoon(failure);
+  }
+
+  lose(binding: Binding, dueMs = this.components.clock.nowMs()): void {
+    if (binding !== this.#binding || this.#state !== 'registered') return;
+    this.components.onCount('registration-lost', 1);
+    this.#start(dueMs);
+  }
+
+  report(call: PerCallInfo): void {
+    if (this.#binding === null) return;
+    const report = infoReport(this.#self(), this.#binding.endpointId, [call]);
+    this.link.send({ infoRequestResponse: { ...report, requestSeqNum: this.link.nextNumber(), unsolicited: true } });
+  }
+
+  onResponse(request: RequestName, responseMs: number | null): void {
+    if (request !== 'RRQ') this.#init.onEvent({ kind: 'response', request, responseMs });
+  }
+
+  onRequest(message: RasMessage): boolean {
+    if (message.infoRequest !== undefined) this.#onInfoRequest(message.infoRequest);
+    else if (message.bandwidthRequest !== undefined) this.#onBandwidthRequest(message.bandwidthRequest);
+    else if (message.disengageRequest !== undefined) this.#onDisengageRequest(message.disengageRequest);
+    else if (message.unregistrationRequest !== undefined) this.#onUnregistrationRequest(message.unregistrationRequest);
+    else return false;
+    return true;
+  }
+
+  get #isLeaving(): boolean {
+    return this.#state === 'unregistering' || this.#state === 'unregistered';
+  }
+
+  #self(): Self {
+    const { terminal, components, link } = this;
+    const endpointId = this.#binding?.endpointId;
+    return { terminal, product: components.product, rasPort: link.port, gatekeeperId: this.#gatekeeperId, endpointId };
+  }
+
+  /** Gives up whatever the state before waited for. */
+  #enter(state: ReturnType<Ras['state']>): void {
+    this.link.abandon(this.#request);
+    if (this.#timer !== null) this.components.clock.cancel(this.#timer);
+    this.#state = state;
+    this.#attempt += 1;
+    this.#request = 0;
+    this.#timer = null;
+  }
+
+  #identify(gatekeeperId: string | undefined, binding: Binding | null): void {
+    this.#gatekeeperId = gatekeeperId;
+    this.#binding = binding;
+    if (this.signer === null || this.#init.auth === null) return;
+    this.signer.receiverId = gatekeeperId;
+    this.signer.senderId = binding?.endpointId ?? this.#init.auth.user;
+  }
+
+  #start(dueMs: number): void {
+    this.#enter('registering');
+    this.#identify(this.#init.gatekeeperId ?? undefined, null);
+    this.#dueMs = dueMs;
+    const attempt = this.#attempt;
+    const onOpened = (failure: RasFailure | null): void => {
+      if (attempt !== this.#attempt) return;
+      if (failure !== null) this.#fail(failure);
+      else if (this.#isDiscovering) this.#discover();
+      else this.#register();
+    };
+    this.link.open().then(
+      () => onOpened(this.link.aim(this.#init.gatekeeper)),
+      (error: Error) => onOpened({ side: 'generator', cause: networkCause(error).cause, detail: `no socket for RAS: ${error.message}` }),
+    );
+  }
+
+  #discover(): void {
+    this.#isDiscovering = true;
+    this.#request = this.link.request('GRQ', discoveryRequest(this.#self(), this.signer !== null), (outcome) => {
+      if (!outcome.ok) return this.#fail(outcome.failure);
+      const { rasAddress, gatekeeperIdentifier } = outcome.confirm;
+      const refusal = this.link.aim(fromTransport(rasAddress) ?? this.#init.gatekeeper);
+      if (refusal !== null) return this.#fail(refusal);
+      this.#identify(gatekeeperIdentifier ?? this.#gatekeeperId, null);
+      this.#register();
+    });
+  }
+
+  #renew(dueMs: number): void {
+    this.#enter('registered');
+    this.#dueMs = dueMs;
+    this.#register();
+  }
+
+  #register(): void {
+    const request = registrationRequest(this.#self(), this.#init.timeToLiveS, this.#isDiscovering);
+    this.#request = this.link.request('RRQ', request, (outcome) => {
+      if (outcome.ok) return this.#onRegistered(outcome.confirm, outcome.atMs);
+      const { reason } = outcome.failure;
+      if (reason !== undefined && this.#binding !== null) this.lose(this.#binding, this.#dueMs);
+      else if (reason === 'discoveryRequired' && !this.#isDiscovering) this.#discover();
+      else this.#fail(outcome.failure);
+    });
+  }
+
+  #onRegistered(confirm: ConfirmOf<'RRQ'>, atMs: number): void {
+    const { clock, random } = this.components;
+    this.#enter('registered');
+    // The answer to a lightweight RRQ need not repeat the terms.
+    if (this.#binding?.endpointId !== confirm.endpointIdentifier) {
+      const gatekeeperId = confirm.gatekeeperIdentifier ?? this.#gatekeeperId;
+      const signalAddress = fromTransport(confirm.callSignalAddress[0]);
+      this.#identify(gatekeeperId, {
+        endpointId: confirm.endpointIdentifier,
+        gatekeeperId,
+        signalAddress,
+        preGranted: confirm.preGrantedARQ,
+      });
+    }
+    const lifeMs = Math.min(confirm.timeToLive ?? Infinity, this.#init.timeToLiveS) * 1000;
+    const renewAtMs = atMs + lifeMs * (RENEW_SHARE_MIN + random() * RENEW_SHARE_SPREAD);
+    this.#timer = clock.at(renewAtMs, () => this.#renew(renewAtMs));
+    this.#placeWaiting();
+    this.#init.onEvent({ kind: 'registered', atMs, responseMs: Math.max(0, atMs - this.#dueMs) });
+  }
+
+  #onUnregistered(): void {
+    this.#enter('unregistered');
+    this.#binding = null;
+    this.#init.onEvent({ kind: 'unregistered' });
+  }
+
+  #fail(failure: RasFailure): void {
+    const { side, cause, detail } = failure;
+    const atMs = this.components.clock.nowMs();
+    this.#enter('failed');
+    this.#binding = null;
+    this.#placeWaiting(failure);
+    this.#init.onEvent({ kind: 'failed', side, cause, detail, isPassing: isPassing(failure), atMs, responseMs: atMs - this.#dueMs });
+  }
+
+  #placeWaiting(failure?: RasFailure): void {
+    for (const admission of this.admissions) if (admission.isWaiting) this.place(admission, failure);
+  }
+
+  /** Those that are admitted; without a name, all of them. */
+  #calls(name?: CallName): CallAdmission[] {
+    return [...this.admissions].filter((call) => call.isAdmitted && (name === undefined || call.isNamed(name)));
+  }
+
+  #onInfoRequest(request: RasBody<'infoRequest'>): void {
+    if (this.#binding === null) return;
+    const replyAddress = fromTransport(request.replyAddress);
+    const to = replyAddress === null ? undefined : this.link.reach(replyAddress);
+    if (to !== undefined && 'cause' in to) return this.components.onCount(to.cause, 1);
+    const isForAll = request.callReferenceValue === 0;
+    const calls = this.#calls(isForAll ? undefined : request);
+    const infos = calls.slice(0, REPORTED_CALLS_MAX).map((call) => call.info());
+    const extent = infos.length < calls.length ? { incomplete: null } : { complete: null };
+    const irrStatus = isForAll || calls.length > 0 ? extent : { invalidCall: null };
+    const report = infoReport(this.#self(), this.#binding.endpointId, infos);
+    this.link.send({ infoRequestResponse: { ...report, requestSeqNum: request.requestSeqNum, irrStatus, unsolicited: false } }, to);
+  }
+
+  #onBandwidthRequest(request: RasBody<'bandwidthRequest'>): void {
+    const { requestSeqNum, bandWidth } = request;
+    const [call] = this.#calls(request);
+    if (call === undefined) {
+      return this.link.send({ bandwidthReject: { requestSeqNum, rejectReason: { invalidConferenceID: null }, allowedBandWidth: 0 } });
+    }
+    this.link.send({ bandwidthConfirm: { requestSeqNum, bandWidth } });
+    call.allow(bitsEachWay(bandWidth));
+  }
+
+  /** Confirmed also if the call is gone: our first answer may have been lost. */
+  #onDisengageRequest(request: RasBody<'disengageRequest'>): void {
+    this.link.send({ disengageConfirm: { requestSeqNum: request.requestSeqNum } });
+    this.#calls(request)[0]?.drop('the gatekeeper ended the call (DRQ)');
+  }
+
+  #onUnregistrationRequest({ requestSeqNum, endpointIdentifier, reason }: RasBody<'unregistrationRequest'>): void {
+    this.link.send({ unregistrationConfirm: { requestSeqNum } });
+    const isForEarlier = endpointIdentifier !== undefined && endpointIdentifier !== this.#binding?.endpointId;
+    if (this.#state !== 'registered' || isForEarlier) return;
+    const detail = `the gatekeeper ended the registration: ${reason === undefined ? 'no reason given' : reasonName(reason)}`;
+    this.#dueMs = this.components.clock.nowMs();
+    this.#fail(targetFailure('unavailable', detail));
+    for (const call of this.admissions) if (call.isAdmitted) call.drop(detail);
+  }
+}

@@ -1,0 +1,220 @@
+// One terminal's RAS channel: its UDP socket, and requests that are sent until they are answered (H.225.0, 7.19). Terminals
+// cannot share a socket, since a gatekeeper's IRQ says whom it means only by where it is sent. Only the gatekeeper's own
+// address is heard. With a password, what is signed wrongly is ignored; what is unsigned is taken, for gatekeepers sign
+// only some of their messages.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import type { NetAddress, UdpSocket } from '../../media/udp.ts';
+import type { Signer } from '../../wire/h323/h235-auth.ts';
+import { RasMessage } from '../../wire/h323/ras.ts';
+import { commonFields, encodeRas, isAnswer, notUnderstood, reasonName } from '../../wire/h323/ras-messages.ts';
+import { decodePer } from '../../wire/per/codec.ts';
+import { addressText } from '../addresses.ts';
+import type { Address } from '../types.ts';
+import { type RasFailure, rejection, targetFailure } from './failure.ts';
+import type { RasComponents } from './types.ts';
+
+const SENDINGS_MAX = 3;
+/** However often the gatekeeper says that a request is in progress. */
+const PROGRESS_MS_MAX = 120_000;
+const NUMBER_MAX = 65_535;
+/** What a flood can make the kernel hold, for each of thousands of sockets. */
+const BUFFER_BYTES = 65_536;
+
+const STEMS = {
+  GRQ: 'gatekeeper',
+  RRQ: 'registration',
+  URQ: 'unregistration',
+  ARQ: 'admission',
+  BRQ: 'bandwidth',
+  DRQ: 'disengage',
+} as const;
+
+export type RequestName = keyof typeof STEMS;
+export type RequestOf<Name extends RequestName> = Omit<NonNullable<RasMessage[`${(typeof STEMS)[Name]}Request`]>, 'requestSeqNum'>;
+export type ConfirmOf<Name extends RequestName> = NonNullable<RasMessage[`${(typeof STEMS)[Name]}Confirm`]>;
+export type Outcome<Name extends RequestName> =
+  | { readonly ok: true; readonly confirm: ConfirmOf<Name>; readonly atMs: number }
+  | { readonly ok: false; readonly failure: RasFailure };
+
+export interface LinkListener {
+  /** False: it is none that we know. */
+  onRequest(message: RasMessage): boolean;
+  onResponse(request: RequestName, responseMs: number | null): void;
+}
+
+interface Pending {
+  readonly name: RequestName;
+  readonly number: number;
+  readonly message: RasMessage;
+  readonly startedMs: number;
+  sendings: number;
+  timer: TimerEntry | null;
+  /** What is said if no answer is taken, when one came that was ignored. */
+  suspicion: RasFailure | null;
+  onOutcome(outcome: Outcome<RequestName>): void;
+}
+
+export class RasLink {
+  readonly #components: RasComponents;
+  readonly #signer: Signer | null;
+  readonly #listener: LinkListener;
+  readonly #pending = new Map<number, Pending>();
+  #socket: UdpSocket | null = null;
+  #gatekeeper: NetAddress | null = null;
+  #number: number;
+  #isClosed = false;
+
+  constructor(components: RasComponents, signer: Signer | null, listener: LinkListener) {
+    this.#components = components;
+    this.#signer = signer;
+    this.#listener = listener;
+    this.#number = Math.floor(components.random() * NUMBER_MAX);
+  }
+
+  /** 0 until it is open. */
+  get port(): number {
+    return this.#socket?.local.port ?? 0;
+  }
+
+  /** Rejects with the error of the socket. */
+  async open(): Promise<void> {
+    if (this.#socket !== null) return;
+    const { network, host } = this.#components;
+    const socket = await network.open({
+      host,
+      port: 0,
+      receiveBufferBytes: BUFFER_BYTES,
+      sendBufferBytes: BUFFER_BYTES,
+      onPacket: (bytes, from, atMs) => this.#receive(bytes, from, atMs),
+    });
+    if (this.#isClosed || this.#socket !== null) socket.close();
+    else this.#socket = socket;
+  }
+
+  /** The address, if we may and can send there. */
+  reach(address: Address | null): NetAddress | RasFailure {
+    if (address === null) return targetFailure('protocol', 'the gatekeeper named no IP address');
+    try {
+      this.#components.admit?.(address.host, address.port);
+      return this.#components.network.address(address.host, address.port);
+    } catch (error) {
+      return targetFailure('redirect-refused', (error as Error).message);
+    }
+  }
+
+  /** Where the gatekeeper is from now on. */
+  aim(address: Address | null): RasFailure | null {
+    const reached = this.reach(address);
+    if ('cause' in reached) return reached;
+    this.#gatekeeper = reached;
+    return null;
+  }
+
+  nextNumber(): number {
+    do this.#number = (this.#number % NUMBER_MAX) + 1;
+    while (this.#pending.has(this.#number) && this.#pending.size < NUMBER_MAX);
+    return this.#number;
+  }
+
+  /** Returns its number, for `abandon`. */
+  request<Name extends RequestName>(name: Name, body: RequestOf<Name>, onOutcome: (outcome: Outcome<Name>) => void): number {
+    const number = this.nextNumber();
+    const message = { [`${STEMS[name]}Request`]: { ...body, requestSeqNum: number } };
+    const startedMs = this.#components.clock.nowMs();
+    const pending = { name, number, message, startedMs, sendings: 0, timer: null, suspicion: null, onOutcome } as Pending;
+    if (this.#isClosed) return number;
+    this.#pending.set(number, pending);
+    this.#transmit(pending);
+    return number;
+  }
+
+  send(message: RasMessage, to = this.#gatekeeper): void {
+    // Discovery is where the kind of password is agreed on, so it goes without.
+    const signer = message.gatekeeperRequest === undefined ? this.#signer : null;
+    if (to !== null) this.#socket?.send(encodeRas(message, signer), to);
+  }
+
+  abandon(number: number): void {
+    const timer = this.#pending.get(number)?.timer;
+    if (timer != null) this.#components.clock.cancel(timer);
+    this.#pending.delete(number);
+  }
+
+  abandonAll(): void {
+    for (const number of this.#pending.keys()) this.abandon(number);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.abandonAll();
+    this.#socket?.flush();
+    this.#socket?.close();
+    this.#socket = null;
+  }
+
+  #transmit(pending: Pending): void {
+    const { clock, rasMs, onCount } = this.#components;
+    if (pending.sendings === SENDINGS_MAX) {
+      const failure = pending.suspicion ?? targetFailure('timeout', `no answer of the gatekeeper to the ${pending.name}`);
+      return this.#finish(pending, { ok: false, failure });
+    }
+    if (pending.sendings > 0) onCount('retransmission-sent', 1);
+    pending.sendings += 1;
+    this.send(pending.message);
+    this.#wait(pending, clock.nowMs() + rasMs);
+  }
+
+  #wait(pending: Pending, untilMs: number): void {
+    const { clock } = this.#components;
+    if (pending.timer !== null) clock.cancel(pending.timer);
+    pending.timer = clock.at(untilMs, () => this.#transmit(pending));
+  }
+
+  #finish(pending: Pending, outcome: Outcome<RequestName>): void {
+    this.#listener.onResponse(pending.name, outcome.ok ? Math.max(0, outcome.atMs - pending.startedMs) : null);
+    // Who was told may have closed us.
+    if (!this.#pending.has(pending.number)) return;
+    this.abandon(pending.number);
+    pending.onOutcome(outcome);
+  }
+
+  #receive(bytes: Uint8Array, from: NetAddress, atMs: number): void {
+    if (this.#isClosed) return;
+    const decoded = decodePer(RasMessage, bytes);
+    if (!decoded.ok) return this.#components.onCount('malformed', 1);
+    const message = decoded.value;
+    const { requestSeqNum = 0, cryptoTokens, rejectReason } = commonFields(message);
+    const isRequest = !isAnswer(message);
+    const pending = isRequest ? undefined : this.#pending.get(requestSeqNum);
+    if (from !== this.#gatekeeper) {
+      const detail = `the answer came from ${addressText(from)}, not from the gatekeeper's address`;
+      return this.#ignore('wrong-sender', pending, targetFailure('timeout', detail));
+    }
+    // Who rejects our password signs with another.
+    if (rejectReason === undefined && this.#signer?.verify(bytes, cryptoTokens) === 'forged') {
+      return this.#ignore('forged', pending, targetFailure('auth-rejected', 'the gatekeeper signs with another password'));
+    }
+    if (pending !== undefined) this.#onAnswer(pending, message, atMs);
+    else if (!isRequest) this.#components.onCount('stray-response', 1);
+    else if (!this.#listener.onRequest(message)) this.send(notUnderstood(message, bytes));
+  }
+
+  #ignore(kind: string, pending: Pending | undefined, suspicion: RasFailure): void {
+    this.#components.onCount(kind, 1);
+    if (pending !== undefined) pending.suspicion = suspicion;
+  }
+
+  #onAnswer(pending: Pending, message: RasMessage, atMs: number): void {
+    const { name } = pending;
+    const confirm = message[`${STEMS[name]}Confirm`];
+    if (confirm !== undefined) return this.#finish(pending, { ok: true, confirm, atMs });
+    const reject = message[`${STEMS[name]}Reject`];
+    if (reject !== undefined) return this.#finish(pending, { ok: false, failure: rejection(name, reasonName(reject.rejectReason)) });
+    if (message.unknownMessageResponse !== undefined) {
+      return this.#finish(pending, { ok: false, failure: targetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
+    }
+    if (message.requestInProgress === undefined) return this.#components.onCount('stray-response', 1);
+    this.#wait(pending, Math.min(atMs + message.requestInProgress.delay, pending.startedMs + PROGRESS_MS_MAX));
+  }
+}

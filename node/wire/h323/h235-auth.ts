@@ -1,0 +1,83 @@
+// Passwords by H.235.1, procedure I: a token in the message holds 96 bits of an HMAC-SHA1 over the whole encoded message,
+// taken while those bits are zero. The key is the SHA-1 of the password. The message is a RAS datagram, or Q.931 without
+// its TPKT header. Whether a genuine token is also fresh, and meant for him, is for the receiver to decide.
+
+import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import type { CryptoH323Token } from './h225-common.ts';
+import type { ClearToken } from './h235.ts';
+
+/** The standard's "A", "T" and "U". The last number but one is its version, of which any is taken. */
+const WHOLE_MESSAGE = '0.0.8.235.0.2.1';
+const CLEAR_PART = '0.0.8.235.0.2.5';
+export const HMAC_SHA1_96 = '0.0.8.235.0.2.6';
+const ANY_WHOLE_MESSAGE = /^0\.0\.8\.235\.0\.\d+\.1$/;
+const ANY_HMAC_SHA1_96 = /^0\.0\.8\.235\.0\.\d+\.6$/;
+
+const HASH_BYTES = 12;
+const ZEROS = new Uint8Array(HASH_BYTES);
+/** Stands for the hash until the message is encoded, and shows where it went. It is no text in UTF-8 or UTF-16. */
+const MARK = Buffer.from('dcdfdeddff9107c3a85e36f1', 'hex');
+const UNSEALED = { algorithmOID: HMAC_SHA1_96, paramS: {}, hash: { bytes: MARK, bitCount: HASH_BYTES * 8 } };
+/** Peers keep the count in 32 bits with a sign. */
+const COUNT_MAX = 0x7fff_ffff;
+
+export interface SignerInit {
+  readonly password: string;
+  readonly senderId: string;
+  readonly wallMs: () => number;
+}
+
+export class Signer {
+  /** A terminal's user, and once it is registered its endpoint identifier. */
+  senderId: string;
+  receiverId: string | undefined;
+  readonly #key: Uint8Array;
+  readonly #wallMs: () => number;
+  #count = 0;
+
+  constructor({ password, senderId, wallMs }: SignerInit) {
+    this.senderId = senderId;
+    this.#key = createHash('sha1').update(password).digest();
+    this.#wallMs = wallMs;
+  }
+
+  /** For one sending of one message: the same token again counts as a replay. */
+  tokens(): CryptoH323Token[] {
+    this.#count = (this.#count % COUNT_MAX) + 1;
+    const hashedVals = {
+      tokenOID: CLEAR_PART,
+      timeStamp: Math.max(1, Math.floor(this.#wallMs() / 1000)),
+      random: this.#count,
+      generalID: this.receiverId,
+      sendersID: this.senderId,
+    };
+    return [{ nestedcryptoToken: { cryptoHashedToken: { tokenOID: WHOLE_MESSAGE, hashedVals, token: UNSEALED } } }];
+  }
+
+  /** Writes the hash into an encoded message. One without `tokens()` stays as it is. */
+  seal(message: Uint8Array): void {
+    const offset = offsetOf(message, MARK);
+    if (offset >= 0) message.set(this.#hash(message, offset), offset);
+  }
+
+  /** What the token says, if it was made for this message with our password. */
+  verify(message: Uint8Array, tokens: readonly CryptoH323Token[] = []): ClearToken | 'unsigned' | 'forged' {
+    for (const { nestedcryptoToken } of tokens) {
+      const hashed = nestedcryptoToken?.cryptoHashedToken;
+      if (hashed === undefined || !ANY_WHOLE_MESSAGE.test(hashed.tokenOID) || !ANY_HMAC_SHA1_96.test(hashed.token.algorithmOID)) continue;
+      const { bytes, bitCount } = hashed.token.hash;
+      const offset = bitCount === HASH_BYTES * 8 ? offsetOf(message, bytes) : -1;
+      return offset >= 0 && timingSafeEqual(bytes, this.#hash(message, offset)) ? hashed.hashedVals : 'forged';
+    }
+    return 'unsigned';
+  }
+
+  #hash(message: Uint8Array, offset: number): Uint8Array {
+    const before = message.subarray(0, offset);
+    const after = message.subarray(offset + HASH_BYTES);
+    return createHmac('sha1', this.#key).update(before).update(ZEROS).update(after).digest().subarray(0, HASH_BYTES);
+  }
+}
+
+const offsetOf = (message: Uint8Array, part: Uint8Array): number =>
+  Buffer.from(message.buffer, message.byteOffset, message.length).indexOf(part);

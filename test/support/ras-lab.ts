@@ -1,0 +1,137 @@
+// RAS clients and the target's gatekeeper on a UDP network in memory, where a packet takes a millisecond of a clock that is
+// turned by hand. A test can also speak in the gatekeeper's place.
+
+import { RasClient } from '../../node/h323/ras/client.ts';
+import type { AdmissionInit } from '../../node/h323/ras/types.ts';
+import type { RegisterInit, RegistrationEvent } from '../../node/h323/types.ts';
+import type { UdpNetwork, UdpSocketInit } from '../../node/media/udp.ts';
+import { createAddressTable } from '../../node/media/udp-addresses.ts';
+import type { Signer } from '../../node/wire/h323/h235-auth.ts';
+import { type RasBody, RasMessage } from '../../node/wire/h323/ras.ts';
+import { encodeRas } from '../../node/wire/h323/ras-messages.ts';
+import { chosen, decodePer } from '../../node/wire/per/codec.ts';
+import { startGatekeeper } from '../../tools/target/h323/gatekeeper/gatekeeper.ts';
+import type { Gatekeeper, GatekeeperInit } from '../../tools/target/h323/gatekeeper/types.ts';
+import { TurnedClock } from './turned-clock.ts';
+
+export const HOST = '127.0.0.1';
+export const RAS_PORT = 1719;
+/** The one port that the run was not invited to. */
+export const BARRED_PORT = 9;
+export const guid = (byte: number): Uint8Array => new Uint8Array(16).fill(byte);
+
+const addresses = createAddressTable();
+
+export class RasLab {
+  readonly clock = new TurnedClock(0);
+  readonly wallMs = (): number => 1_700_000_000_000 + this.clock.nowMs();
+  readonly packets: { readonly bytes: Uint8Array; readonly message: RasMessage }[] = [];
+  /** Of the clients. */
+  readonly counts: string[] = [];
+  readonly gatekeeperCounts: string[] = [];
+  readonly sockets = new Map<number, UdpSocketInit>();
+  isLost: (message: RasMessage) => boolean = () => false;
+  #nextPort = 20_000;
+  #calls = 0;
+
+  readonly network: UdpNetwork = {
+    kind: 'dgram',
+    address: addresses.intern,
+    counters: () => ({ packetsSent: 0, packetsReceived: 0, sendFailures: new Map(), receiveDrops: 0 }),
+    close() {},
+    open: (init) => {
+      const port = init.port || this.#nextPort++;
+      this.sockets.set(port, init);
+      const close = (): void => void this.sockets.delete(port);
+      return { local: addresses.intern(HOST, port), send: (bytes, to) => this.carry(bytes, port, to.port), flush() {}, close };
+    },
+  };
+
+  carry(bytes: Uint8Array, fromPort: number, toPort: number): void {
+    const decoded = decodePer(RasMessage, bytes);
+    if (decoded.ok) this.packets.push({ bytes, message: decoded.value });
+    if (decoded.ok && this.isLost(decoded.value)) return;
+    const atMs = this.clock.nowMs() + 1;
+    this.clock.at(atMs, () => this.sockets.get(toPort)?.onPacket(bytes, addresses.intern(HOST, fromPort), atMs));
+  }
+
+  settle(): Promise<void> {
+    return this.clock.turn(20);
+  }
+
+  names(): string[] {
+    return this.packets.map(({ message }) => chosen(message));
+  }
+
+  all<Name extends keyof RasMessage>(name: Name): RasBody<Name>[] {
+    return this.packets.map(({ message }) => message[name]).filter((body): body is RasBody<Name> => body !== undefined);
+  }
+
+  last<Name extends keyof RasMessage>(name: Name): RasBody<Name> {
+    const body = this.all(name).at(-1);
+    if (body === undefined) throw new Error(`no ${name} among ${this.names().join(', ')}`);
+    return body;
+  }
+
+  gatekeeper(init: Partial<GatekeeperInit> = {}): Promise<Gatekeeper> {
+    return startGatekeeper({
+      ...this.#surroundings(),
+      port: RAS_PORT,
+      localHost: () => HOST,
+      bridgePort: 1720,
+      isRoom: ({ text }) => text === 'room',
+      isRouted: false,
+      password: null,
+      bitsPerSecondMax: null,
+      registrationsMax: 10,
+      callsMax: 10,
+      onCount: (kind) => this.gatekeeperCounts.push(kind),
+      ...init,
+    });
+  }
+
+  async terminal(name: string, init: Partial<RegisterInit> = {}, address = { host: HOST, port: this.#nextPort++ }) {
+    const events: RegistrationEvent[] = [];
+    const admit = (_host: string, port: number): void => {
+      if (port === BARRED_PORT) throw new Error('not invited');
+    };
+    const client = new RasClient(
+      { ...this.#surroundings(), random: () => 0.5, product: 'lab', rasMs: 1_000, admit, onCount: (kind) => this.counts.push(kind) },
+      { role: 'terminal', aliases: [{ kind: 'name', text: name }], address },
+      {
+        gatekeeper: { host: HOST, port: RAS_PORT },
+        gatekeeperId: null,
+        isDiscovering: false,
+        timeToLiveS: 60,
+        auth: null,
+        dueMs: this.clock.nowMs(),
+        onEvent: (event) => events.push(event),
+        ...init,
+      },
+    );
+    await this.settle();
+    const hear = (message: RasMessage, signer: Signer | null = null, fromPort = RAS_PORT): Promise<void> => {
+      this.carry(encodeRas(message, signer), fromPort, client.link.port);
+      return this.settle();
+    };
+    return { client, events, address, hear, call: (to: string, more: Partial<AdmissionInit> = {}) => this.#call(client, to, more) };
+  }
+
+  /** Calls are numbered from 1, in their reference and in every byte of their identifiers. */
+  async #call(client: RasClient, text: string, more: Partial<AdmissionInit>) {
+    const told: unknown[] = [];
+    const tell = (what: unknown): void => void told.push(what);
+    const callReference = ++this.#calls;
+    const names = { callReference, callId: guid(callReference), conferenceId: guid(callReference) };
+    const admission = client.admit(
+      { ...names, direction: 'out', peerAliases: [{ kind: 'name', text }], peerAddress: null, bitsPerSecond: 384_000, ...more },
+      { onAdmitted: tell, onRefused: tell, onBandwidth: tell, onDropped: tell },
+    );
+    await this.settle();
+    return { admission, told };
+  }
+
+  #surroundings() {
+    return { clock: this.clock, wallMs: this.wallMs, network: this.network, host: HOST };
+  }
+}

@@ -1,0 +1,210 @@
+// What the gatekeeper answers to each request (H.225.0, 7.8 to 7.15), and what that changes in its zone. A request that
+// comes again does no harm, so no answer is kept. Calls go to registered terminals and to the bridge, and a terminal can
+// register only its own host: nobody can have the gatekeeper connect to a third.
+
+import { fromAliases, fromTransport, hexOf, toAliases, toTransport } from '../../../../node/h323/addresses.ts';
+import type { Address } from '../../../../node/h323/types.ts';
+import type { NetAddress } from '../../../../node/media/udp.ts';
+import { H225_PROTOCOL } from '../../../../node/wire/h323/h225-common.ts';
+import { HMAC_SHA1_96 } from '../../../../node/wire/h323/h235-auth.ts';
+import type { RasBody, RasMessage } from '../../../../node/wire/h323/ras.ts';
+import { bandwidthUnits } from '../../../../node/wire/h323/ras-messages.ts';
+import type { Objection } from './password-check.ts';
+import type { GatekeeperInit } from './types.ts';
+import type { Member, Zone } from './zone.ts';
+
+export const GATEKEEPER_ID = 'quilt-target';
+
+const OPENING = { protocolIdentifier: H225_PROTOCOL, gatekeeperIdentifier: GATEKEEPER_ID };
+const TIME_TO_LIVE_S_MAX = 600;
+const ALIASES_MAX = 16;
+const REPORT_EVERY_S = 120;
+/** Two reports in a row may be lost. */
+const CALL_LIFE_MS = 3.5 * REPORT_EVERY_S * 1000;
+/** A call gets less than it asks for as long as G.711 fits. */
+const UNITS_MIN = bandwidthUnits(64_000);
+const PARTIES_MAX = 2;
+const NO_UUIES = {
+  setup: false,
+  callProceeding: false,
+  connect: false,
+  alerting: false,
+  information: false,
+  releaseComplete: false,
+  facility: false,
+  progress: false,
+  empty: false,
+  status: false,
+  statusInquiry: false,
+  setupAcknowledge: false,
+  notify: false,
+};
+
+export interface Desk {
+  readonly init: GatekeeperInit;
+  readonly zone: Zone;
+  readonly rasPort: number;
+  /** Null: calls go direct. */
+  readonly relayPort: number | null;
+  readonly nextId: () => string;
+}
+
+type CallName = Pick<RasBody<'admissionRequest'>, 'callIdentifier' | 'conferenceID'>;
+
+/** Version 1 has no call identifier. */
+export const callIdOf = ({ callIdentifier, conferenceID }: CallName): string => hexOf(callIdentifier?.guid ?? conferenceID);
+
+/** A socket on :: sees IPv4 in the form of IPv6. */
+const hostOf = (from: NetAddress): string => from.host.replace(/^::ffff:(?=\d+\.)/, '');
+const ours = ({ init }: Desk, from: NetAddress, port: number): Address => ({ host: init.localHost(hostOf(from)), port });
+
+/** Null for what has no answer. */
+export function answerTo(desk: Desk, message: RasMessage, from: NetAddress): RasMessage | null {
+  if (message.gatekeeperRequest !== undefined) return discover(desk, message.gatekeeperRequest, from);
+  if (message.registrationRequest !== undefined) return register(desk, message.registrationRequest, from);
+  if (message.unregistrationRequest !== undefined) return unregister(desk, message.unregistrationRequest, from);
+  if (message.admissionRequest !== undefined) return admit(desk, message.admissionRequest, from);
+  if (message.bandwidthRequest !== undefined) return changeBandwidth(desk, message.bandwidthRequest, from);
+  if (message.disengageRequest !== undefined) return disengage(desk, message.disengageRequest, from);
+  if (message.infoRequestResponse !== undefined) noteReport(desk, message.infoRequestResponse, from);
+  return null;
+}
+
+export function denialOf(message: RasMessage, requestSeqNum: number, objection: Objection): RasMessage | null {
+  // The network may have doubled it, and then a reject would race the confirm.
+  if (objection === 'securityReplay') return null;
+  const rejectReason = objection === 'securityDenial' ? { securityDenial: null } : { securityError: { [objection]: null } };
+  const reject = { requestSeqNum, rejectReason };
+  if (message.registrationRequest !== undefined) return { registrationReject: { ...OPENING, ...reject } };
+  if (message.unregistrationRequest !== undefined) return { unregistrationReject: reject };
+  if (message.admissionRequest !== undefined) return { admissionReject: reject };
+  if (message.bandwidthRequest !== undefined) return { bandwidthReject: { ...reject, allowedBandWidth: 0 } };
+  return message.disengageRequest === undefined ? null : { disengageReject: reject };
+}
+
+function discover(desk: Desk, request: RasBody<'gatekeeperRequest'>, from: NetAddress): RasMessage {
+  const { requestSeqNum, gatekeeperIdentifier = GATEKEEPER_ID } = request;
+  const opening = { ...OPENING, requestSeqNum };
+  if (gatekeeperIdentifier !== GATEKEEPER_ID) return { gatekeeperReject: { ...opening, rejectReason: { terminalExcluded: null } } };
+  const security = desk.init.password === null ? {} : { authenticationMode: { pwdHash: null }, algorithmOID: HMAC_SHA1_96 };
+  return { gatekeeperConfirm: { ...opening, ...security, rasAddress: toTransport(ours(desk, from, desk.rasPort)) } };
+}
+
+function register(desk: Desk, request: RasBody<'registrationRequest'>, from: NetAddress): RasMessage {
+  const opening = { ...OPENING, requestSeqNum: request.requestSeqNum };
+  const entered = enter(desk, request, from);
+  if (!('id' in entered)) return { registrationReject: { ...opening, rejectReason: entered } };
+  const timeToLive = Math.min(request.timeToLive ?? Infinity, TIME_TO_LIVE_S_MAX);
+  entered.expiresMs = desk.init.clock.nowMs() + timeToLive * 1000;
+  return {
+    registrationConfirm: {
+      ...opening,
+      callSignalAddress: desk.relayPort === null ? [] : [toTransport(ours(desk, from, desk.relayPort))],
+      terminalAlias: toAliases(entered.aliases),
+      endpointIdentifier: entered.id,
+      timeToLive,
+      willRespondToIRR: false,
+      maintainConnection: false,
+    },
+  };
+}
+
+function enter(
+  desk: Desk,
+  request: RasBody<'registrationRequest'>,
+  from: NetAddress,
+): Member | RasBody<'registrationReject'>['rejectReason'] {
+  const { zone, init } = desk;
+  if (request.keepAlive === true) return zone.member(request.endpointIdentifier, from) ?? { fullRegistrationRequired: null };
+  if ((request.gatekeeperIdentifier ?? GATEKEEPER_ID) !== GATEKEEPER_ID) return { discoveryRequired: null };
+  const signalAddress = request.callSignalAddress.map(fromTransport).find((address) => address?.host === hostOf(from));
+  if (signalAddress == null) return { invalidCallSignalAddress: null };
+  const aliases = fromAliases(request.terminalAlias);
+  if (aliases.length > ALIASES_MAX) return { invalidAlias: null };
+  // Who registers in full at the same address has started anew, and his calls are gone.
+  const earlier = zone.memberAt(signalAddress);
+  const taken = aliases.filter((alias) => (zone.memberNamed(alias) ?? earlier) !== earlier);
+  if (taken.length > 0) return { duplicateAlias: toAliases(taken) };
+  if (earlier !== undefined) zone.remove(earlier);
+  if (zone.counts().registrations >= init.registrationsMax) return { resourceUnavailable: null };
+  const member: Member = { id: earlier?.id ?? desk.nextId(), rasAddress: from, signalAddress, aliases, calls: new Set(), expiresMs: 0 };
+  zone.add(member);
+  return member;
+}
+
+function unregister({ zone }: Desk, request: RasBody<'unregistrationRequest'>, from: NetAddress): RasMessage {
+  const { requestSeqNum, endpointIdentifier, callSignalAddress } = request;
+  const member = zone.member(endpointIdentifier ?? zone.memberAt(fromTransport(callSignalAddress[0]))?.id, from);
+  if (member === undefined) return { unregistrationReject: { requestSeqNum, rejectReason: { notCurrentlyRegistered: null } } };
+  zone.remove(member);
+  return { unregistrationConfirm: { requestSeqNum } };
+}
+
+function admit(desk: Desk, request: RasBody<'admissionRequest'>, from: NetAddress): RasMessage {
+  const { zone, init, relayPort } = desk;
+  const { requestSeqNum } = request;
+  const reject = (rejectReason: RasBody<'admissionReject'>['rejectReason']) => ({ admissionReject: { requestSeqNum, rejectReason } });
+  const member = zone.member(request.endpointIdentifier, from);
+  if (member === undefined) return reject({ callerNotRegistered: null });
+  const destination = request.answerCall ? member.signalAddress : destinationOf(desk, request, from);
+  if (destination === null) return reject({ calledPartyNotRegistered: null });
+  const id = callIdOf(request);
+  const known = zone.call(id);
+  if (known === undefined && zone.counts().calls >= init.callsMax) return reject({ resourceUnavailable: null });
+  if (known?.shares.size === PARTIES_MAX && !known.shares.has(member)) return reject({ invalidPermission: null });
+  const bandWidth = Math.min(request.bandWidth, zone.unitsFor(known));
+  if (bandWidth < Math.min(request.bandWidth, UNITS_MIN)) return reject({ requestDenied: null });
+  zone.hold(known ?? { id, destination, shares: new Map(), expiresMs: init.clock.nowMs() + CALL_LIFE_MS }, member, bandWidth);
+  return {
+    admissionConfirm: {
+      requestSeqNum,
+      bandWidth,
+      callModel: relayPort === null ? { direct: null } : { gatekeeperRouted: null },
+      destCallSignalAddress: toTransport(relayPort === null ? destination : ours(desk, from, relayPort)),
+      irrFrequency: REPORT_EVERY_S,
+      willRespondToIRR: false,
+      uuiesRequested: NO_UUIES,
+    },
+  };
+}
+
+function destinationOf(desk: Desk, request: RasBody<'admissionRequest'>, from: NetAddress): Address | null {
+  const { zone, init } = desk;
+  const aliases = fromAliases(request.destinationInfo);
+  const dialled = fromTransport(request.destCallSignalAddress);
+  const callee = aliases.map((alias) => zone.memberNamed(alias)).find((member) => member !== undefined) ?? zone.memberAt(dialled);
+  if (callee !== undefined) return callee.signalAddress;
+  const bridge = ours(desk, from, init.bridgePort);
+  return aliases.some(init.isRoom) || (dialled?.host === bridge.host && dialled.port === bridge.port) ? bridge : null;
+}
+
+function changeBandwidth({ zone }: Desk, request: RasBody<'bandwidthRequest'>, from: NetAddress): RasMessage {
+  const { requestSeqNum, bandWidth } = request;
+  const reject = (rejectReason: RasBody<'bandwidthReject'>['rejectReason'], allowedBandWidth = 0) => ({
+    bandwidthReject: { requestSeqNum, rejectReason, allowedBandWidth },
+  });
+  const member = zone.member(request.endpointIdentifier, from);
+  const call = zone.call(callIdOf(request));
+  if (member === undefined) return reject({ notBound: null });
+  if (call === undefined || !call.shares.has(member)) return reject({ invalidConferenceID: null });
+  if (bandWidth > zone.unitsFor(call)) return reject({ insufficientResources: null }, zone.unitsFor(call));
+  zone.hold(call, member, bandWidth);
+  return { bandwidthConfirm: { requestSeqNum, bandWidth } };
+}
+
+function disengage({ zone }: Desk, request: RasBody<'disengageRequest'>, from: NetAddress): RasMessage {
+  const { requestSeqNum } = request;
+  const member = zone.member(request.endpointIdentifier, from);
+  if (member === undefined) return { disengageReject: { requestSeqNum, rejectReason: { notRegistered: null } } };
+  const call = zone.call(callIdOf(request));
+  if (call !== undefined) zone.release(call, member);
+  return { disengageConfirm: { requestSeqNum } };
+}
+
+function noteReport({ zone, init }: Desk, report: RasBody<'infoRequestResponse'>, from: NetAddress): void {
+  const member = zone.member(report.endpointIdentifier, from);
+  for (const info of report.perCallInfo ?? []) {
+    const call = zone.call(callIdOf(info));
+    if (call !== undefined && member?.calls.has(call)) call.expiresMs = init.clock.nowMs() + CALL_LIFE_MS;
+  }
+}

@@ -1,0 +1,117 @@
+// The target's gatekeeper, put together: a UDP socket whose requests pass the password check and are answered to where they
+// came from, a sweep for what has run out, and the relay if calls are routed. It has one zone and no neighbours.
+
+import { toTransport } from '../../../../node/h323/addresses.ts';
+import type { NetAddress, UdpSocket } from '../../../../node/media/udp.ts';
+import { RasMessage } from '../../../../node/wire/h323/ras.ts';
+import { commonFields, encodeRas, isAnswer, notUnderstood, reasonName } from '../../../../node/wire/h323/ras-messages.ts';
+import { chosen, decodePer } from '../../../../node/wire/per/codec.ts';
+import { answerTo, type Desk, denialOf, GATEKEEPER_ID } from './answers.ts';
+import { PasswordCheck } from './password-check.ts';
+import { startRelay } from './relay.ts';
+import type { Gatekeeper, GatekeeperInit } from './types.ts';
+import { Zone } from './zone.ts';
+
+/** A sweep looks at everybody. */
+const SWEEP_MS = 1_000;
+const UNIT_BITS = 100;
+const NUMBER_MAX = 65_535;
+
+const SERVED: Readonly<Record<string, string>> = {
+  gatekeeperRequest: 'GRQ',
+  registrationRequest: 'RRQ',
+  unregistrationRequest: 'URQ',
+  admissionRequest: 'ARQ',
+  bandwidthRequest: 'BRQ',
+  disengageRequest: 'DRQ',
+  infoRequestResponse: 'IRR',
+};
+
+interface Server extends Desk {
+  readonly socket: UdpSocket;
+  readonly passwords: PasswordCheck | null;
+  /** Of our own last request. */
+  requestSeqNum: number;
+}
+
+/** Rejects with the system's error when a port cannot be had. */
+export async function startGatekeeper(init: GatekeeperInit): Promise<Gatekeeper> {
+  const { clock, wallMs, network, host, port, password } = init;
+  const zone = new Zone(Math.floor((init.bitsPerSecondMax ?? Infinity) / UNIT_BITS));
+  const passwords = password === null ? null : new PasswordCheck({ password, senderId: GATEKEEPER_ID, wallMs });
+  const relay = init.isRouted ? await startRelay(init, zone, passwords) : null;
+  let server: Server | null = null;
+  let socket: UdpSocket;
+  try {
+    socket = await network.open({ host, port, onPacket: (bytes, from) => server !== null && receive(server, bytes, from) });
+  } catch (error) {
+    await relay?.close();
+    throw error;
+  }
+  let idCount = 0;
+  const nextId = (): string => `terminal-${++idCount}`;
+  server = { init, zone, socket, passwords, nextId, rasPort: socket.local.port, relayPort: relay?.port ?? null, requestSeqNum: 0 };
+  const sweep = (): void => {
+    if (server !== null) expire(server);
+    timer = clock.at(clock.nowMs() + SWEEP_MS, sweep);
+  };
+  let timer = clock.at(clock.nowMs() + SWEEP_MS, sweep);
+  return {
+    port: socket.local.port,
+    gauges() {
+      const { registrations, calls, units } = zone.counts();
+      return { registrations, calls, bitsPerSecond: units * UNIT_BITS };
+    },
+    async close() {
+      server = null;
+      clock.cancel(timer);
+      socket.close();
+      await relay?.close();
+    },
+  };
+}
+
+function receive(server: Server, bytes: Uint8Array, from: NetAddress): void {
+  const { init, socket, passwords } = server;
+  const decoded = decodePer(RasMessage, bytes);
+  if (!decoded.ok) return init.onCount('malformed');
+  const message = decoded.value;
+  const name = SERVED[chosen(message)];
+  if (name === undefined) {
+    if (!isAnswer(message)) socket.send(encodeRas(notUnderstood(message, bytes), null), from);
+    return;
+  }
+  init.onCount(name);
+  const { requestSeqNum = 1, cryptoTokens, endpointIdentifier } = commonFields(message);
+  const check = name === 'GRQ' ? null : passwords;
+  const objection = check?.objectionTo(bytes, cryptoTokens) ?? null;
+  if (objection !== null) {
+    init.onCount(objection);
+    const denial = denialOf(message, requestSeqNum, objection);
+    // Unsigned: a stranger could try passwords on a signature at leisure.
+    if (denial !== null) socket.send(encodeRas(denial, null), from);
+    return;
+  }
+  const answer = answerTo(server, message, from);
+  if (answer === null) return;
+  const { rejectReason, endpointIdentifier: receiverId = endpointIdentifier } = commonFields(answer);
+  if (rejectReason !== undefined) init.onCount(reasonName(rejectReason));
+  socket.send(encodeRas(answer, check?.signerFor(receiverId) ?? null), from);
+}
+
+/** Each is told once: who does not hear it learns it from the answer to his next request. */
+function expire(server: Server): void {
+  const { init, zone, socket, passwords } = server;
+  for (const { id, signalAddress, rasAddress } of zone.expire(init.clock.nowMs())) {
+    init.onCount('expired');
+    server.requestSeqNum = (server.requestSeqNum % NUMBER_MAX) + 1;
+    const unregistrationRequest = {
+      requestSeqNum: server.requestSeqNum,
+      callSignalAddress: [toTransport(signalAddress)],
+      endpointIdentifier: id,
+      gatekeeperIdentifier: GATEKEEPER_ID,
+      reason: { ttlExpired: null },
+    };
+    socket.send(encodeRas({ unregistrationRequest }, passwords?.signerFor(id) ?? null), rasAddress);
+  }
+}

@@ -1,0 +1,125 @@
+// Gatekeeper-routed call signalling (H.323, 7.3.1): a connection whose Setup is that of an admitted call is joined to one of
+// our own to the callee. From then on bytes pass unread, at the pace of the slower side. H.245 on its own connection and
+// media go direct.
+
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { H323UserInformation, type Setup } from '../../../../node/wire/h323/h225.ts';
+import { H225_PROTOCOL } from '../../../../node/wire/h323/h225-common.ts';
+import { decodeQ931, encodeQ931, Q931_TYPE } from '../../../../node/wire/h323/q931.ts';
+import { encodeTpkt, TpktFramer } from '../../../../node/wire/h323/tpkt.ts';
+import { decodePer, encodePer } from '../../../../node/wire/per/codec.ts';
+import { callIdOf } from './answers.ts';
+import type { PasswordCheck } from './password-check.ts';
+import type { GatekeeperInit } from './types.ts';
+import type { Zone, ZoneCall } from './zone.ts';
+
+/** From a caller's connection until the callee's stands. */
+const JOIN_MS = 10_000;
+/** What is kept of a caller until his Setup is whole. */
+const OPENING_BYTES_MAX = 65_536;
+const BACKLOG = 4_096;
+/** Beyond those of admitted calls: connections that are being refused or closed. */
+const SPARE_CONNECTIONS = 256;
+
+export interface Relay {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+interface Exchange {
+  readonly init: GatekeeperInit;
+  readonly zone: Zone;
+  readonly passwords: PasswordCheck | null;
+  readonly sockets: Set<Socket>;
+  /** An admission is good for one connection, which also ends a call that leads back to the relay. */
+  readonly relayed: WeakSet<ZoneCall>;
+}
+
+interface Arrival {
+  readonly callReference: number;
+  readonly setup: Setup;
+}
+
+type Reason = 'noPermission' | 'securityDenied' | 'unreachableDestination';
+
+export async function startRelay(init: GatekeeperInit, zone: Zone, passwords: PasswordCheck | null): Promise<Relay> {
+  const exchange: Exchange = { init, zone, passwords, sockets: new Set(), relayed: new WeakSet() };
+  const server = createServer({ noDelay: true }, (caller) => awaitSetup(exchange, caller));
+  server.maxConnections = init.callsMax + SPARE_CONNECTIONS;
+  await once(server.listen({ host: init.host, port: 0, backlog: BACKLOG }), 'listening');
+  for (const event of ['drop', 'error']) server.on(event, () => init.onCount('gatekeeperResources'));
+  return {
+    port: (server.address() as AddressInfo).port,
+    async close() {
+      for (const socket of exchange.sockets) socket.destroy();
+      await new Promise((resolve) => server.close(resolve));
+    },
+  };
+}
+
+function track({ sockets }: Exchange, socket: Socket): Socket {
+  sockets.add(socket);
+  // 'close' follows every error, and does what is to be done.
+  return socket.on('error', () => {}).on('close', () => sockets.delete(socket));
+}
+
+function awaitSetup(exchange: Exchange, caller: Socket): void {
+  const { clock, onCount } = exchange.init;
+  const timer = clock.at(clock.nowMs() + JOIN_MS, () => caller.destroy());
+  const stopTimer = (): void => clock.cancel(timer);
+  const chunks: Buffer[] = [];
+  let first: Uint8Array | undefined;
+  const framer = new TpktFramer({
+    onPacket(payload) {
+      first ??= Buffer.from(payload);
+    },
+  });
+  const onData = (chunk: Buffer): void => {
+    chunks.push(chunk);
+    const failure = framer.push(chunk);
+    if (first === undefined && failure === null && caller.bytesRead <= OPENING_BYTES_MAX) return;
+    caller.off('data', onData).pause();
+    caller.unshift(Buffer.concat(chunks.splice(0)));
+    const arrival = first && arrivalOf(first);
+    if (first !== undefined && arrival !== undefined) return join(exchange, caller, first, arrival, stopTimer);
+    onCount('malformed');
+    caller.destroy();
+  };
+  track(exchange, caller).on('data', onData).on('close', stopTimer);
+}
+
+function join(exchange: Exchange, caller: Socket, message: Uint8Array, arrival: Arrival, onJoined: () => void): void {
+  const { init, zone, passwords, relayed } = exchange;
+  const refuse = (reason: Reason): void => {
+    init.onCount(reason);
+    caller.resume().end(releaseOf(arrival, reason));
+  };
+  const call = zone.call(callIdOf(arrival.setup));
+  if (call === undefined || relayed.has(call)) return refuse('noPermission');
+  if (passwords?.objectionTo(message, arrival.setup.cryptoTokens) != null) return refuse('securityDenied');
+  relayed.add(call);
+  const callee = track(exchange, connect({ ...call.destination, noDelay: true }));
+  const onUnreachable = (): void => refuse('unreachableDestination');
+  caller.on('close', () => (callee.connecting ? callee.destroy() : callee.destroySoon()));
+  callee.once('error', onUnreachable).once('connect', () => {
+    init.onCount('relayed');
+    onJoined();
+    callee.off('error', onUnreachable).on('close', () => caller.destroySoon());
+    caller.pipe(callee).pipe(caller);
+  });
+}
+
+function arrivalOf(bytes: Uint8Array): Arrival | undefined {
+  const message = decodeQ931(bytes);
+  if (!message.ok || message.value.type !== Q931_TYPE.setup || message.value.userUser === undefined) return undefined;
+  const information = decodePer(H323UserInformation, message.value.userUser);
+  const setup = information.ok ? information.value.h323UuPdu.h323MessageBody.setup : undefined;
+  return setup && { callReference: message.value.callReference, setup };
+}
+
+function releaseOf({ callReference, setup }: Arrival, reason: Reason): Uint8Array {
+  const releaseComplete = { protocolIdentifier: H225_PROTOCOL, reason: { [reason]: null }, callIdentifier: setup.callIdentifier };
+  const userUser = encodePer(H323UserInformation, { h323UuPdu: { h323MessageBody: { releaseComplete }, h245Tunnelling: false } });
+  return encodeTpkt([encodeQ931({ type: Q931_TYPE.releaseComplete, callReference, isFromCallee: true, userUser })]);
+}

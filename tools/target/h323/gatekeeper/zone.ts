@@ -1,0 +1,107 @@
+// The gatekeeper's books: who is registered under which aliases, which calls are admitted, and the bandwidth that they
+// hold. A call between two terminals is one call, and holds the larger of their two shares. Bandwidth is in the wire's
+// units. Who may be entered is decided in answers.ts.
+
+import { addressText } from '../../../../node/h323/addresses.ts';
+import type { Address, Alias } from '../../../../node/h323/types.ts';
+import type { NetAddress } from '../../../../node/media/udp.ts';
+
+export interface Member {
+  readonly id: string;
+  /** Where its RRQ came from. */
+  readonly rasAddress: NetAddress;
+  readonly signalAddress: Address;
+  readonly aliases: readonly Alias[];
+  readonly calls: Set<ZoneCall>;
+  expiresMs: number;
+}
+
+export interface ZoneCall {
+  readonly id: string;
+  readonly destination: Address;
+  readonly shares: Map<Member, number>;
+  /** Without news of it, so that a lost DRQ holds nothing for ever. */
+  expiresMs: number;
+}
+
+const unitsOf = (call: ZoneCall | undefined): number => Math.max(0, ...(call?.shares.values() ?? []));
+
+export class Zone {
+  readonly #members = new Map<string, Member>();
+  /** By text alone: a number may be registered as digits and dialled as a name. */
+  readonly #byAlias = new Map<string, Member>();
+  readonly #byAddress = new Map<string, Member>();
+  readonly #calls = new Map<string, ZoneCall>();
+  readonly #unitsMax: number;
+  #units = 0;
+
+  constructor(unitsMax: number) {
+    this.#unitsMax = unitsMax;
+  }
+
+  counts(): { readonly registrations: number; readonly calls: number; readonly units: number } {
+    return { registrations: this.#members.size, calls: this.#calls.size, units: this.#units };
+  }
+
+  /** Nobody speaks for another: the identifier counts only from the address that registered. */
+  member(id: string | undefined, from: NetAddress): Member | undefined {
+    const member = this.#members.get(id ?? '');
+    return member?.rasAddress === from ? member : undefined;
+  }
+
+  memberNamed({ text }: Alias): Member | undefined {
+    return this.#byAlias.get(text);
+  }
+
+  memberAt(signalAddress: Address | null): Member | undefined {
+    return signalAddress === null ? undefined : this.#byAddress.get(addressText(signalAddress));
+  }
+
+  call(id: string): ZoneCall | undefined {
+    return this.#calls.get(id);
+  }
+
+  add(member: Member): void {
+    this.#members.set(member.id, member);
+    this.#byAddress.set(addressText(member.signalAddress), member);
+    for (const { text } of member.aliases) this.#byAlias.set(text, member);
+  }
+
+  remove(member: Member): void {
+    for (const call of member.calls) this.release(call, member);
+    this.#members.delete(member.id);
+    this.#byAddress.delete(addressText(member.signalAddress));
+    for (const { text } of member.aliases) this.#byAlias.delete(text);
+  }
+
+  /** The most that this call, or a new one, may hold. */
+  unitsFor(call: ZoneCall | undefined): number {
+    return this.#unitsMax - this.#units + unitsOf(call);
+  }
+
+  hold(call: ZoneCall, member: Member, units: number): void {
+    this.#units -= unitsOf(call);
+    call.shares.set(member, units);
+    this.#units += unitsOf(call);
+    member.calls.add(call);
+    this.#calls.set(call.id, call);
+  }
+
+  release(call: ZoneCall, member: Member): void {
+    this.#units -= unitsOf(call);
+    call.shares.delete(member);
+    this.#units += unitsOf(call);
+    member.calls.delete(call);
+    if (call.shares.size === 0) this.#calls.delete(call.id);
+  }
+
+  /** Removes what has run out, and returns the members among it. */
+  expire(nowMs: number): Member[] {
+    for (const call of this.#calls.values()) {
+      if (call.expiresMs <= nowMs) for (const member of call.shares.keys()) this.release(call, member);
+    }
+    const expired = [...this.#members.values()].filter(({ expiresMs }) => expiresMs <= nowMs);
+    for (const member of expired) this.remove(member);
+    return expired;
+  }
+}
