@@ -176,6 +176,17 @@ describe('an admission', () => {
     expect([late.told, gatekeeper.gauges().calls]).toEqual([[], 0]);
   });
 
+  it('takes rewritten aliases, and passes on no more than fit a message', async () => {
+    const { call, hear } = await lab.terminal('ann');
+    await hear(confirm());
+    const { told } = await call('', { peerAliases: Array(100).fill({ kind: 'name', text: 'room' }) });
+    const { requestSeqNum, bandWidth, destinationInfo } = lab.last('admissionRequest');
+    const terms = { requestSeqNum, bandWidth, callModel: { direct: null }, destCallSignalAddress: at(1720) };
+    await hear({ admissionConfirm: { ...terms, destinationInfo: Array(100).fill({ dialledDigits: '7' }) } });
+    expect(destinationInfo).toHaveLength(16);
+    expect(told).toMatchObject([{ peerAliases: Array(16).fill({ kind: 'digits', text: '7' }) }]);
+  });
+
   it('lasts as long as it is reported', async () => {
     const gatekeeper = await lab.gatekeeper();
     await (await lab.terminal('ann', { timeToLiveS: 600 })).call('room');

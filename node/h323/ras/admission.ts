@@ -12,6 +12,8 @@ import type { Outcome, RasLink } from './link.ts';
 import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
 
 const POINT_TO_POINT = { pointToPoint: null };
+/** Of a peer. They go from a Setup into the ARQ and from an ACF into the Setup, and either has to fit its packet. */
+const ALIASES_MAX = 16;
 
 /** What a full registration has brought. */
 export interface Binding {
@@ -89,7 +91,7 @@ export class CallAdmission implements Admission {
     }
     const { terminal, link } = this.#owner;
     const { direction, peerAliases, peerAddress } = this.#init;
-    const peer = { aliases: peerAliases, address: peerAddress };
+    const peer = { aliases: peerAliases.slice(0, ALIASES_MAX), address: peerAddress };
     const [caller, callee] = direction === 'out' ? [terminal, peer] : [peer, terminal];
     const request = {
       ...this.#names(binding),
@@ -188,7 +190,7 @@ export class CallAdmission implements Admission {
     if (this.#state === 'over') return this.disengage();
     if (!outcome.ok) return this.#onFailure(binding, outcome.failure);
     const { confirm } = outcome;
-    const rewritten = fromAliases(confirm.destinationInfo);
+    const rewritten = fromAliases(confirm.destinationInfo).slice(0, ALIASES_MAX);
     this.#grant(binding, {
       address: fromTransport(confirm.destCallSignalAddress),
       peerAliases: this.#init.direction === 'out' && rewritten.length > 0 ? rewritten : this.#init.peerAliases,
