@@ -78,8 +78,9 @@ export class Connection implements PipeReader, Sleeper {
   /** In one write. */
   send(payloads: readonly Uint8Array[]): void {
     if (this.#pipe === null || !this.isOpen || payloads.length === 0) return;
-    if (this.#pipe.queuedBytes() <= this.#core.limits.connectionQueueBytes) this.#pipe.write(encodeTpkt(payloads));
-    else this.#refuse('connection-stuck', 'stuck', 'the peer does not read what we send');
+    const bytes = encodeTpkt(payloads);
+    if (this.#pipe.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#pipe.write(bytes);
+    else this.#refuse('connection-stuck', 'stuck', 'more waits to be sent than the peer reads');
   }
 
   /** As soon as the peer closes or answers. */

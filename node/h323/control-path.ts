@@ -51,6 +51,11 @@ export class ControlPath implements ConnectionOwner {
     return this.isTunnelling || this.#own === 'open';
   }
 
+  /** Neither there nor given up. */
+  get isAwaited(): boolean {
+    return !this.isUsable && this.#own !== 'closed';
+  }
+
   get isWantedByPeer(): boolean {
     return this.isTunnelling ? this.#tunnel === 'used' : this.#isAskedFor || this.#peerAddress !== null;
   }

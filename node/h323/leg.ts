@@ -93,12 +93,12 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
 
   dueMs(): number {
     if (this.#ending !== null) return this.#ending.atMs;
-    return Math.max(this.#patientUntilMs, this.#isStarted ? (this.control?.dueMs() ?? Infinity) : 0);
+    return Math.max(this.#patientUntilMs, this.#path.isAwaited ? 0 : (this.control?.dueMs() ?? Infinity));
   }
 
   expire(): void {
     if (this.#ending !== null) this.#owner.end(this.#ending.by, this.#ending.failure, releases.normal);
-    else if (this.#isStarted) this.control?.expire();
+    else if (!this.#path.isAwaited) this.control?.expire();
     else this.onPathLost(targetFailure('h245-timeout', 'the peer has neither tunnelled H.245 nor made a connection for it'), false);
   }
 
@@ -172,7 +172,6 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     // Simple endpoints (Annex F) have no H.245, and fast connect has done its work.
     this.count('no-h245');
     this.#path.close(true);
-    this.#patientUntilMs = Infinity;
   }
 
   nowMs(): number {

@@ -174,7 +174,7 @@ export interface CallInit {
   /** Null: where the gatekeeper says. */
   readonly address: Address | null;
   readonly media: LocalMedia;
-  /** The call's rate in one direction; the gatekeeper is asked for twice that. */
+  /** The call's rate in one direction, without content; the gatekeeper is asked for twice that. */
   readonly bitsPerSecond: number;
   readonly dueMs: number;
   readonly onEvent: CallListener;

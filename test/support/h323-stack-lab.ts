@@ -1,0 +1,213 @@
+// H.323 stacks on TCP in memory and a clock that the test turns. Peers of other habits are ours with their messages
+// edited on the way, or bare connections on which a test writes what it likes.
+
+import { expect } from 'vitest';
+import { assert } from '../../node/base/assert.ts';
+import { createRng } from '../../node/base/rng.ts';
+import type { LocalMedia, LocalStream } from '../../node/h323/control/types.ts';
+import { createH323Stack } from '../../node/h323/stack.ts';
+import type {
+  Address,
+  CallEvent,
+  H323Call,
+  H323Stack,
+  H323StackInit,
+  IncomingCall,
+  Pipe,
+  Procedures,
+  Terminal,
+  TerminalInit,
+} from '../../node/h323/types.ts';
+import { createUdpNetwork } from '../../node/media/udp-network.ts';
+import { H323UserInformation, type H323UuPdu } from '../../node/wire/h323/h225.ts';
+import { MultimediaSystemControlMessage } from '../../node/wire/h323/h245.ts';
+import { decodeQ931, encodeQ931, Q931_TYPE, type Q931Message } from '../../node/wire/h323/q931.ts';
+import { encodeTpkt, TpktFramer } from '../../node/wire/h323/tpkt.ts';
+import { chosen, decodePer, encodePer } from '../../node/wire/per/codec.ts';
+import { MemoryTcp } from './h323-tcp.ts';
+import { TurnedClock } from './turned-clock.ts';
+
+export const CALLER = '192.0.2.1';
+export const CALLEE: Address = { host: '192.0.2.2', port: 1720 };
+/** `admit` refuses it. */
+export const UNINVITED: Address = { host: '198.51.100.1', port: 1720 };
+
+/** From some of the words fast, tunnel and early. */
+const proceduresOf = (words: string): Procedures => ({
+  isFastConnect: words.includes('fast'),
+  isTunnelling: words.includes('tunnel'),
+  isEarlyH245: words.includes('early'),
+});
+
+export function mediaAt(host: string, hasPictures = true, audio = 'PCMA'): LocalMedia {
+  const stream = (codec: string, port: number): LocalStream => ({
+    codecs: [codec],
+    bitsPerSecond: 64_000,
+    rtp: { host, port },
+    rtcp: { host, port: port + 1 },
+  });
+  const pictures = (port: number) => (hasPictures ? stream('H264', port) : null);
+  return { audio: stream(audio, 5000), video: pictures(5002), content: pictures(5004), hasTelephoneEvents: true };
+}
+
+export interface Watched<Call = H323Call> {
+  readonly call: Call;
+  readonly events: CallEvent[];
+}
+
+function sure<Value>(result: { ok: true; value: Value } | { ok: false }): Value {
+  assert(result.ok, 'what we send can be read');
+  return result.value;
+}
+
+function packetsOf(bytes: Uint8Array): Uint8Array[] {
+  const packets: Uint8Array[] = [];
+  new TpktFramer({ onPacket: (payload) => packets.push(payload) }).push(bytes);
+  return packets;
+}
+
+export type Message = Q931Message & { pdu?: H323UuPdu };
+
+const messagesOf = (bytes: Uint8Array): Message[] =>
+  packetsOf(bytes).map((packet) => {
+    const message = sure(decodeQ931(packet));
+    return { ...message, pdu: message.userUser && sure(decodePer(H323UserInformation, message.userUser)).h323UuPdu };
+  });
+
+const bytesOf = (messages: readonly Message[]): Uint8Array =>
+  encodeTpkt(
+    messages.map(({ pdu, ...rest }) => encodeQ931(pdu ? { ...rest, userUser: encodePer(H323UserInformation, { h323UuPdu: pdu }) } : rest)),
+  );
+
+function pduName(bytes: Uint8Array): string {
+  const pdu = sure(decodePer(MultimediaSystemControlMessage, bytes));
+  const name: string = chosen(pdu[chosen(pdu)] as object);
+  return name.replace('terminalCapabilitySet', 'TCS').replace('masterSlaveDetermination', 'MSD').replace('openLogicalChannel', 'OLC');
+}
+
+function messageName({ pdu }: Message): string {
+  const body = pdu?.h323MessageBody ?? {};
+  const fields = body.setup ?? body.alerting ?? body.connect ?? body.facility;
+  const parallel = body.setup?.parallelH245Control?.map((each) => `parallel-${pduName(each)}`);
+  const parts = [fields?.fastStart && 'fastStart', fields?.h245Address && 'h245Address', parallel, pdu?.h245Control?.map(pduName)];
+  return `${chosen(body)}(${parts.flat().filter(Boolean).join(' ')})`.replace('()', '');
+}
+
+export class StackLab {
+  readonly clock = new TurnedClock(1000);
+  readonly tcp = new MemoryTcp(this.clock);
+  readonly network = createUdpNetwork({ nowMs: this.clock.nowMs, kind: 'dgram' });
+  readonly counts: string[] = [];
+  readonly incoming: Watched<IncomingCall>[] = [];
+  readonly stacks: H323Stack[] = [];
+  hasPictures = true;
+  /** For the stacks that are made from now on. */
+  init: Partial<H323StackInit> = {};
+  readonly #rng = createRng(21);
+
+  terminal(host: string, words: string, init: Partial<TerminalInit> = {}): Promise<Terminal> {
+    const stack = createH323Stack({
+      clock: this.clock,
+      wallMs: this.clock.nowMs,
+      random: () => this.#rng.float(),
+      network: this.network,
+      tcp: this.tcp.at(host),
+      host,
+      product: 'lab',
+      admit: (to) => assert(to !== UNINVITED.host, 'not invited'),
+      onCount: (kind) => this.counts.push(kind),
+      ...this.init,
+    });
+    this.stacks.push(stack);
+    const aliases = [{ kind: 'name', text: 'Ann' }] as const;
+    return stack.createTerminal({ role: 'terminal', aliases, displayName: 'Ann', procedures: proceduresOf(words), ...init });
+  }
+
+  /** It has the number 42. */
+  callee(words: string, act = (call: IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<Terminal> {
+    const onCall = (call: IncomingCall): void => {
+      const events: CallEvent[] = [];
+      this.incoming.push({ call, events });
+      call.listen((event) => events.push(event));
+      call.accept(mediaAt(call.localHost, this.hasPictures));
+      act(call);
+    };
+    return this.terminal(host, words, { listenPort: port, aliases: [{ kind: 'digits', text: '42' }], onCall });
+  }
+
+  place(terminal: Terminal, address: Address | null = CALLEE): Watched {
+    const events: CallEvent[] = [];
+    const media = mediaAt(CALLER, this.hasPictures);
+    const onEvent = (event: CallEvent) => events.push(event);
+    return {
+      events,
+      call: terminal.call({ to: [{ kind: 'digits', text: '42' }], address, media, bitsPerSecond: 128_000, dueMs: 0, onEvent }),
+    };
+  }
+
+  /** Returns when nothing more happens at once. */
+  async call(words: string): Promise<Watched> {
+    const watched = this.place(await this.terminal(CALLER, words));
+    await this.clock.turn(100);
+    return watched;
+  }
+
+  /** Of every message of call signalling. */
+  edit(change: (pdu: H323UuPdu, message: Message) => unknown): void {
+    this.tcp.rewrite = (bytes, port) => {
+      if (port !== CALLEE.port) return bytes;
+      const messages = messagesOf(bytes);
+      for (const message of messages) if (message.pdu) change(message.pdu, message);
+      return bytesOf(messages);
+    };
+  }
+
+  /** A callee that answers each Setup with this and nothing else. */
+  async script(answer: Uint8Array | readonly (Partial<Message> & Pick<Message, 'type'>)[]): Promise<void> {
+    await this.tcp.at(CALLEE.host).listen(CALLEE.port, (pipe) => ({
+      onOpen() {},
+      onEnd: () => pipe.destroy(),
+      onBytes(bytes) {
+        const [first] = messagesOf(bytes);
+        if (first?.type !== Q931_TYPE.setup) return;
+        const { callReference } = first;
+        pipe.write(answer instanceof Uint8Array ? answer : bytesOf(answer.map((each) => ({ callReference, isFromCallee: true, ...each }))));
+      },
+    }));
+  }
+
+  /** More from the callee of the first call. */
+  say(message: Partial<Message> & Pick<Message, 'type'>): void {
+    const pipe = [...this.tcp.pipes].find((each) => each.localHost() === CALLEE.host);
+    pipe?.write(bytesOf([{ callReference: this.sentByCaller()[0]?.callReference ?? 0, isFromCallee: true, ...message }]));
+  }
+
+  /** A caller that says this and nothing else. */
+  knock(bytes: Uint8Array): void {
+    const pipe: Pipe = this.tcp.at(CALLER).connect(CALLEE, { onOpen: () => pipe.write(bytes), onBytes() {}, onEnd: () => pipe.destroy() });
+  }
+
+  sentByCaller(): Message[] {
+    return this.tcp.writes.filter(({ host, port }) => host === CALLER && port === CALLEE.port).flatMap(({ bytes }) => messagesOf(bytes));
+  }
+
+  /** A line a write: > from the caller, < to it. */
+  transcript(): string[] {
+    return this.tcp.writes.map(({ host, port, bytes }) => {
+      const names = port === CALLEE.port ? messagesOf(bytes).map(messageName) : packetsOf(bytes).map(pduName);
+      return `${host === CALLER ? '>' : '<'} ${names.join(' ')}`;
+    });
+  }
+
+  /** Hangs up what is still there; then no call, connection or port of a call may be left. */
+  async close(): Promise<void> {
+    for (const { call } of this.incoming) call.hangUp();
+    await this.clock.turn(2000);
+    const gauges = this.stacks.map((stack) => stack.gauges());
+    const left = [...this.tcp.pipes, ...[...this.tcp.listeners.keys()].filter((key) => !key.endsWith(` ${CALLEE.port}`))];
+    await Promise.all(this.stacks.map((stack) => stack.close()));
+    this.network.close();
+    expect(gauges.filter(({ calls, connections }) => calls !== 0 || connections !== 0)).toEqual([]);
+    expect(left).toEqual([]);
+  }
+}

@@ -1,0 +1,81 @@
+// TCP in memory for the H.323 stack: every step takes a millisecond of the test's clock. Bytes are wiped once they have
+// been read, as a shared buffer would be.
+
+import type { Clock } from '../../node/base/clock.ts';
+import type { Address, Pipe, PipeReader, Tcp } from '../../node/h323/types.ts';
+
+export class MemoryTcp {
+  readonly listeners = new Map<string, (pipe: Pipe) => PipeReader | null>();
+  readonly pipes = new Set<Pipe>();
+  readonly dialled: Address[] = [];
+  /** `port`: the one that was dialled. */
+  readonly writes: { host: string; port: number; bytes: Uint8Array }[] = [];
+  /** Hosts that answer nothing. */
+  readonly silent = new Set<string>();
+  /** Reads are cut to this size. */
+  pieceBytes = Infinity;
+  queuedBytes = 0;
+  /** What arrives in the place of a write. */
+  rewrite = (bytes: Uint8Array, _port: number): Uint8Array => bytes;
+  readonly #clock: Pick<Clock, 'at' | 'nowMs'>;
+  #lastPort = 40_000;
+
+  constructor(clock: Pick<Clock, 'at' | 'nowMs'>) {
+    this.#clock = clock;
+  }
+
+  at(host: string): Tcp {
+    return {
+      connect: (to, reader) => this.#connect(host, to, reader),
+      listen: async (wanted, onPipe) => {
+        const port = wanted || ++this.#lastPort;
+        this.listeners.set(`${host} ${port}`, onPipe);
+        return { port, close: () => void this.listeners.delete(`${host} ${port}`) };
+      },
+    };
+  }
+
+  #connect(host: string, to: Address, reader: PipeReader): Pipe {
+    this.dialled.push(to);
+    let farReader: PipeReader | null = null;
+    const near: Pipe = this.#pipe(host, to.port, () => (this.pipes.has(far) ? farReader : null));
+    const far: Pipe = this.#pipe(to.host, to.port, () => (this.pipes.has(near) ? reader : null));
+    this.pipes.add(near);
+    this.#later(() => {
+      if (!this.pipes.has(near) || this.silent.has(to.host)) return;
+      const onPipe = this.listeners.get(`${to.host} ${to.port}`);
+      if (onPipe === undefined) return reader.onEnd('ECONNREFUSED');
+      this.pipes.add(far);
+      farReader = onPipe(far);
+      if (farReader === null) far.destroy();
+      reader.onOpen();
+    });
+    return near;
+  }
+
+  #pipe(host: string, port: number, peer: () => PipeReader | null): Pipe {
+    const pipe: Pipe = {
+      localHost: () => host,
+      queuedBytes: () => this.queuedBytes,
+      write: (written) => {
+        const bytes = this.rewrite(written, port);
+        this.writes.push({ host, port, bytes });
+        this.#later(() => {
+          for (let at = 0; at < bytes.length; at += this.pieceBytes) {
+            const piece = Buffer.from(bytes.subarray(at, at + this.pieceBytes));
+            peer()?.onBytes(piece);
+            piece.fill(0xee);
+          }
+        });
+      },
+      destroy: () => {
+        if (this.pipes.delete(pipe)) this.#later(() => peer()?.onEnd(null));
+      },
+    };
+    return pipe;
+  }
+
+  #later(step: () => void): void {
+    this.#clock.at(this.#clock.nowMs() + 1, step);
+  }
+}

@@ -1,0 +1,396 @@
+// Whole calls of the H.323 stack: every pair of procedures, the order of messages, peers of other habits, bad peers,
+// and real sockets with a gatekeeper. After each test nothing may be left of a call.
+
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { fromTransport, parseAlias, toTransport } from '../../node/h323/addresses.ts';
+import type { IncomingCall } from '../../node/h323/types.ts';
+import type { Facility, H323MessageBody } from '../../node/wire/h323/h225.ts';
+import { H225_PROTOCOL as protocolIdentifier } from '../../node/wire/h323/h225-common.ts';
+import { Q931_TYPE } from '../../node/wire/h323/q931.ts';
+import { startGatekeeper } from '../../tools/target/h323/gatekeeper/gatekeeper.ts';
+import { CALLEE, CALLER, mediaAt, StackLab, UNINVITED, type Watched } from '../support/h323-stack-lab.ts';
+
+let lab: StackLab;
+beforeEach(() => {
+  lab = new StackLab();
+});
+afterEach(() => lab.close());
+
+const taken = () => lab.incoming[0] as Watched<IncomingCall>;
+const storyOf = ({ events }: Watched) => events.map(({ kind }) => kind).filter((kind) => kind !== 'channels' && kind !== 'response');
+const channelsOf = ({ call }: Watched) =>
+  call
+    .channels()
+    .map(({ kind, direction }) => `${kind} ${direction}`)
+    .sort();
+const answered = (request: string, refusal: string | null = null) => expect.objectContaining({ request, refusal });
+const hex = (text: string) => Buffer.from(text, 'hex');
+const said = (type: number, h323MessageBody: H323MessageBody) => ({ type, pdu: { h323MessageBody } });
+const facility = (fields: Omit<Facility, 'protocolIdentifier'>) =>
+  said(Q931_TYPE.facility, { facility: { protocolIdentifier, ...fields } });
+const forwardTo = (to: typeof CALLEE) => facility({ reason: { callForwarded: null }, alternativeAddress: toTransport(to) });
+const ALL_CHANNELS = ['audio receive', 'audio send', 'video receive', 'video send'];
+
+/** Both have their channels, H.245 works, and no timer is left to end it. */
+async function expectWorking(out: Watched): Promise<void> {
+  await lab.clock.turn(200_000);
+  for (const side of [out, taken()]) side.call.roundTrip();
+  await lab.clock.turn(100);
+  for (const side of [out, taken()]) {
+    expect(storyOf(side).slice(-2)).toEqual(['connected', 'opened']);
+    expect(channelsOf(side)).toEqual(ALL_CHANNELS);
+    expect(side.events).toContainEqual(answered('round-trip'));
+  }
+}
+
+describe('procedures', () => {
+  const all = ['slow', 'fast'].flatMap((start) => ['', ' tunnel', ' early', ' tunnel early'].map((rest) => start + rest));
+
+  it.each(all.flatMap((caller) => all.map((callee) => [caller, callee])))('%s calls %s, which rings for long', async (caller, callee) => {
+    await lab.callee(callee, (call) => call.ring());
+    const out = await lab.call(caller);
+    await lab.clock.turn(60_000);
+    taken().call.answer();
+    await expectWorking(out);
+    out.call.sendInput('1');
+    out.call.hangUp();
+    await lab.clock.turn(10);
+    expect(storyOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
+    expect(taken().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
+    expect(lab.tcp.dialled).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
+    expect([...lab.counts, ...lab.tcp.pipes]).toEqual([]);
+  });
+
+  it('say what real peers say, in their order, with one write a turn', async () => {
+    lab.hasPictures = false;
+    await lab.callee('fast tunnel');
+    const transcripts: Record<string, string[]> = {};
+    for (const words of ['slow', 'slow tunnel', 'fast tunnel early']) {
+      (await lab.call(words)).call.hangUp();
+      await lab.clock.turn(10);
+      transcripts[words] = lab.transcript();
+      lab.tcp.writes.length = 0;
+    }
+    expect(transcripts).toMatchInlineSnapshot(`
+      {
+        "fast tunnel early": [
+          "> setup(fastStart parallel-TCS parallel-MSD)",
+          "< callProceeding connect(fastStart TCS MSD TCSAck MSDAck)",
+          "> empty(TCSAck MSDAck)",
+          "> releaseComplete(endSessionCommand)",
+        ],
+        "slow": [
+          "> setup",
+          "< callProceeding connect(h245Address)",
+          "< TCS MSD",
+          "> TCS MSD",
+          "> TCSAck MSDAck",
+          "< TCSAck MSDAck",
+          "< OLC",
+          "> OLC",
+          "> OLCAck",
+          "< OLCAck",
+          "> endSessionCommand",
+          "> releaseComplete",
+          "< endSessionCommand",
+        ],
+        "slow tunnel": [
+          "> setup",
+          "< callProceeding connect(TCS MSD)",
+          "> empty(TCS MSD TCSAck MSDAck)",
+          "< empty(TCSAck MSDAck OLC)",
+          "> empty(OLC OLCAck)",
+          "< empty(OLCAck)",
+          "> releaseComplete(endSessionCommand)",
+        ],
+      }
+    `);
+  });
+
+  it.each(['busy', 'not-found', 'declined', 'unavailable'] as const)('tell the refusal %s, though H.245 ends first', async (cause) => {
+    await lab.callee('early', (call) => call.ring());
+    const out = await lab.call('early');
+    taken().call.reject(cause);
+    await lab.clock.turn(10);
+    expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
+  });
+
+  it('end a call without a common codec', async () => {
+    lab.hasPictures = false;
+    await lab.callee('fast tunnel', (call) => {
+      call.accept(mediaAt(CALLEE.host, false, 'G722'));
+      call.answer();
+    });
+    expect((await lab.call('fast tunnel')).events.at(-1)).toMatchObject({ kind: 'ended', by: 'no-common-codec' });
+  });
+
+  it.each([0, 1, 2, 3, 4, 5])('let a caller hang up after %i steps, and tell it later and once', async (steps) => {
+    await lab.callee('slow');
+    const out = lab.place(await lab.terminal(CALLER, 'early'));
+    await lab.clock.turn(steps);
+    const toldCount = out.events.length;
+    out.call.hangUp();
+    out.call.hangUp();
+    expect(out.events).toHaveLength(toldCount);
+    await lab.clock.turn(10);
+    expect(out.events.slice(toldCount)).toMatchObject([steps < 3 ? { cause: 'cancelled' } : { by: 'local' }]);
+  });
+
+  it.each([
+    ['cut', [{ by: 'cut' }]],
+    ['close', []],
+  ] as const)('send nothing at %s', async (verb, told) => {
+    await lab.callee('slow');
+    const terminal = await lab.terminal(CALLER, 'slow');
+    const out = lab.place(terminal);
+    await lab.clock.turn(100);
+    out.events.length = 0;
+    lab.tcp.writes.length = 0;
+    terminal[verb]();
+    await lab.clock.turn(10);
+    expect(out.events).toMatchObject(told);
+    expect(lab.tcp.writes).toEqual([]);
+    expect(taken().events.at(-1)).toMatchObject({ by: 'transport' });
+  });
+});
+
+describe('a peer of other habits', () => {
+  it('sends in pieces of three bytes, and names the number in Q.931 only', async () => {
+    lab.tcp.pieceBytes = 3;
+    lab.edit((pdu) => delete pdu.h323MessageBody.setup?.destinationAddress);
+    await lab.callee('fast');
+    await expectWorking(await lab.call('fast early'));
+    expect([taken().call.from, taken().call.to]).toEqual([[parseAlias('Ann')], [parseAlias('42')]]);
+  });
+
+  it('overlooks parallel H.245', async () => {
+    lab.edit((pdu) => delete pdu.h323MessageBody.setup?.parallelH245Control);
+    await lab.callee('fast tunnel');
+    await expectWorking(await lab.call('fast tunnel early'));
+  });
+
+  it('answers for the callee, and leaves tunnelling open', async () => {
+    lab.edit(
+      (pdu) => pdu.h323MessageBody.callProceeding && Object.assign(pdu, { h245Tunnelling: false, provisionalRespToH245Tunnelling: null }),
+    );
+    await lab.callee('tunnel');
+    await expectWorking(await lab.call('tunnel'));
+    expect(lab.tcp.dialled).toHaveLength(1);
+  });
+
+  it.each(['callProceeding', 'progress', 'facility', 'information'] as const)('accepts fast connect in %s', async (kind) => {
+    lab.edit((pdu, message) => {
+      const { alerting } = pdu.h323MessageBody;
+      if (alerting === undefined) return;
+      pdu.h323MessageBody = {
+        [kind]: kind === 'facility' ? { protocolIdentifier, fastStart: alerting.fastStart, reason: { undefinedReason: null } } : alerting,
+      };
+      pdu.h245Control = undefined;
+      message.type = Q931_TYPE[kind];
+    });
+    await lab.callee('fast tunnel early', (call) => call.ring());
+    const out = await lab.call('fast tunnel');
+    expect([storyOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
+  });
+
+  it('names no H.245 address, and is asked to connect', async () => {
+    lab.edit((pdu) => delete pdu.h323MessageBody.connect?.h245Address);
+    await lab.callee('slow');
+    await expectWorking(await lab.call('slow'));
+    expect(lab.tcp.dialled[1]?.host).toBe(CALLER);
+  });
+
+  it.each([
+    ['fast', { request: 'round-trip', refusal: 'timeout' }],
+    ['slow', { by: 'h245-timeout' }],
+  ])('has no H.245 after a %s start', async (words, last) => {
+    lab.edit(({ h323MessageBody: body }) => delete (body.connect ?? body.facility)?.h245Address);
+    await lab.callee(words);
+    await lab.call(words);
+    taken().call.roundTrip();
+    await lab.clock.turn(60_000);
+    expect(taken().events.at(-1)).toMatchObject(last);
+  });
+
+  it.each(['callForwarded', 'routeCallToMC', 'routeCallToGatekeeper'])('sends the call on by %s', async (reason) => {
+    const other = { host: '192.0.2.3', port: 1720 };
+    const conferenceID = new Uint8Array(16).fill(7);
+    await lab.script([facility({ reason: { [reason]: null }, alternativeAddress: toTransport(other), conferenceID })]);
+    await lab.callee('fast tunnel', undefined, other);
+    await expectWorking(await lab.call('fast tunnel early'));
+    const [, release, setup] = lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody);
+    expect(release?.releaseComplete?.reason).toEqual({ facilityCallDeflection: null });
+    expect(setup?.setup).toMatchObject(
+      reason === 'routeCallToMC' ? { conferenceID, conferenceGoal: { join: null } } : { conferenceGoal: { create: null } },
+    );
+  });
+
+  it.each([
+    ['192.0.2.0', 1],
+    ['192.0.2.9', 2],
+  ])('asks from %s for H.245 as we do: the lower address connects', async (host, dialCount) => {
+    await lab.script([said(Q931_TYPE.connect, { empty: null })]);
+    const out = await lab.call('slow');
+    lab.say(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
+    await lab.clock.turn(10);
+    expect(lab.tcp.dialled).toHaveLength(dialCount);
+    out.call.hangUp();
+  });
+
+  it('leaves the tunnel in the middle of a call', async () => {
+    await lab.callee('tunnel');
+    const out = await lab.call('tunnel');
+    lab.say(facility({ reason: { startH245: null } }));
+    await expectWorking(out);
+    expect(lab.tcp.dialled).toHaveLength(2);
+  });
+
+  it('tunnels more requests at once than one message can answer', async () => {
+    await lab.script([]);
+    const out = await lab.call('tunnel');
+    // sendTerminalCapabilitySet, 200 times in a row.
+    const h245Control = new Array(3).fill(hex('4480'.repeat(200)));
+    lab.say({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
+    await lab.clock.turn(10);
+    expect(lab.sentByCaller().length).toBeGreaterThan(3);
+    out.call.hangUp();
+  });
+
+  it('asks for our state, notifies, presses keys and says what nobody knows', async () => {
+    const { alerting, statusInquiry, notify, information } = Q931_TYPE;
+    await lab.script([{ type: alerting }, { type: statusInquiry }, { type: notify }, { type: information, keypad: '5' }, { type: 0x33 }]);
+    const out = await lab.call('slow');
+    expect(out.events).toEqual([{ kind: 'alerting' }, { kind: 'input', digits: '5' }]);
+    expect(lab.sentByCaller().slice(1)).toMatchObject(
+      [30, 97].map((value) => ({ type: Q931_TYPE.status, callState: 4, cause: { value } })),
+    );
+    out.call.hangUp();
+  });
+});
+
+describe('a bad peer', () => {
+  const garbage = [
+    ['another protocol', Buffer.from('HTTP/1.1 400 Bad Request\r\n'), 'garbage'],
+    ['a length below the header', hex('03000002'), 'garbage'],
+    ['a length that cuts a message', hex('0300000c08028001077e00ff'), 'garbage'],
+    ['half a packet', hex('0300ffff0802'), 'timeout'],
+    ['keep-alives only', hex('03000004'), 'timeout'],
+    ["another call's message", hex('03000009080280005a'), 'timeout'],
+  ] as const;
+
+  it.each([
+    ...garbage,
+    ['nothing', [], 'timeout'],
+    ['Alerting and no more', [{ type: Q931_TYPE.alerting }], 'timeout'],
+    ['a Connect of bad PER', [{ type: Q931_TYPE.connect, userUser: hex('22c0ff') }], 'garbage'],
+    ['a release of bad PER', [{ type: Q931_TYPE.releaseComplete, userUser: hex('25ff'), cause: { value: 17, location: 0 } }], 'busy'],
+    [
+      'a reason alone',
+      [said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { securityDenied: null } } })],
+      'auth-rejected',
+    ],
+    ['that it has no call', [{ type: Q931_TYPE.status, callState: 0 }], 'protocol'],
+    ['a flood', Array.from({ length: 600 }, () => ({ type: Q931_TYPE.statusInquiry })), 'flood'],
+    ['its own address', [forwardTo(CALLEE)], 'redirect-limit'],
+    ["a stranger's address", [forwardTo(UNINVITED)], 'redirect-refused'],
+    ["a stranger's H.245 address", [facility({ reason: { startH245: null }, h245Address: toTransport(UNINVITED) })], 'redirect-refused'],
+  ] as const)('answers with %s', async (_, answer, cause) => {
+    await lab.script(answer);
+    const out = await lab.call('fast tunnel');
+    await lab.clock.turn(200_000);
+    expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
+    expect(lab.tcp.dialled).not.toContainEqual(UNINVITED);
+  });
+
+  it.each(garbage)('calls with %s', async (_, bytes) => {
+    await lab.callee('slow');
+    lab.knock(bytes);
+    await lab.clock.turn(6000);
+    expect([...lab.incoming, ...lab.tcp.pipes]).toEqual([]);
+  });
+
+  it('is not there, does not read, or does not answer', async () => {
+    const calls = [await lab.call('slow')];
+    await lab.script([]);
+    lab.tcp.queuedBytes = 1e6;
+    calls.push(await lab.call('slow'));
+    lab.tcp.silent.add(CALLEE.host);
+    calls.push(await lab.call('slow'));
+    await lab.clock.turn(6000);
+    expect(calls.flatMap(({ events }) => events)).toMatchObject(
+      ['connect-refused', 'stuck', 'connect-timeout'].map((cause) => ({ cause })),
+    );
+  });
+
+  it('never answers H.245', async () => {
+    lab.edit((pdu) => delete pdu.h245Control);
+    await lab.callee('tunnel');
+    await lab.call('tunnel');
+    await lab.clock.turn(60_000);
+    expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: expect.stringMatching(/-timeout$/) });
+  });
+
+  it('heaps up H.245 before the call is taken', async () => {
+    lab.edit((pdu) => pdu.h323MessageBody.setup && Object.assign(pdu, { h245Control: new Array(100).fill(hex('090001')) }));
+    await lab.callee('tunnel');
+    expect((await lab.call('tunnel')).events).toMatchObject([{ cause: 'protocol' }]);
+  });
+
+  it('brings more calls and connections than the bounds', async () => {
+    lab.init = { limits: { calls: 1, strangers: 2 } };
+    const callee = await lab.callee('tunnel');
+    await lab.call('tunnel');
+    const own = lab.place(callee);
+    expect((await lab.call('tunnel')).events).toMatchObject([{ cause: 'unavailable', side: 'target' }]);
+    expect(own.events).toMatchObject([{ cause: 'overload', side: 'generator' }]);
+    for (let count = 0; count < 5; count++) lab.knock(hex('03'));
+    await lab.clock.turn(10);
+    expect(lab.stacks[0]?.gauges()).toEqual({ terminals: 1, calls: 1, connections: 3 });
+    await lab.clock.turn(6000);
+  });
+});
+
+it('reads addresses and aliases', () => {
+  const hosts = ['203.0.113.255', 'fd00::8000:1', '0.0.0.0'];
+  expect(hosts.map((host) => fromTransport(toTransport({ host, port: 1 }))?.host)).toEqual([hosts[0], hosts[1], undefined]);
+  const texts = ['12#', 'Zoë', 'a@b', 'h323:a@b', '', 'x'.repeat(257)];
+  expect(texts.map((text) => parseAlias(text)?.kind)).toEqual(['digits', 'name', 'email', 'url', undefined, undefined]);
+});
+
+describe('on real sockets', () => {
+  const host = '127.0.0.1';
+  /** The clock creeps, so that no timer runs out on a slow machine. */
+  const until = (check: () => void) => vi.waitFor(() => lab.clock.turn(0.1).then(check), { interval: 2, timeout: 20_000 });
+
+  it.each([
+    { words: 'slow', isRouted: false, bitsPerSecondMax: null, refusal: null },
+    { words: 'fast tunnel', isRouted: true, bitsPerSecondMax: 256_000, refusal: 'no-bandwidth' },
+  ])('a $words call asks its gatekeeper for admission and for content, and gives all back', async ({ words, refusal, ...policy }) => {
+    const { clock, network } = lab;
+    const place = { clock, network, wallMs: clock.nowMs, host, port: 0, localHost: () => host, bridgePort: 0, isRoom: () => false };
+    const keeper = await startGatekeeper({ ...place, ...policy, password: 'secret', registrationsMax: 2, callsMax: 2, onCount() {} });
+    onTestFinished(() => keeper.close());
+    lab.init = { tcp: undefined };
+    const caller = await lab.terminal(host, words, { listenPort: 0 });
+    const terms = {
+      gatekeeper: { host, port: keeper.port },
+      gatekeeperId: null,
+      isDiscovering: true,
+      timeToLiveS: 60,
+      dueMs: 0,
+      onEvent() {},
+    };
+    caller.register({ ...terms, auth: { user: 'Ann', password: 'secret' } });
+    const early = lab.place(caller, null);
+    await until(() => expect(early.events).toMatchObject([{ cause: 'not-found' }]));
+    (await lab.callee(words, undefined, { host, port: 0 })).register({ ...terms, auth: { user: '42', password: 'secret' } });
+    await until(() => expect(keeper.gauges().registrations).toBe(2));
+    const out = lab.place(caller, null);
+    await until(() => expect(channelsOf(out)).toEqual(ALL_CHANNELS));
+    out.call.setContent(true);
+    await until(() => expect(out.events).toContainEqual(answered('content', refusal)));
+    out.call.hangUp();
+    await until(() => expect(keeper.gauges()).toMatchObject({ calls: 0, bitsPerSecond: 0 }));
+    await until(() => expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: 'remote' }));
+  });
+});
