@@ -3,7 +3,17 @@
 
 import { formatIpv6, parseIpv4, parseIpv6 } from '../media/ip-text.ts';
 import type { AliasAddress, EndpointType, TransportAddress, VendorIdentifier } from '../wire/h323/h225-common.ts';
-import type { Address, Alias, TerminalInit } from './types.ts';
+
+export interface Address {
+  /** IP literal, no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface Alias {
+  readonly kind: 'digits' | 'name' | 'url' | 'email';
+  readonly text: string;
+}
 
 /** Of a peer's. They are said again to gatekeepers and other peers, and must fit a message. */
 const ALIASES_MAX = 16;
@@ -77,7 +87,7 @@ export const vendorOf = (product: string): VendorIdentifier => ({
   productId: new TextEncoder().encode(product).subarray(0, 256),
 });
 
-export const endpointTypeOf = (role: TerminalInit['role'], product: string): EndpointType => ({
+export const endpointTypeOf = (role: 'terminal' | 'mcu', product: string): EndpointType => ({
   vendor: vendorOf(product),
   ...(role === 'mcu' ? { mcu: {} } : { terminal: {} }),
   mc: role === 'mcu',

@@ -4,18 +4,10 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { UdpNetwork } from '../media/udp.ts';
+import type { Address, Alias } from './addresses.ts';
 import type { Channel, ControlEvent, LocalMedia } from './control/types.ts';
 
-export interface Address {
-  /** IP literal, no brackets. */
-  readonly host: string;
-  readonly port: number;
-}
-
-export interface Alias {
-  readonly kind: 'digits' | 'name' | 'url' | 'email';
-  readonly text: string;
-}
+export type { Address, Alias };
 
 export interface H323Timers {
   /** For a TCP connection, and for the rest of a packet that has begun. */
