@@ -35,7 +35,7 @@ export const payloadTypeOf = (codec: Codec): number => PAYLOAD_TYPES[codec.name]
 
 export const OIDS = {
   g7221: '0.0.7.7221.1.0',
-  /** A private one, for 48 kHz in mono: that of the codec plug-in of OpenMCU-ru. OPAL has none. */
+  /** A private one, for 48 kHz in mono, as an open codec plug-in has it. A peer with another name for Opus seems to lack it. */
   opus: '1.3.6.1.4.1.17091.1.10.48',
   h264: '0.0.8.241.0.0.1',
   singleNalUnit: '0.0.8.241.0.0.0.0',

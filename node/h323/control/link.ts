@@ -24,7 +24,7 @@ const CHANNELS: ControlEvent = { kind: 'channels' };
 /** A PDU that never changes, encoded at its first use. */
 export function constantPdu(message: ControlMessage): () => Uint8Array {
   let pdu: Uint8Array | undefined;
-  return () => (pdu ??= Uint8Array.from(encodeControl(message)));
+  return () => (pdu ??= encodeControl(message));
 }
 
 export class Link {

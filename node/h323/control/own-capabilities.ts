@@ -77,7 +77,7 @@ function build({ media, role }: ControlInit): OwnCapabilities {
     capabilityTable: table.map((capability, index) => ({ capabilityTableEntryNumber: index + 1, capability })),
     capabilityDescriptors: [{ capabilityDescriptorNumber: 1, simultaneousCapabilities }],
   };
-  return { formats, pdu: Uint8Array.from(encodeControl({ request: { terminalCapabilitySet } })) };
+  return { formats, pdu: encodeControl({ request: { terminalCapabilitySet } }) };
 }
 
 export function ownCapabilities(init: ControlInit): OwnCapabilities {

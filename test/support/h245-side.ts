@@ -1,0 +1,105 @@
+// One side of an H.245 session without a network: it keeps what the session sends and tells. Two are joined by `deliver`,
+// in an order that a seed chooses; or a test plays the peer with `hear`.
+
+import { createRng, type Rng } from '../../node/base/rng.ts';
+import { encodeControl } from '../../node/h323/control/own-capabilities.ts';
+import { createControl } from '../../node/h323/control/session.ts';
+import type { ChannelKind, Control, ControlEvent, ControlInit, ControlOwner, ControlRequest } from '../../node/h323/control/types.ts';
+import { type ControlMessage, MultimediaSystemControlMessage } from '../../node/wire/h323/h245.ts';
+import { chosen, decodePer } from '../../node/wire/per/codec.ts';
+
+export const TIMEOUT_MS = 5000;
+
+export interface SideInit extends Partial<Record<ChannelKind, readonly string[]>> {
+  readonly host?: string;
+  readonly role?: ControlInit['role'];
+  readonly random?: () => number;
+}
+
+export const namesOf = (messages: readonly ControlMessage[]): string[] => messages.map((message) => chosen(Object.values(message)[0]!));
+
+export class Side implements ControlOwner {
+  readonly control: Control;
+  readonly random: () => number;
+  readonly outbox: Uint8Array[] = [];
+  readonly events: ControlEvent[] = [];
+  readonly counts: string[] = [];
+  readonly ends: string[] = [];
+  #nowMs = 0;
+
+  constructor({ audio = ['PCMU', 'PCMA'], video, content, host = '192.0.2.1', role = 'terminal', random }: SideInit = {}) {
+    const stream = (codecs: readonly string[] | undefined, port: number) =>
+      codecs?.length ? { codecs, bitsPerSecond: 256_000, rtp: { host, port }, rtcp: { host, port: port + 1 } } : null;
+    const media = { audio: stream(audio, 5000), video: stream(video, 5002), content: stream(content, 5004), hasTelephoneEvents: true };
+    this.random = random ?? createRng(1).float;
+    this.control = createControl(this, { media, role, timeoutMs: TIMEOUT_MS, name: 'Room' });
+  }
+
+  nowMs(): number {
+    return this.#nowMs;
+  }
+
+  sendControl(pdu: Uint8Array): void {
+    this.outbox.push(pdu);
+  }
+
+  onControl(event: ControlEvent): void {
+    this.events.push(event);
+  }
+
+  onControlEnd(cause: string): void {
+    this.ends.push(cause);
+  }
+
+  count(kind: string): void {
+    this.counts.push(kind);
+  }
+
+  begin(): this {
+    this.control.start();
+    this.control.openChannels();
+    return this;
+  }
+
+  /** Empties the outbox. */
+  said(): ControlMessage[] {
+    return this.outbox.splice(0).map((pdu) => {
+      const decoded = decodePer(MultimediaSystemControlMessage, pdu);
+      if (!decoded.ok) throw new Error(decoded.failure.detail);
+      return decoded.value;
+    });
+  }
+
+  /** In one packet. Gives the answers. */
+  hear(...messages: (ControlMessage | Uint8Array)[]): ControlMessage[] {
+    this.outbox.length = 0;
+    this.control.receive(Buffer.concat(messages.map((one) => (one instanceof Uint8Array ? one : encodeControl(one)))));
+    return this.said();
+  }
+
+  /** Gives what it sends then. */
+  wait(ms = TIMEOUT_MS): ControlMessage[] {
+    this.outbox.length = 0;
+    this.#nowMs += ms;
+    if (this.control.dueMs() <= this.#nowMs) this.control.expire();
+    return this.said();
+  }
+
+  flows(direction: 'send' | 'receive'): string[] {
+    const channels = this.control.channels().filter((channel) => channel.direction === direction);
+    return channels.map(({ kind, codec, payloadType }) => `${kind} ${codec.name} ${payloadType}`);
+  }
+
+  refusals(request: ControlRequest): (string | null)[] {
+    return this.events.flatMap((event) => (event.kind === 'response' && event.request === request ? [event.refusal] : []));
+  }
+}
+
+/** Until both are silent, or `packetsMax` have gone. */
+export function deliver(one: Side, other: Side, rng: Rng = createRng(1), packetsMax = 1000): void {
+  for (let count = 0; count < packetsMax && one.outbox.length + other.outbox.length > 0; count++) {
+    const isFromOne = other.outbox.length === 0 || (one.outbox.length > 0 && rng.below(2) === 0);
+    const [from, to] = isFromOne ? [one, other] : [other, one];
+    to.control.receive(Buffer.concat(from.outbox.splice(0, 1 + rng.below(2))));
+  }
+}

@@ -1,0 +1,318 @@
+// The H.245 session: two of ours against each other in seeded orders, and one against scripted peers that are odd, mute
+// or greedy.
+
+import { describe, expect, it } from 'vitest';
+import { createRng } from '../../node/base/rng.ts';
+import { writeAddress } from '../../node/h323/control/proposal.ts';
+import type { CommandMessage, ControlMessage, RequestMessage } from '../../node/wire/h323/h245.ts';
+import type { AudioCapability, Capability } from '../../node/wire/h323/h245-capabilities.ts';
+import { numberOf, parameter } from '../../node/wire/h323/h245-common.ts';
+import { deliver, namesOf, Side, type SideInit, TIMEOUT_MS } from '../support/h245-side.ts';
+
+const SEEDS = 40;
+const room = { video: ['H264', 'H263'], content: ['H264'] };
+
+function connect(one: Side, other: Side, isFast = false): [Side, Side] {
+  if (isFast) one.control.takeFast(other.control.answerFast(one.control.offerFast()));
+  return [one.begin(), other.begin()];
+}
+
+/** These first, then others. */
+function draws(seed: number, ...first: number[]): () => number {
+  const rng = createRng(seed);
+  return () => first.shift() ?? rng.float();
+}
+
+describe('two sessions', () => {
+  it('agree on every channel, whatever they do in whatever order', () => {
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const rng = createRng(seed);
+      const sides = connect(
+        new Side({ ...room, audio: ['opus', 'G722', 'PCMA'], random: rng.float }),
+        new Side({ ...room, audio: ['PCMA', 'G7221', 'G722'], video: ['H263', 'H264'], random: rng.float }),
+        seed % 2 === 0,
+      );
+      const [one, other] = sides;
+      const steps = 12;
+      for (let step = 0; step < steps; step++) {
+        deliver(one, other, rng, rng.below(10));
+        const action = (['setContent', 'setContent', 'setHeld', 'roundTrip'] as const)[rng.below(4)]!;
+        sides[rng.below(2)]!.control[action](rng.below(3) > 0);
+      }
+      for (const side of sides) side.control.setHeld(false);
+      deliver(one, other, rng);
+      const sent = sides.map((side) => side.flows('send'));
+      expect({
+        seed,
+        received: [other.flows('receive'), one.flows('receive')],
+        mainChannels: [sent[0]![0], sent[0]![1]],
+        hasTwoPresenters: sent.flat().length > 5,
+        responses: sides.flatMap((side) => [...side.refusals('content'), ...side.refusals('hold'), ...side.refusals('round-trip')]).length,
+        opened: sides.flatMap(({ events }) => events.filter(({ kind }) => kind === 'opened')).length,
+        left: sides.flatMap((side) => [side.control.dueMs(), ...side.ends, ...side.counts, ...side.outbox]),
+      }).toEqual({
+        seed,
+        received: sent,
+        mainChannels: sent[1]!.slice(0, 2),
+        hasTwoPresenters: false,
+        responses: steps + 2,
+        opened: 2,
+        left: [Infinity, Infinity],
+      });
+    }
+  });
+
+  it.each([
+    ['PCMU', 0],
+    ['PCMA', 8],
+    ['G722', 9],
+    ['G7221', 102],
+    ['opus', 111],
+  ])('open %s, slowly and fast', (name, payloadType) => {
+    for (const isFast of [false, true]) {
+      const host = '2001:db8::2';
+      const [one, other] = connect(new Side({ audio: [name], ...room }), new Side({ audio: ['PCMU', name], host, role: 'mcu' }), isFast);
+      deliver(one, other);
+      const channel = { codec: { name }, payloadType, ptimeMs: 20, dtmfPayloadType: 101, rtp: { host, port: 5000 }, rtcp: { port: 5001 } };
+      expect(one.control.channels()).toMatchObject([channel, channel]);
+      expect(one.events).toContainEqual({ kind: 'opened', declined: ['video'] });
+      expect(one.refusals('OLC')).toEqual(isFast ? [] : [null]);
+    }
+  });
+
+  it('need no H.245 after fast connect, nor without media', () => {
+    const [one, silent] = [new Side(room), new Side({ audio: [] })];
+    one.control.takeFast(new Side().control.answerFast([Uint8Array.of(255), ...one.control.offerFast()]));
+    for (const side of [one, silent]) side.control.openChannels();
+    expect([one.events.at(-1), ...silent.events]).toEqual([
+      { kind: 'opened', declined: ['video'] },
+      { kind: 'opened', declined: [] },
+    ]);
+  });
+
+  it.each<[string, SideInit, SideInit, string[]]>([
+    ['draw again after a tie', { random: draws(1, 0.25) }, { random: draws(2, 0.75) }, []],
+    ['give up on ties without end', { random: () => 0.5 }, { random: () => 0.5 }, ['msd-tie']],
+    ['end without a codec in common', { audio: ['opus'] }, { role: 'mcu' }, ['no-common-codec']],
+  ])('%s', (_, oneInit, otherInit, ends) => {
+    const [one, other] = connect(new Side(oneInit), new Side(otherInit));
+    deliver(one, other);
+    expect([one.ends, other.ends, one.flows('send').length]).toEqual([ends, ends, 1 - ends.length]);
+  });
+
+  it('break a tie for the token, and hand it over when asked', () => {
+    const [one, other] = connect(
+      new Side({ ...room, random: draws(1, 0.1, 0.5, 0.9) }),
+      new Side({ ...room, random: draws(2, 0.2, 0.5, 0.1) }),
+    );
+    deliver(one, other);
+    for (const side of [one, other]) side.control.setContent(true);
+    deliver(one, other);
+    expect([one.refusals('content'), other.refusals('content'), other.flows('receive')[2]]).toEqual([
+      [null],
+      ['rejected'],
+      'content H264 97',
+    ]);
+    other.control.setContent(true);
+    deliver(one, other);
+    expect([one.flows('receive')[2], other.flows('receive')[2]]).toEqual(['content H264 97', undefined]);
+  });
+
+  it('carry keys in both forms, and the end', () => {
+    const [one, other] = [new Side(), new Side({ role: 'mcu' })];
+    one.control.sendInput('1');
+    deliver(...connect(one, other));
+    one.control.sendInput('#x\u20ac');
+    one.control.end();
+    const said = one.said();
+    expect(said.map(({ indication }) => indication?.userInput)).toMatchObject([
+      { signal: { signalType: '#' } },
+      { alphanumeric: 'x' },
+      undefined,
+    ]);
+    other.hear(...said);
+    expect(other.events.flatMap((event) => (event.kind === 'input' ? event.digits : []))).toEqual(['1', '#', 'x']);
+    expect(other.ends).toEqual(['remote']);
+  });
+});
+
+const mediaChannel = writeAddress({ host: '192.0.2.9', port: 6000 });
+const g711: Capability[] = [{ receiveAndTransmitAudioCapability: { g711Alaw64k: 10 } }, { receiveAudioCapability: { g711Ulaw64k: 240 } }];
+const h264 = (profile: number, level: number) => ({
+  genericVideoCapability: {
+    capabilityIdentifier: { standard: '0.0.8.241.0.0.1' },
+    maxBitRate: 1280,
+    collapsing: [parameter(41, { booleanArray: profile }), parameter(42, { unsignedMin: level })],
+  },
+});
+const videoCapabilityExtension = [{ capabilityIdentifier: { standard: '0.0.8.239.1.2' }, collapsing: [parameter(1, { booleanArray: 1 })] }];
+const bridge: Capability[] = [
+  ...g711,
+  { receiveVideoCapability: h264(8, 85) },
+  { receiveVideoCapability: h264(64, 43) },
+  { receiveVideoCapability: { extendedVideoCapability: { videoCapability: [h264(64, 85)], videoCapabilityExtension } } },
+  { receiveAndTransmitDataApplicationCapability: { application: { h224: { hdlcFrameTunnelling: null } }, maxBitRate: 48 } },
+];
+
+function setOf(capabilities: (Capability | undefined)[], first = 1, sequenceNumber = 7): ControlMessage {
+  const table = capabilities.map((capability, index) => ({ capabilityTableEntryNumber: first + index, capability }));
+  const capabilityTable = table.length > 0 ? table : undefined;
+  return { request: { terminalCapabilitySet: { sequenceNumber, protocolIdentifier: '0.0.8.245.0.13', capabilityTable } } };
+}
+const setAck = (sequenceNumber = 1): ControlMessage => ({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
+const slave: ControlMessage = { response: { masterSlaveDeterminationAck: { decision: { slave: null } } } };
+
+function open(forwardLogicalChannelNumber: number, audioData: AudioCapability, sessionID = 1): ControlMessage {
+  const multiplexParameters = { h2250LogicalChannelParameters: { sessionID, mediaControlChannel: mediaChannel } };
+  const forwardLogicalChannelParameters = { dataType: { audioData }, multiplexParameters };
+  return { request: { openLogicalChannel: { forwardLogicalChannelNumber, forwardLogicalChannelParameters } } };
+}
+function ack(forwardLogicalChannelNumber: number, more = {}): ControlMessage {
+  const forwardMultiplexAckParameters = { h2250LogicalChannelAckParameters: { mediaChannel, ...more } };
+  return { response: { openLogicalChannelAck: { forwardLogicalChannelNumber, forwardMultiplexAckParameters } } };
+}
+const reject = (forwardLogicalChannelNumber: number): ControlMessage => ({
+  response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause: { masterSlaveConflict: null } } },
+});
+const lastOpened = (said: ControlMessage[]) => said.at(-1)?.request?.openLogicalChannel?.forwardLogicalChannelParameters;
+
+function inCall(): Side {
+  const side = new Side(room).begin();
+  side.hear(setOf(bridge), setAck(), slave);
+  side.hear(ack(101), ack(1101, { dynamicRTPPayloadType: 109 }));
+  return side;
+}
+
+describe('a scripted peer', () => {
+  const ready = [setOf(g711), setAck(), slave];
+
+  it.each<[string, ControlMessage[]]>([
+    ['tcs-timeout', []],
+    ['tcs-timeout', [setAck(), slave]],
+    ['tcs-rejected', [{ response: { terminalCapabilitySetReject: { sequenceNumber: 1, cause: { unspecified: null } } } }]],
+    ['msd-timeout', [setOf(g711), setAck()]],
+    ['msd-conflict', [{ request: { masterSlaveDetermination: { terminalType: 1, statusDeterminationNumber: 1 } } }, slave]],
+    ['olc-timeout', ready],
+    ['olc-rejected', [...ready, reject(101), reject(102)]],
+    ['olc-no-address', [...ready, ack(101, { mediaChannel: undefined })]],
+    ['too-many-channels', Array.from({ length: 1000 }, (_, index) => open(index + 1, { g711Ulaw64k: 20 }))],
+    ['too-many-channels', Array.from({ length: 1000 }, (_, index) => open(index + 1, { g729: 2 }))],
+  ])('ends the session with %s (%#)', (cause, script) => {
+    const side = new Side().begin();
+    const answers = script.flatMap((message) => side.hear(message));
+    side.wait();
+    expect([side.ends, side.control.dueMs()]).toEqual([[cause], Infinity]);
+    expect(answers.length).toBeLessThanOrEqual(64);
+  });
+
+  it('may ring for long, and ignore what came in the Setup', () => {
+    const side = new Side();
+    side.control.start();
+    side.wait(10 * TIMEOUT_MS);
+    expect(namesOf(side.begin().said())).toEqual(['terminalCapabilitySet', 'masterSlaveDetermination']);
+    side.wait(TIMEOUT_MS - 1);
+    expect(namesOf(side.hear(setOf(g711), setAck(2), slave))).toContain('openLogicalChannel');
+  });
+
+  it('gets no more than it offered, and as master chooses codec and payload type', () => {
+    const video = lastOpened(new Side(room).begin().hear(setOf(bridge), setAck(), slave));
+    expect(video?.dataType.videoData).toEqual(h264(64, 43));
+    expect(inCall().control.channels()).toMatchObject([
+      { codec: { name: 'PCMA' }, ptimeMs: 10, dtmfPayloadType: null, rtcp: { port: 6001 } },
+      { payloadType: 109, bitsPerSecondMax: 128_000 },
+    ]);
+  });
+
+  it('gets its own codec after a conflict, and a session where it names none', () => {
+    const side = new Side({ audio: ['PCMA', 'PCMU', 'G722'] }).begin();
+    side.hear(setOf([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), setAck(), slave);
+    const said = side.hear(open(1, { g722_64k: 20 }, 0), reject(101));
+    expect(said[0]?.response?.openLogicalChannelAck?.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters?.sessionID).toBe(1);
+    side.hear(ack(102));
+    expect([side.flows('send'), side.refusals('OLC')]).toEqual([['audio G722 9'], [null]]);
+  });
+
+  it('pauses us, and has us begin again', () => {
+    const side = inCall();
+    expect(namesOf(side.hear(setOf([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
+    expect(side.control.dueMs()).toBe(Infinity);
+    const said = side.hear(setOf(bridge, 1, 9));
+    expect([said[0], ...namesOf(said.slice(1))]).toEqual([setAck(9), 'terminalCapabilitySet', 'masterSlaveDetermination']);
+    expect(namesOf(side.hear(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
+  });
+
+  it('withdraws one capability, but cannot add them without end', () => {
+    const side = inCall();
+    side.hear(setOf([undefined]));
+    side.hear(ack(102));
+    expect(side.flows('send')).toEqual(['audio PCMU 0', 'video H264 109']);
+    const answers = [1, 2, 3, 4].flatMap((round) => side.hear(setOf(Array(256).fill(g711[0]), round * 256)));
+    expect(namesOf(answers).slice(2)).toEqual(['terminalCapabilitySetAck', 'terminalCapabilitySetReject']);
+  });
+
+  it('as MCU labels us, grants the token and names the session of content', () => {
+    const side = inCall();
+    const messageContent = [parameter(126, { logical: null })];
+    const granted = {
+      response: { genericResponse: { messageIdentifier: { standard: '0.0.8.239.2' }, subMessageIdentifier: 4, messageContent } },
+    };
+    const sessionAsked = () => lastOpened(side.hear(granted))?.multiplexParameters.h2250LogicalChannelParameters?.sessionID;
+    side.hear({ indication: { conferenceIndication: { terminalNumberAssign: { mcuNumber: 1, terminalNumber: 3 } } } });
+    side.control.setContent(true);
+    expect(numberOf(side.said()[0]?.request?.genericRequest?.messageContent, 44)).toBe(259);
+    expect(sessionAsked()).toBe(0);
+    expect(namesOf(side.hear(ack(2101, { sessionID: 5 })))).toEqual(['miscellaneousIndication', 'genericIndication']);
+    side.control.setContent(false);
+    expect(namesOf(side.said())).toEqual(['closeLogicalChannel', 'genericCommand']);
+    expect(namesOf(side.hear(granted))).toEqual(['genericCommand']);
+    side.control.setContent(true);
+    expect(sessionAsked()).toBe(5);
+  });
+
+  it('keeps the call when it ignores token, hold and round trip', () => {
+    const side = inCall();
+    side.control.setContent(true);
+    side.control.setHeld(true);
+    side.control.roundTrip();
+    side.wait();
+    expect([...side.refusals('content'), ...side.refusals('hold'), ...side.refusals('round-trip'), ...side.ends]).toEqual(
+      Array(3).fill('timeout'),
+    );
+  });
+
+  it('asks for a picture, and stops and frees the video', () => {
+    const side = inCall();
+    const limitAfter = (restriction: NonNullable<CommandMessage['flowControlCommand']>['restriction']) => {
+      side.hear({ command: { flowControlCommand: { scope: { logicalChannelNumber: 1101 }, restriction } } });
+      return side.control.channels()[1]?.bitsPerSecondMax;
+    };
+    side.hear({ command: { miscellaneousCommand: { logicalChannelNumber: 1101, type: { videoFastUpdatePicture: null } } } });
+    expect(side.events.at(-1)).toEqual({ kind: 'fast-update', of: 'video' });
+    expect([limitAfter({ maximumBitRate: 0 }), limitAfter({ noRestriction: null })]).toEqual([0, 128_000]);
+  });
+
+  const mode = (name: string) => ({ requestMode: { sequenceNumber: 1, requestedModes: [[{ type: { audioMode: { [name]: null } } }]] } });
+  const close = (reason: string) => ({ requestChannelClose: { forwardLogicalChannelNumber: 101, reason: { [reason]: null } } });
+
+  it.each<[string, RequestMessage]>([
+    ['requestModeAck', mode('g711Alaw64k')],
+    ['requestModeAck closeLogicalChannel openLogicalChannel', mode('g711Ulaw64k')],
+    ['requestModeReject', mode('g728')],
+    ['requestChannelCloseAck closeLogicalChannel', close('normal')],
+    ['requestChannelCloseAck closeLogicalChannel openLogicalChannel', close('reopen')],
+    ['maintenanceLoopReject', { maintenanceLoopRequest: { type: { mediaLoop: 1 } } }],
+    ['logicalChannelRateReject', { logicalChannelRateRequest: { sequenceNumber: 1, logicalChannelNumber: 1, maximumBitRate: 1 } }],
+    ['conferenceResponse', { conferenceRequest: { enterH243TerminalID: null } }],
+    ['functionNotSupported', { unknownExtension: { index: 20, bytes: Uint8Array.of(1) } }],
+  ])('is answered with %s', (answers, request) => {
+    expect(namesOf(inCall().hear({ request })).join(' ')).toBe(answers);
+  });
+
+  it('gets back what cannot be read, but no indication, and not for ever', () => {
+    const side = inCall();
+    expect(side.hear(Uint8Array.of(0x6d))).toEqual([]);
+    expect(side.hear(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });
+    for (let count = 0; count < 20; count++) side.hear(Uint8Array.of(0x03));
+    expect([side.ends, side.counts.length]).toEqual([['protocol'], 16]);
+  });
+});
