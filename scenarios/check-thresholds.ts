@@ -5,6 +5,7 @@ import type { z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
 import { NETWORK_TAG } from '../node/plan/impairment.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS } from '../node/report/builtin-metrics.ts';
+import { callNameOf, metricsNamed } from '../node/report/call-names.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 import { HOST_METRICS } from '../node/report/host-metrics.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
@@ -133,14 +134,16 @@ function checkSelector(
   };
   const { metric, tags } = selector;
   const builtin = BUILTIN_METRICS.find(({ name }) => name === metric);
-  const emitters = facts.emitting.filter(({ metrics }) => metrics.some(({ name }) => name === metric));
-  const declaration = builtin ?? emitters[0]?.metrics.find(({ name }) => name === metric);
+  const declared = facts.emitting.flatMap(({ metrics }) => metrics);
+  const named = metricsNamed(metric, declared);
+  const emitters = facts.emitting.filter(({ metrics }) => metrics.some(({ name }) => named.some((each) => each.name === name)));
+  const declaration = builtin ?? named[0];
   if (declaration === undefined) {
     const ungrouped = checkUngrouped(selector, facts.faults, complain);
     if (ungrouped !== null) return ungrouped;
     const known = new Set([
-      ...facts.emitting.flatMap(({ metrics }) => metrics.map(({ name }) => name)),
-      ...BUILTIN_METRICS.map(({ name }) => name),
+      ...[...declared, ...BUILTIN_METRICS].map(({ name }) => name),
+      ...declared.flatMap(({ name }) => callNameOf(name) ?? []),
     ]);
     const near =
       nearest(metric, [...known]) ??

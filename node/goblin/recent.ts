@@ -4,6 +4,7 @@
 import type { NodeId } from '../core/messages.ts';
 import type { Timetable } from '../plan/fault-types.ts';
 import { absorb, createAggregate } from '../report/aggregate.ts';
+import { recordedNames } from '../report/call-names.ts';
 import type { MetricDeclaration, Window } from '../report/stats-types.ts';
 import { evaluateThresholds } from '../report/threshold-eval.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
@@ -27,7 +28,7 @@ export interface Recent {
 
 export function createRecent({ faults, steady, steadyOverMs }: Timetable, metrics: readonly MetricDeclaration[]): Recent {
   const triggers = faults.flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : []));
-  const names = new Set([...steady, ...triggers].map(({ metric }) => metric));
+  const names = new Set([...steady, ...triggers].flatMap(({ metric }) => recordedNames(metric, metrics)));
   const keptMs = steadyOverMs + WINDOW_LAG_MS * 2;
   const kept = new Map<NodeId, Window[]>();
   return {

@@ -122,11 +122,11 @@ function selectDerived(aggregate: Aggregate, metric: string, tags: Tags): Select
 }
 
 /** All series of `metric` that carry every one of `tags`, as one. */
-export function select(aggregate: Aggregate, metric: string, tags: Tags): Selected | null {
+export function select(aggregate: Aggregate, metric: string, tags: Tags, recordedAs: readonly string[] = [metric]): Selected | null {
   const derived = selectDerived(aggregate, metric, tags);
   if (derived !== undefined) return derived;
   const folds: SeriesFold[] = [];
-  for (const fold of aggregate.series.values()) if (fold.metric === metric && matchesTags(fold.tags, tags)) folds.push(fold);
+  for (const fold of aggregate.series.values()) if (recordedAs.includes(fold.metric) && matchesTags(fold.tags, tags)) folds.push(fold);
   return selectFolds(aggregate, folds);
 }
 

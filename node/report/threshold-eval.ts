@@ -7,6 +7,7 @@
 import { unreachable } from '../base/assert.ts';
 import type { Aggregate } from './aggregate.ts';
 import { type Selected, select } from './aggregate-read.ts';
+import { metricsNamed, recordedNames } from './call-names.ts';
 import { FAULT_METRICS } from './fault-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { HOST_METRICS } from './host-metrics.ts';
@@ -67,7 +68,7 @@ export function observe(selected: Selected | null, aggregation: Aggregation, ela
 }
 
 function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: EvaluationFacts): ThresholdResult {
-  const declared = facts.metrics.find(({ name }) => name === threshold.metric) ?? OTHER_METRICS.get(threshold.metric);
+  const declared = metricsNamed(threshold.metric, facts.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
   const { aggregation, operator } = threshold;
   if (declared !== undefined && FAULT_METRICS.includes(declared)) {
     const samples = faultSamples(facts.measured, threshold);
@@ -75,7 +76,7 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: Evaluati
     const ofEndless = holds(operator, Number.POSITIVE_INFINITY, threshold.limit) ? 'pass' : 'fail';
     return { ...resultOf(threshold, declared, null), state: samples.kind === 'endless' ? ofEndless : 'no-samples', why: samples.why };
   }
-  const found = select(aggregate, threshold.metric, threshold.tags);
+  const found = select(aggregate, threshold.metric, threshold.tags, recordedNames(threshold.metric, facts.metrics));
   // Where no scout counted, nobody knows that it was nothing.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
   return resultOf(threshold, declared, observe(found ?? (isZero ? { kind: 'counter', sum: 0 } : null), aggregation, facts.elapsedMs));

@@ -4,6 +4,7 @@
 import type { NodeId } from '../../core/messages.ts';
 import { absorb, createAggregate } from '../aggregate.ts';
 import { METRIC } from '../builtin-metrics.ts';
+import { metricsNamed } from '../call-names.ts';
 import { FAULT_METRICS } from '../fault-metrics.ts';
 import { sum } from '../numbers.ts';
 import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../request-tally.ts';
@@ -24,7 +25,7 @@ const OF_THE_PLAN = new Set([METRIC.active, METRIC.planned, METRIC.cost, METRIC.
 
 /** Not those on faults, cost or the size of the load, nor a least amount: it fails for too little load. */
 export function isAboutCapacity({ metric, aggregation, operator, limit }: Threshold, metrics: readonly MetricDeclaration[]): boolean {
-  const isAmount = aggregation.name === 'count' || metrics.some(({ name, kind }) => name === metric && kind === 'counter');
+  const isAmount = aggregation.name === 'count' || metricsNamed(metric, metrics)[0]?.kind === 'counter';
   return !OF_THE_PLAN.has(metric) && (!isAmount || holds(operator, 0, limit));
 }
 
