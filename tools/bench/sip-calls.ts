@@ -5,10 +5,10 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { describeCores, type Lab, message, withLab } from './media/lab.ts';
+import { describeCores, type Lab, withLab } from './media/lab.ts';
 import { shellTimesOf } from './media/parse.ts';
+import { resultOf, startParty } from './media/parties.ts';
 import { alternate, type Contender } from './media/rounds.ts';
-import type { CallOrder, CallResult } from './media/sip-caller.ts';
 import { requireSipp, startUas, uacCommand } from './media/sipp.ts';
 
 export const about = "complete SIP calls per CPU-second against SIPp's uac scenario";
@@ -25,18 +25,9 @@ function stack(lab: Lab, seconds: number): Contender {
     name: 'quilt sip stack',
     async run() {
       const uas = await startUas(lab, UAS_PORT);
-      const caller = lab.fork('generator', 'tools/bench/media/sip-caller.ts');
-      await message(caller, (received) => (received === 'started' ? true : null));
-      const finished = message(caller, (received) => received as CallResult, (WARM_UP_S + seconds + LIMIT_S) * 1000);
-      const order: CallOrder = {
-        uasPort: UAS_PORT,
-        ratePerS: RATE_PER_S,
-        warmUpCalls: RATE_PER_S * WARM_UP_S,
-        calls: RATE_PER_S * seconds,
-        holdMs: HOLD_MS,
-      };
-      caller.child.send(order);
-      const { completed, failed, cpuSeconds, elapsedMs, retransmissions } = await finished;
+      const rate = { ratePerS: RATE_PER_S, warmUpCalls: RATE_PER_S * WARM_UP_S, calls: RATE_PER_S * seconds, holdMs: HOLD_MS };
+      const caller = await startParty(lab, { signalling: { sip: 'udp' }, port: UAS_PORT, rate });
+      const { completed, failed, cpuSeconds, elapsedMs, retransmissions } = await resultOf(caller);
       for (const each of [caller, uas]) await each.stop('SIGKILL');
       const words = `${completed} calls at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, failed ${JSON.stringify(failed)}, ${retransmissions} retransmissions`;
       return { figure: completed / cpuSeconds, words };

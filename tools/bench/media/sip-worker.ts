@@ -30,8 +30,8 @@ function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorke
 }
 
 /** Throws when not nearly all calls stand: then nothing that is measured means anything. */
-export function requireStanding(tally: Tally, calls: number): void {
-  const standing = tally.level('sip_calls_active');
+export function requireStanding(tally: Tally, calls: number, type: 'sip' | 'h323' = 'sip'): void {
+  const standing = tally.level(`${type}_calls_active`);
   if (standing < calls * 0.99) throw new Error(`of ${calls} calls ${standing} stand: ${JSON.stringify(tally.errors.slice(0, 3))}`);
 }
 

@@ -1,0 +1,55 @@
+// Whole H.323 calls without media, set up, held for a moment and torn down, for each core-second of caller and callee
+// together, both ours and warm, on loopback. The baseline is our SIP stack on TCP at the same rate, where all calls share
+// one connection; an H.323 call opens its own. The figure is of the type's default procedures, the first row.
+
+import { out } from '../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+import type { Signalling } from './media/call-party.ts';
+import { describeCores, type Lab, withLab } from './media/lab.ts';
+import { resultOf, startParty } from './media/parties.ts';
+import { alternate, type Contender } from './media/rounds.ts';
+
+export const about = 'whole H.323 calls per core-second of both ends, against our SIP on TCP';
+
+const RATE_PER_S = 800;
+const HOLD_MS = 100;
+const REACH = 800;
+const WAYS: Readonly<Record<string, Signalling>> = {
+  'h323, fast connect, tunnelled': { h323: { isFastConnect: true, isTunnelling: true, isEarlyH245: false } },
+  'sip on TCP': { sip: 'tcp' },
+  'h323, slow start, tunnelled': { h323: { isFastConnect: false, isTunnelling: true, isEarlyH245: false } },
+  'h323, slow start, two connections': { h323: { isFastConnect: false, isTunnelling: false, isEarlyH245: false } },
+};
+
+/** Another each round: connections of the round before are still in TIME_WAIT. */
+let nextPort = 11_720;
+
+function contender(lab: Lab, name: string, signalling: Signalling, seconds: number): Contender {
+  const rate = { ratePerS: RATE_PER_S, warmUpCalls: RATE_PER_S * seconds, calls: RATE_PER_S * seconds, holdMs: HOLD_MS };
+  return {
+    name,
+    async run() {
+      const port = nextPort++;
+      const callee = await startParty(lab, { signalling, port, rate: null });
+      const caller = await startParty(lab, { signalling, port, rate });
+      const calleeBefore = callee.cpuSeconds();
+      const { completed, failed, cpuSeconds } = await resultOf(caller);
+      const calleeSeconds = callee.cpuSeconds() - calleeBefore;
+      for (const each of [caller, callee]) await each.stop('SIGKILL');
+      const [ofCaller, ofCallee] = [cpuSeconds, calleeSeconds].map((each) => Math.round((each * 1e6) / completed));
+      const words = `caller ${ofCaller} and callee ${ofCallee} µs a call; ${completed} calls, failed ${JSON.stringify(failed)}`;
+      return { figure: completed / (cpuSeconds + calleeSeconds), words };
+    },
+  };
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [rounds, seconds, ways] = quick ? [1, 5, 2] : [3, 8, 4];
+  out(`${RATE_PER_S} calls a second held ${HOLD_MS} ms; ${describeCores()}`);
+  return withLab(async (lab) => {
+    const contenders = Object.entries(WAYS).map(([name, signalling]) => contender(lab, name, signalling, seconds));
+    const [figure, baseline] = (await alternate(contenders.slice(0, ways), rounds, 'calls/core-second')) as [number, number];
+    out(`a call takes ${(baseline / figure).toFixed(2)} times the processor of one by SIP; the aim is 2 at most`);
+    return { figure, unit: 'calls/core-second', baseline, reach: REACH, better: 'higher' };
+  });
+}

@@ -1,0 +1,30 @@
+// H.323 calls with 230 kbit/s each way that one core of generator holds, against those of `sip`. Calls a core are calls
+// over cores used, at a load that the echo on the other core can answer: an extrapolation, the same for both.
+
+import { out } from '../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+import { holdCalls, TYPES } from './h323/held-calls.ts';
+import { describeCores, withLab } from './media/lab.ts';
+import { alternate, type Contender } from './media/rounds.ts';
+
+export const about = 'H.323 calls with audio and video that one core holds, against those by SIP';
+
+const CALLS = 800;
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [rounds, seconds] = quick ? [1, 4] : [5, 6];
+  out(describeCores());
+  return withLab(async (lab) => {
+    const contenders = TYPES.map(
+      (type): Contender => ({
+        name: type,
+        async run() {
+          const { cores, words } = await holdCalls(lab, { type, calls: CALLS, video: 'video-150k', seconds });
+          return { figure: CALLS / cores, words };
+        },
+      }),
+    );
+    const [figure, baseline] = (await alternate(contenders, rounds, 'calls/core')) as [number, number];
+    return { figure, unit: 'calls/core', baseline, reach: 1, reachIs: 'ratio', better: 'higher' };
+  });
+}

@@ -1,0 +1,32 @@
+// Memory of a held H.323 call with audio both ways: what a worker's resident set grows by from few calls to many, in two
+// workers of their own, against the same of `sip`. What the kernel holds for the call's connection is not in it.
+
+import { out } from '../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../bench-kit.ts';
+import { holdCalls, TYPES } from './h323/held-calls.ts';
+import { describeCores, withLab } from './media/lab.ts';
+import { alternate, type Contender } from './media/rounds.ts';
+
+export const about = 'resident memory of one held H.323 call with audio in a worker, against one by SIP';
+
+const FEW = 200;
+const REACH_KB = 40;
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [rounds, seconds, calls] = quick ? [1, 1, 700] : [3, 6, 1_700];
+  out(describeCores());
+  return withLab(async (lab) => {
+    const contenders = TYPES.map(
+      (type): Contender => ({
+        name: type,
+        async run() {
+          const few = await holdCalls(lab, { type, calls: FEW, video: false, seconds });
+          const many = await holdCalls(lab, { type, calls, video: false, seconds });
+          return { figure: (many.residentBytes - few.residentBytes) / (calls - FEW) / 1000, words: many.words };
+        },
+      }),
+    );
+    const [figure, baseline] = (await alternate(contenders, rounds, 'kB/call')) as [number, number];
+    return { figure, unit: 'kB/call', baseline, reach: REACH_KB, better: 'lower' };
+  });
+}

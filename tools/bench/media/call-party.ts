@@ -1,0 +1,137 @@
+// The process that sip-calls.ts and h323-calls.ts measure: one signalling stack without media, in a process as a worker
+// is one. It answers calls, or makes them at a fixed rate and says the result.
+
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { createRng } from '../../../node/base/rng.ts';
+import type { LocalMedia } from '../../../node/h323/control/types.ts';
+import { createH323Stack } from '../../../node/h323/stack.ts';
+import type { Procedures } from '../../../node/h323/types.ts';
+import { createUdpNetwork } from '../../../node/media/udp-network.ts';
+import { createSipStack } from '../../../node/sip/stack.ts';
+import type { CallListener } from '../../../node/sip/types.ts';
+import { createTimers } from '../../../node/worker/timers.ts';
+import { type CallRate, type CallResult, callAtRate, type Dial } from './call-rate.ts';
+
+const HOST = '127.0.0.1';
+
+export type Signalling = { readonly sip: 'udp' | 'tcp' } | { readonly h323: Procedures };
+
+export interface PartyOrder {
+  readonly signalling: Signalling;
+  /** The callee's. */
+  readonly port: number;
+  /** Null: this is the callee. */
+  readonly rate: CallRate | null;
+}
+
+export interface PartyResult extends CallResult {
+  readonly retransmissions: number;
+}
+
+const clock = createTimers({
+  nowMs: monotonicNowMs,
+  onFired() {},
+  onFault(error) {
+    throw error;
+  },
+});
+let retransmissions = 0;
+const parts = {
+  clock,
+  // Two ends that draw the same numbers never settle who is master.
+  random: createRng(process.pid).float,
+  network: createUdpNetwork({ nowMs: monotonicNowMs }),
+  onCount(kind: string, count: number): void {
+    if (kind === 'retransmission-sent') retransmissions += count;
+  },
+};
+
+/** SIPp's, so that messages are as long. */
+const sdp = [
+  'v=0',
+  `o=user1 53655765 2353687637 IN IP4 ${HOST}`,
+  's=-',
+  `c=IN IP4 ${HOST}`,
+  't=0 0',
+  'm=audio 6000 RTP/AVP 0',
+  'a=rtpmap:0 PCMU/8000',
+  '',
+].join('\r\n');
+
+async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyOrder): Promise<Dial> {
+  const local = { host: HOST, port: rate === null ? port : 0, transport };
+  const stack = await createSipStack({ ...parts, local, lookup: async (host) => host });
+  const user = rate === null ? 'service' : 'bench';
+  const agent = await stack.createAgent({
+    aor: `sip:${user}@${HOST}`,
+    contactUser: user,
+    auth: null,
+    outboundProxy: null,
+    localSocket: 'shared',
+    userAgentName: 'quilt-swarm',
+    onInvite(call) {
+      call.listen(() => {});
+      call.ring();
+      call.answer(sdp);
+    },
+  });
+  return (dueMs, onUp, onEnd) => {
+    const onEvent: CallListener = (event, call) => {
+      if (event.kind === 'answered') onUp(call);
+      else if (event.kind === 'failed') onEnd(event.cause);
+      else if (event.kind === 'ended') onEnd(event.by === 'local' && event.responseMs !== null ? null : `ended-${event.by}`);
+    };
+    agent.invite({ target: `sip:service@${HOST}:${port}`, sdp, dueMs, onEvent });
+  };
+}
+
+const media: LocalMedia = {
+  audio: { codecs: ['PCMU'], bitsPerSecond: 64_000, ptimeMs: 20, rtp: { host: HOST, port: 6000 }, rtcp: { host: HOST, port: 6001 } },
+  video: null,
+  content: null,
+  hasTelephoneEvents: true,
+};
+
+async function openH323(procedures: Procedures, { port, rate }: PartyOrder): Promise<Dial> {
+  const stack = createH323Stack({ ...parts, wallMs: Date.now, host: HOST, product: 'quilt-swarm' });
+  const terminal = await stack.createTerminal({
+    role: 'terminal',
+    aliases: [{ kind: 'name', text: 'bench' }],
+    displayName: 'bench',
+    procedures,
+    listenPort: rate === null ? port : 0,
+    onCall(call) {
+      call.listen(() => {});
+      call.accept(media);
+      call.ring();
+      call.answer();
+    },
+  });
+  return (dueMs, onUp, onEnd) => {
+    const call = terminal.call({
+      to: [{ kind: 'name', text: 'service' }],
+      address: { host: HOST, port },
+      media,
+      bitsPerSecond: 64_000,
+      dueMs,
+      onEvent(event) {
+        if (event.kind === 'opened') onUp(call);
+        else if (event.kind === 'failed') onEnd(event.cause);
+        else if (event.kind === 'ended') onEnd(event.by === 'local' ? null : `ended-${event.by}`);
+      },
+    });
+  };
+}
+
+async function obey(order: PartyOrder): Promise<void> {
+  const { signalling, rate } = order;
+  const dial = await ('sip' in signalling ? openSip(signalling.sip, order) : openH323(signalling.h323, order));
+  const sayReady = (): void => void process.send?.('ready');
+  if (rate === null) return sayReady();
+  const result = await callAtRate(clock, rate, dial, sayReady);
+  process.send?.({ ...result, retransmissions } satisfies PartyResult);
+}
+
+process.on('message', (order) => void obey(order as PartyOrder));
+process.on('disconnect', () => process.kill(process.pid));
+process.send?.('started');
