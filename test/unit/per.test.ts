@@ -134,6 +134,7 @@ it.each<[string, Type, string, string]>([
   ['nothing', NULL, '', 'truncated'],
   ['a length without its bytes', octets(), 'c4 00', 'truncated'],
   ['a value that runs out of its open type', open(integer(0, 65_535)), '01 0000', 'truncated'],
+  ['a count without its items', listOf(BOOLEAN), 'bfff 00', 'truncated'],
   ['five fragments', octets(), 'c5', 'invalid'],
   ['a number beyond its range', integer(0, 4), 'e0', 'invalid'],
   ['a number of no bytes', integer(), '00', 'invalid'],

@@ -51,16 +51,15 @@ export class Reader {
 
   enter(): void {
     if (++this.depth > DEPTH_MAX) throw new Refusal('too-deep', `nested more than ${DEPTH_MAX} deep`);
-    this.spend(1);
+    this.countValue();
   }
 
   leave(): void {
     this.depth--;
   }
 
-  spend(valueCount: number): void {
-    this.#valuesLeft -= valueCount;
-    if (this.#valuesLeft < 0) throw new Refusal('too-large', 'too many items');
+  countValue(): void {
+    if (--this.#valuesLeft < 0) throw new Refusal('too-large', 'too many items');
   }
 
   need(bitCount: number): void {

@@ -86,7 +86,6 @@ const text = (range: Range, codeMax: number, alphabet?: string): Type<string> =>
 /** `alphabet` is the constraint FROM, in any order. */
 export const ia5String = (min?: number, max?: number, alphabet?: string): Type<string> => text(size(min, max), 0x7f, alphabet);
 export const bmpString = (min?: number, max?: number): Type<string> => text(size(min, max), 0xffff);
-export const numericString = (min?: number, max?: number): Type<string> => ia5String(min, max, ' 0123456789');
 /** Read as Latin-1. PER does not see its constraints. */
 export const GENERAL_STRING: Type<string> = text(size(), 0xff);
 

@@ -175,9 +175,11 @@ export class ListCoder extends SizedCoder<readonly unknown[]> {
 
   protected readItems(reader: Reader, count: number): unknown[] {
     reader.enter();
-    reader.spend(count);
     const items: unknown[] = [];
-    while (items.length < count) items.push(this.#item.read(reader));
+    while (items.length < count) {
+      reader.countValue();
+      items.push(this.#item.read(reader));
+    }
     reader.leave();
     return items;
   }

@@ -151,7 +151,7 @@ function readAdditions(reader: Reader, additions: readonly Member[], into: Seque
   const unknown: UnknownExtension[] = [];
   for (let index = 0; index < additionCount; index++) {
     if (!reader.isSet(presenceBit + index)) continue;
-    reader.spend(1);
+    reader.countValue();
     if (!maybeReadAddition(reader, additions[index], into)) unknown.push({ index, bytes: opaqueCoder.read(reader) });
   }
   if (additionCount !== additions.length || unknown.length > 0) into.otherVersion = { additionCount, unknown };
