@@ -3,8 +3,7 @@
 
 import type { H2250LogicalChannelParameters, OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
 import type { TransportAddress } from '../../wire/h323/h245-common.ts';
-import { fromTransport, ipBytesOf } from '../addresses.ts';
-import type { Address } from '../types.ts';
+import { type Address, fromTransport, ipBytesOf } from '../addresses.ts';
 import { dataTypeOf, type Format, H264, isSameCodec, OIDS, payloadTypeOf, readFormats } from './formats.ts';
 
 export interface Proposal {

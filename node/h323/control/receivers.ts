@@ -2,7 +2,7 @@
 // of one kind the newest counts, since a peer may open the next before it closes the last.
 
 import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../../wire/h323/h245-channels.ts';
-import type { Address } from '../types.ts';
+import type { Address } from '../addresses.ts';
 import { EVENTS_PAYLOAD_TYPE } from './formats.ts';
 import type { Link } from './link.ts';
 import { type Proposal, readProposal, rtpBeside, SESSION_IDS, writeAddress } from './proposal.ts';

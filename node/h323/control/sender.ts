@@ -3,7 +3,7 @@
 // is the session's to say.
 
 import type { OpenLogicalChannelAck } from '../../wire/h323/h245-channels.ts';
-import type { Address } from '../types.ts';
+import type { Address } from '../addresses.ts';
 import { type Codec, commonFormat, type Format, isSameCodec, payloadTypeOf } from './formats.ts';
 import type { Link } from './link.ts';
 import type { PeerCapabilities } from './peer-capabilities.ts';

@@ -1,7 +1,7 @@
 // The face of a call's H.245 session, fast connect included: PDUs and time in, PDUs and events out. It has no socket
 // and no timer, and does not know whether it is tunnelled.
 
-import type { Address } from '../types.ts';
+import type { Address } from '../addresses.ts';
 
 export type ChannelKind = 'audio' | 'video' | 'content';
 
