@@ -1,4 +1,4 @@
-// `quilt-swarm target`: a small conference service (HTTP, rooms over WebSocket, SIP with media) to try scenarios on and
+// `quilt-swarm target`: a small conference service (HTTP, rooms over WebSocket, SIP, H.323) to try scenarios on and
 // to break. Its flags are the table in tools/target/options.ts. One line of JSON says where it answers. The service is
 // loaded only here, from a file of its own in a build, so that no node carries it.
 
@@ -41,7 +41,8 @@ async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
     return finishWithProblems([{ code: 'QUILT_TARGET_LISTEN', message, hint: 'choose another --port or --host' }]);
   }
   const { first, again } = endings(flags.exitOnStdinClose === true);
-  out(JSON.stringify({ ready: true, url: target.url, wsUrl: target.wsUrl, sipPort: target.sipPort }));
+  const { url, wsUrl, sipPort, h323Port, gatekeeperPort } = target;
+  out(JSON.stringify({ ready: true, url, wsUrl, sipPort, ...(h323Port !== null && { h323Port, gatekeeperPort }) }));
   if (isTty()) err('Ctrl-C ends it');
   await first;
   // Asked again it does not wait for requests in flight.

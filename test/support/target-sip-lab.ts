@@ -3,15 +3,14 @@
 
 import type { NetAddress, UdpNetwork, UdpSocketInit } from '../../node/media/udp.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
+import { createMedia } from '../../tools/target/calls/media.ts';
 import type { Clock } from '../../tools/target/clock.ts';
 import { createMeeting, type Meeting } from '../../tools/target/meetings.ts';
 import { checkOptions, type TargetOptions } from '../../tools/target/options.ts';
-import { createService, type Service } from '../../tools/target/service.ts';
+import { createService, meetingUri, type Service } from '../../tools/target/service.ts';
 import { receiveMessage } from '../../tools/target/sip/agent.ts';
 import { type Bridge, createBridge } from '../../tools/target/sip/bridge.ts';
 import type { Flow } from '../../tools/target/sip/flow.ts';
-import { createMedia } from '../../tools/target/sip/media.ts';
-import { createMeetingCalls } from '../../tools/target/sip/meeting-calls.ts';
 import { type Parts, type Received, readMessage, requestText } from './target-sip-messages.ts';
 
 export interface LabClock extends Clock {
@@ -148,10 +147,10 @@ export function createLab(options: Partial<TargetOptions> = {}, transport: 'UDP'
   };
   const media = createMedia(service, network, '127.0.0.1');
   const bridge = createBridge({ service, flows: { udpTo: () => flow }, media });
-  service.calls = createMeetingCalls(bridge, 5070);
+  service.ports.sip = 5070;
   const created = createMeeting(service.meetings, service.options, 'lab');
   if (!created.ok) throw new Error(created.refusal);
-  const uri = service.calls.meetingUri(created.value.id, '192.0.2.1');
+  const uri = meetingUri(service, 'sip', created.value.id, '192.0.2.1')!;
   const receive = async (text: string): Promise<void> => {
     const parsed = parseSip(Buffer.from(text, 'utf8'));
     if (!parsed.ok) throw new Error(`${parsed.failure.kind}: ${parsed.failure.detail}`);

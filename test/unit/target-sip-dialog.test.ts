@@ -23,7 +23,7 @@ const starts = ({ sent }: Lab): string[] => sent.map(({ status, method }) => `${
 const sip = ({ service }: Lab) => service.counters.sip;
 
 function endCalls({ bridge, service, meeting }: Lab): void {
-  for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.participantId!);
+  for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.seat.participantId!);
 }
 
 describe('within a call', () => {

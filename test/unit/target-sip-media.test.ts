@@ -2,12 +2,12 @@
 // packets, and the pool of ports.
 
 import { afterEach, describe, expect, test } from 'vitest';
+import { localHostToward } from '../../tools/target/calls/local-host.ts';
+import { createMediaPorts } from '../../tools/target/calls/media-ports.ts';
+import { createReception, recordPacket, takeReport } from '../../tools/target/calls/reception.ts';
+import { readCompound } from '../../tools/target/calls/rtcp-answer.ts';
+import { TONES } from '../../tools/target/calls/tone.ts';
 import { drawAt, STREAMS } from '../../tools/target/chance.ts';
-import { localHostToward } from '../../tools/target/sip/local-host.ts';
-import { createMediaPorts } from '../../tools/target/sip/media-ports.ts';
-import { createReception, recordPacket, takeReport } from '../../tools/target/sip/reception.ts';
-import { readCompound } from '../../tools/target/sip/rtcp-answer.ts';
-import { TONES } from '../../tools/target/sip/tone.ts';
 import { answered, createLab, createLabNetwork, type Lab } from '../support/target-sip-lab.ts';
 import { header, rtp, sdpText, senderReport, withSdp } from '../support/target-sip-messages.ts';
 

@@ -156,7 +156,7 @@ describe('a call', () => {
 });
 
 function endCalls({ bridge, service, meeting }: Lab): void {
-  for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.participantId!);
+  for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.seat.participantId!);
 }
 
 describe('refusals of an INVITE', () => {

@@ -14,7 +14,7 @@ import {
   type Refusal,
   userOfLoginToken,
 } from './meetings.ts';
-import { dismissParticipant, endMeeting, type Service } from './service.ts';
+import { dismissParticipant, endMeeting, meetingUri, type Service } from './service.ts';
 import { gateHook } from './traffic.ts';
 import { viewerToken } from './webcast/tokens.ts';
 import { webrtcRoutes } from './webrtc/routes.ts';
@@ -63,8 +63,9 @@ function addMeetingRoutes(scope: FastifyInstance, service: Service): void {
     begin(service.counters.meetings);
     const { id, title, passcode } = created.value;
     const joinUrl = `http://${request.host}/api/meetings/${id}/participants`;
-    const sipUri = service.calls?.meetingUri(id, request.hostname);
-    return reply.code(201).send({ id, title, passcode, joinUrl, roomUrl: roomUrlOf(request, id), sipUri });
+    const sipUri = meetingUri(service, 'sip', id, request.hostname);
+    const h323Uri = meetingUri(service, 'h323', id, request.hostname);
+    return reply.code(201).send({ id, title, passcode, joinUrl, roomUrl: roomUrlOf(request, id), sipUri, h323Uri });
   });
 
   scope.get<{ Querystring: { offset: number; limit: number } }>(

@@ -17,6 +17,8 @@ export const STREAMS = {
   streamKey: 11,
   segmentFate: 12,
   webrtcLoss: 13,
+  h323Fate: 14,
+  h323Stack: 15,
 } as const;
 export type Stream = (typeof STREAMS)[keyof typeof STREAMS];
 

@@ -42,3 +42,15 @@ export const systemClock: Clock = {
     });
   },
 };
+
+const POLL_MS = 10;
+
+/** Resolves when `isDone` holds, at the latest after `boundMs`. */
+export async function drain(clock: Clock, boundMs: number, isDone: () => boolean): Promise<void> {
+  const done = Promise.withResolvers<void>();
+  const stopPolling = clock.every(POLL_MS, () => {
+    if (isDone()) done.resolve();
+  });
+  await clock.within(boundMs, done.promise);
+  stopPolling();
+}

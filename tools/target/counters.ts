@@ -11,15 +11,22 @@ export interface Tally {
 
 type Table = Record<string, number>;
 
-export interface SipStats {
-  /** Registered contacts. */
-  bindings: Tally;
+/** What SIP and H.323 both count, each for itself. */
+export interface CallStats {
   /**
-   * Calls from ringing to their end. `rejected`: final answers to new INVITEs by status, challenges and redirects too.
-   * `ended`: why answered calls ended: `caller` (its BYE), `meeting`, `participant` (deleted), `dropped`
-   * (sipDropAfterMs), `wrong-pin`, `no-pin`, `full`, `no-ack`, `expired` (session timer), `stopped`, ...
+   * Calls from ringing to their end. `rejected`: final answers to new INVITEs by status, challenges and redirects too;
+   * Setups by a word. `ended`: why answered calls ended: `caller` (it hung up), `meeting`, `participant` (deleted),
+   * `dropped` (sipDropAfterMs), `wrong-pin`, `no-pin`, `full`, `no-ack`, `expired` (session timer), `stopped`, ...
    */
   calls: Tally & { answered: number; cancelled: number; rejected: Table; ended: Table };
+  digits: { event: number };
+  rtp: { in: number; out: number; rtcpIn: number; rtcpOut: number; rejected: Table };
+  injected: { reject: number; silent: number; drop: number; rtpLoss: number; rtpDuplicate: number; rtpReorder: number };
+}
+
+export interface SipStats extends CallStats {
+  /** Registered contacts. */
+  bindings: Tally;
   /** New requests by method. */
   requests: Table;
   /** Requests seen again and answered as before. */
@@ -34,8 +41,18 @@ export interface SipStats {
   wrongCredentials: number;
   /** Digits by RFC 4733 events and by INFO. */
   digits: { event: number; info: number };
-  rtp: { in: number; out: number; rtcpIn: number; rtcpOut: number; rejected: Table };
-  injected: { reject: number; silent: number; authLoop: number; drop: number; rtpLoss: number; rtpDuplicate: number; rtpReorder: number };
+  injected: CallStats['injected'] & { authLoop: number };
+}
+
+export interface H323Stats extends CallStats {
+  /** Digits by RFC 4733 events and by userInputIndication. */
+  digits: { event: number; input: number };
+  /** Times that a caller began to present (H.239). */
+  presentations: number;
+  /** What was malformed, for nobody or too much, by kind. */
+  ignored: Table;
+  /** RAS requests by name, refusals by reason. */
+  gatekeeper: Table;
 }
 
 export interface HlsStats {
@@ -98,6 +115,7 @@ export interface TargetStats {
   };
   injected: { error: number; hang: number; reset: number; garbage: number; overCapacity: number; messageDrop: number };
   sip: SipStats;
+  h323: H323Stats;
   hls: HlsStats;
   webcasts: WebcastStats;
   webrtc: WebrtcStats;
@@ -114,10 +132,19 @@ function createTally(): Tally {
   return { active: 0, peak: 0, total: 0 };
 }
 
-function createSipStats(): SipStats {
+function createCallStats(): Omit<CallStats, 'digits'> {
   return {
-    bindings: createTally(),
     calls: { ...createTally(), answered: 0, cancelled: 0, rejected: {}, ended: {} },
+    rtp: { in: 0, out: 0, rtcpIn: 0, rtcpOut: 0, rejected: {} },
+    injected: { reject: 0, silent: 0, drop: 0, rtpLoss: 0, rtpDuplicate: 0, rtpReorder: 0 },
+  };
+}
+
+function createSipStats(): SipStats {
+  const shared = createCallStats();
+  return {
+    ...shared,
+    bindings: createTally(),
     requests: {},
     retransmissions: 0,
     strayResponses: 0,
@@ -126,8 +153,7 @@ function createSipStats(): SipStats {
     challenges: 0,
     wrongCredentials: 0,
     digits: { event: 0, info: 0 },
-    rtp: { in: 0, out: 0, rtcpIn: 0, rtcpOut: 0, rejected: {} },
-    injected: { reject: 0, silent: 0, authLoop: 0, drop: 0, rtpLoss: 0, rtpDuplicate: 0, rtpReorder: 0 },
+    injected: { ...shared.injected, authLoop: 0 },
   };
 }
 
@@ -141,6 +167,7 @@ export function createCounters(): Counters {
     messages: { in: 0, out: 0, pings: 0, presenceOut: 0, presenceSuppressed: 0, refused: 0, bytesIn: 0, bytesOut: 0 },
     injected: { error: 0, hang: 0, reset: 0, garbage: 0, overCapacity: 0, messageDrop: 0 },
     sip: createSipStats(),
+    h323: { ...createCallStats(), digits: { event: 0, input: 0 }, presentations: 0, ignored: {}, gatekeeper: {} },
     hls: {
       served: {},
       bytesOut: {},
@@ -178,9 +205,9 @@ export function end(tally: Tally, count = 1): void {
   tally.active -= count;
 }
 
-/** One more of `key`; keys come from a bounded set. */
-export function tick(table: Table, key: string | number): void {
-  table[key] = (table[key] ?? 0) + 1;
+/** More of `key`; keys come from a bounded set. */
+export function tick(table: Table, key: string | number, count = 1): void {
+  table[key] = (table[key] ?? 0) + count;
 }
 
 export function beginRequest(counters: Counters, nowMs: number): void {

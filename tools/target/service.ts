@@ -1,22 +1,16 @@
 // Everything the running target holds, and the two acts that touch meetings, rooms, calls and counters together.
 // Handlers get a Service and nothing else, so a test can build one without listening.
 
+import { bracketed } from '../../node/wire/sip/text.ts';
+import type { Caller } from './calls/seat.ts';
 import type { Clock } from './clock.ts';
 import { type Counters, createCounters, end } from './counters.ts';
 import { createGate, type Gate } from './gate.ts';
-import { createMeetings, deleteMeeting, type Meetings, type Result, removeParticipant } from './meetings.ts';
+import { createMeetings, deleteMeeting, type Meeting, type Meetings, type Result, removeParticipant } from './meetings.ts';
 import { type Settings, settingsOf, type TargetOptions } from './options.ts';
 import { createRooms, endRoom, leaveRoom, type Rooms } from './rooms.ts';
 import type { Webcasts } from './webcast/webcasts.ts';
 import type { Webrtc } from './webrtc/server.ts';
-
-/** The SIP side, as the rest of the target knows it. */
-export interface Calls {
-  /** What callers of a meeting dial; `host` as the asker reached the target. */
-  meetingUri(meetingId: string, host: string): string;
-  meetingEnded(meetingId: string): void;
-  participantRemoved(participantId: string): void;
-}
 
 export interface Service {
   readonly options: TargetOptions;
@@ -29,8 +23,10 @@ export interface Service {
   settings: Settings;
   /** It depends on a store, and has no session there. */
   isStoreGone: boolean;
-  /** Null while there is no SIP server. */
-  calls: Calls | null;
+  /** By SIP and H.323, from ringing on. */
+  readonly callers: { readonly byMeeting: WeakMap<Meeting, Set<Caller>>; readonly byParticipant: Map<string, Caller> };
+  /** Null while there is no such server. */
+  readonly ports: Record<'sip' | 'h323' | 'gatekeeper', number | null>;
   /** Null while nobody listens. */
   webcasts: Webcasts | null;
   /** Null until a request needs it: see `webrtcOf`. */
@@ -51,7 +47,8 @@ export function createService(options: TargetOptions, clock: Clock): Service {
     startedAtMs: clock.nowMs(),
     settings: settingsOf(options),
     isStoreGone: false,
-    calls: null,
+    callers: { byMeeting: new WeakMap(), byParticipant: new Map() },
+    ports: { sip: null, h323: null, gatekeeper: null },
     webcasts: null,
     webrtc: null,
     nextViewer: () => {
@@ -61,14 +58,19 @@ export function createService(options: TargetOptions, clock: Clock): Service {
   };
 }
 
-/** Ends the meeting for everyone: participants are gone, sockets hear `ended` and are closed, callers get their BYE. */
+/** What callers of a meeting dial; `host` as the asker reached the target. */
+export function meetingUri({ ports }: Service, scheme: 'sip' | 'h323', meetingId: string, host: string): string | undefined {
+  return ports[scheme] === null ? undefined : `${scheme}:${meetingId}@${bracketed(host)}:${ports[scheme]}`;
+}
+
+/** Ends the meeting for everyone: participants are gone, sockets hear `ended` and are closed, calls are ended. */
 export function endMeeting(service: Service, meetingId: string): Result<null> {
   const deleted = deleteMeeting(service.meetings, meetingId);
   if (!deleted.ok) return deleted;
   end(service.counters.meetings);
   end(service.counters.participants, deleted.value.participants.size);
   endRoom(service, meetingId);
-  service.calls?.meetingEnded(meetingId);
+  for (const caller of service.callers.byMeeting.get(deleted.value) ?? []) caller.hangUp('meeting');
   return { ok: true, value: null };
 }
 
@@ -78,6 +80,6 @@ export function dismissParticipant(service: Service, meetingId: string, particip
   if (!removed.ok) return removed;
   end(service.counters.participants);
   leaveRoom(service, meetingId, participantId);
-  service.calls?.participantRemoved(participantId);
+  service.callers.byParticipant.get(participantId)?.hangUp('participant');
   return { ok: true, value: null };
 }

@@ -1,11 +1,12 @@
-// The embedded system under test: a small conference service (HTTP API and signalling rooms on fastify and ws, a SIP
-// server with media, webcasts with live streams, WebRTC) for the demo and the tests. This file puts the parts together and takes them down: on stop,
-// requests in flight finish, room sockets are told to go away, callers get their BYE, and what is left after drainMsMax
-// is cut and counted.
+// The embedded system under test: a small conference service (HTTP API and signalling rooms on fastify and ws, SIP and
+// H.323 with media, webcasts with live streams, WebRTC) for the demo and the tests. This file puts the parts together and
+// takes them down: on stop, requests in flight finish, room sockets are told to go away, calls are ended, and what is
+// left after drainMsMax is cut and counted.
 
 import type { Server } from 'node:http';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { loadRoutes } from './api.ts';
+import { type CallServer, startDialIn } from './calls/dial-in.ts';
 import { type Clock, systemClock } from './clock.ts';
 import { controlRoutes, targetStats } from './control.ts';
 import type { TargetStats } from './counters.ts';
@@ -14,7 +15,6 @@ import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';
 import { sweepRooms } from './rooms.ts';
 import { createService, type Service } from './service.ts';
-import { type SipServer, startSip } from './sip/server.ts';
 import { holdStoreSession } from './store.ts';
 import { type Door, openDoor } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
@@ -31,6 +31,10 @@ export interface Target {
   readonly wsUrl: string;
   /** UDP and TCP, on the same host; null with `sip: 'off'`. */
   readonly sipPort: number | null;
+  /** TCP; null unless this port or the gatekeeper's was asked for. */
+  readonly h323Port: number | null;
+  /** UDP; null unless it was asked for. */
+  readonly gatekeeperPort: number | null;
   stats(): TargetStats;
   /** Drains and closes; calling it again returns the same promise. */
   stop(): Promise<StopReport>;
@@ -61,11 +65,11 @@ interface Parts {
   readonly server: Server;
   readonly door: Door;
   readonly streams: Streams;
-  readonly sip: SipServer | null;
+  readonly dialIn: CallServer | null;
 }
 
-async function stopAll({ service, http, server, door, streams, sip }: Parts): Promise<StopReport> {
-  const silenced = Promise.all([sip?.stop(), stopWebrtc(service)]);
+async function stopAll({ service, http, server, door, streams, dialIn }: Parts): Promise<StopReport> {
+  const silenced = Promise.all([dialIn?.stop(), stopWebrtc(service)]);
   streams.stop();
   service.webcasts?.stop();
   door.goAway(CLOSE_CODES.goingAway, 'server is stopping');
@@ -99,10 +103,9 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: C
   const door = openDoor(service, server);
   const streams = openStreams(service, server);
   const { host, port, storeHost, storePort } = service.options;
-  const sip = service.options.sip === 'on' ? await startSip(service) : null;
-  service.calls = sip;
+  const dialIn = await startDialIn(service);
   const url = await http.listen({ host, port, backlog: BACKLOG }).catch(async (error: unknown) => {
-    await sip?.stop();
+    await dialIn?.stop();
     throw error;
   });
   service.webcasts = new Webcasts(service);
@@ -112,12 +115,14 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: C
   return {
     url,
     wsUrl: url.replace(/^http/, 'ws'),
-    sipPort: sip?.port ?? null,
+    sipPort: service.ports.sip,
+    h323Port: service.ports.h323,
+    gatekeeperPort: service.ports.gatekeeper,
     stats: () => targetStats(service),
     stop() {
       stopHeartbeat();
       leaveStore?.();
-      stopping ??= stopAll({ service, http, server, door, streams, sip });
+      stopping ??= stopAll({ service, http, server, door, streams, dialIn });
       return stopping;
     },
   };

@@ -2,7 +2,6 @@
 // 3261, 13.3.1.4), and what the first one starts: the timers of the call, the PIN or the meeting.
 
 import type { SipHeader, SipRequest } from '../../../node/wire/sip/message.ts';
-import { askPin, joinMedia } from './admission.ts';
 import { type Bridge, capabilityHeaders, contactOf } from './bridge.ts';
 import { type Call, clearTimer, hangUp, setTimer } from './call.ts';
 import { applyAnswer, describeCall, sessionOf } from './call-media.ts';
@@ -40,20 +39,11 @@ export function sendOk(bridge: Bridge, call: Call, transaction: ServerTransactio
 
 /** The first 200: from here on it is a call. */
 export function answerCall(bridge: Bridge, call: Call, timer: SessionTimer | null, isOffer: boolean): void {
-  const { clock, settings, counters } = bridge.service;
   clearTimer(call, 'provisional');
   call.state = 'answered';
   call.invite.onCancel = null;
-  counters.sip.calls.answered += 1;
   sendOk(bridge, call, call.invite, timer, isOffer);
-  if (call.participantId === null) askPin(bridge, call);
-  else joinMedia(bridge, call);
-  if (settings.sipDropAfterMs === null) return;
-  const drop = (): void => {
-    counters.sip.injected.drop += 1;
-    hangUp(bridge, call, 'dropped');
-  };
-  setTimer(call, 'drop', clock.after(settings.sipDropAfterMs, drop));
+  call.seat.answered();
 }
 
 /** The ACK of a 2xx; one that belongs to none is only counted. */

@@ -2,6 +2,7 @@
 // faults that settings inject, and credentials. The n-th such request draws its fate from the seed, as HTTP requests
 // do.
 
+import { fateOf } from '../calls/fate.ts';
 import { drawAt, STREAMS } from '../chance.ts';
 import { type Bridge, reply } from './bridge.ts';
 import { challengeOf, judge, type NonceRules, readCredentials } from './digest-auth.ts';
@@ -41,17 +42,14 @@ function isAuthorized(bridge: Bridge, transaction: ServerTransaction): boolean {
 
 /** True when the request is to be served; otherwise it was answered, or never will be. */
 export function mayPass(bridge: Bridge, transaction: ServerTransaction): boolean {
-  const { settings, options, counters } = bridge.service;
+  const { service } = bridge;
   const { method } = transaction.request;
-  const draw = drawAt(options.seed, STREAMS.sipFate, bridge.arrivals++);
-  if (draw < settings.sipSilentRate) {
-    counters.sip.injected.silent += 1;
+  const fate = fateOf(service, service.counters.sip, drawAt(service.options.seed, STREAMS.sipFate, bridge.arrivals++));
+  if (fate === 'silent') {
     bridge.transactions.ignore(transaction);
     return false;
   }
-  const isRejected = draw < settings.sipSilentRate + settings.sipRejectRate;
-  if (isRejected || bridge.isStopping || bridge.service.isStoreGone) {
-    if (isRejected) counters.sip.injected.reject += 1;
+  if (fate === 'reject' || bridge.isStopping) {
     reply(bridge, transaction, 503, [{ name: 'retry-after', value: String(RETRY_AFTER_S) }]);
     return false;
   }

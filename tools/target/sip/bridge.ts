@@ -4,12 +4,12 @@
 import type { SipHeader } from '../../../node/wire/sip/message.ts';
 import type { ServerCapabilities } from '../../../node/wire/sip/request-check.ts';
 import { bracketed } from '../../../node/wire/sip/text.ts';
+import type { Media } from '../calls/media.ts';
 import { bitsAt, STREAMS } from '../chance.ts';
 import { tick } from '../counters.ts';
 import type { Service } from '../service.ts';
 import type { Call } from './call.ts';
 import type { Flow, Flows } from './flow.ts';
-import type { Media } from './media.ts';
 import { createRegistrar, type Registrar } from './registrar.ts';
 import { createTransactions, type ServerTransaction, type Transactions } from './transactions.ts';
 
@@ -21,7 +21,6 @@ export interface Bridge {
   readonly registrar: Registrar;
   /** By Call-ID and our tag. */
   readonly calls: Map<string, Call>;
-  readonly callsByParticipant: Map<string, Call>;
   /** Tags given out. */
   tags: number;
   /** Requests that faults were drawn for. */
@@ -57,7 +56,6 @@ export function createBridge(init: BridgeInit): Bridge {
     transactions: createTransactions(service, flows),
     registrar: createRegistrar(service.counters.sip.bindings, service.options.sipBindingsMax),
     calls: new Map(),
-    callsByParticipant: new Map(),
     tags: 0,
     arrivals: 0,
     isStopping: false,

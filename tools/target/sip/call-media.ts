@@ -4,11 +4,10 @@
 import { parseSdp, type SessionDescription, writeSdp } from '../../../node/wire/sdp.ts';
 import { parseMediaType } from '../../../node/wire/sip/headers.ts';
 import { headerOf, type SipRequest } from '../../../node/wire/sip/message.ts';
+import type { MediaStream, StreamPlan } from '../calls/media-stream.ts';
 import { tick } from '../counters.ts';
-import { receiveDigit } from './admission.ts';
 import type { Bridge } from './bridge.ts';
 import type { Call, CallLine } from './call.ts';
-import type { MediaStream, StreamPlan } from './media-stream.ts';
 import { answerLines, describe, type Line, offerLine, settleOffer } from './offer-answer.ts';
 
 /** The session description of a request; `none`: it has none; 400: one that cannot be read. */
@@ -33,14 +32,15 @@ export function linesFor(call: Call | null, offer: SessionDescription | null): L
 async function streamFor(bridge: Bridge, call: Call, plan: StreamPlan, before: MediaStream | null): Promise<MediaStream | null> {
   const { media } = bridge;
   if (before !== null && before.plan.kind === plan.kind && media.change(before, plan)) return before;
-  const stream = await media.open(plan, { meetingId: call.meetingId, onDigit: (digit) => receiveDigit(bridge, call, digit) });
+  const stats = bridge.service.counters.sip;
+  const stream = await media.open(plan, { meetingId: call.meetingId, stats, onDigit: (digit) => call.seat.receiveDigit(digit) });
   if (before !== null) media.close(before);
   if (stream === null) return null;
   if (call.state === 'ended') {
     media.close(stream);
     return null;
   }
-  if (call.state === 'answered' && call.participantId !== null) media.join(stream);
+  if (call.state === 'answered' && call.seat.participantId !== null) media.join(stream);
   return stream;
 }
 

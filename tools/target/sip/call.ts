@@ -8,16 +8,17 @@ import { headerOf } from '../../../node/wire/sip/message.ts';
 import { routedTarget, routeSetOf, sipUriIn } from '../../../node/wire/sip/route.ts';
 import { BRANCH_COOKIE } from '../../../node/wire/sip/via.ts';
 import { viaText, writeRequest } from '../../../node/wire/sip/write.ts';
+import type { MediaStream } from '../calls/media-stream.ts';
+import { Seat } from '../calls/seat.ts';
 import { begin, end, tick } from '../counters.ts';
-import { dismissParticipant } from '../service.ts';
+import type { Meeting } from '../meetings.ts';
 import { type Bridge, contactOf, nextTag } from './bridge.ts';
 import type { Flow } from './flow.ts';
-import type { MediaStream } from './media-stream.ts';
 import type { ServerTransaction } from './transactions.ts';
 
 /** What an answer waits for: a port, the set time, the PRACK of a reliable 180. */
 export type Awaited = 'ports' | 'delay' | 'prack';
-export type TimerName = 'answer' | 'ack' | 'provisional' | 'drop' | 'pin' | 'session';
+export type TimerName = 'answer' | 'ack' | 'provisional' | 'session';
 
 /** Why we end a call: cause and text of the Reason header (RFC 3326). */
 export const END_REASONS = {
@@ -47,7 +48,7 @@ export interface Call {
   readonly meetingId: string;
   readonly routeSet: readonly string[];
   state: 'ringing' | 'answered' | 'ended';
-  participantId: string | null;
+  readonly seat: Seat;
   remoteTarget: string;
   /** Of the last request in it. */
   flow: Flow;
@@ -65,24 +66,28 @@ export interface Call {
   unacknowledged: { readonly cseq: number; readonly isOffer: boolean } | null;
   /** To be done when the ACK is there: no BYE before (RFC 3261, 15). */
   endOnAck: EndReason | null;
-  /** Digits so far; null when no PIN is asked for, or no more. */
-  pin: string | null;
   readonly timers: Map<TimerName, () => void>;
 }
 
 export const callKey = (callId: string, localTag: string): string => `${localTag} ${callId}`;
 
-export function createCall(bridge: Bridge, invite: ServerTransaction, meetingId: string, remoteTarget: string): Call {
+export function createCall(bridge: Bridge, invite: ServerTransaction, meeting: Meeting, remoteTarget: string): Call {
   const { request, from } = invite;
   const localTag = nextTag(bridge);
   const call: Call = {
     key: callKey(request.callId, localTag),
     invite,
     localTag,
-    meetingId,
+    meetingId: meeting.id,
     routeSet: routeSetOf(request, 'server'),
     state: 'ringing',
-    participantId: null,
+    seat: new Seat(bridge.service, meeting, request.callId, {
+      stats: bridge.service.counters.sip,
+      join() {
+        for (const { stream } of call.lines) if (stream !== null) bridge.media.join(stream);
+      },
+      hangUp: (why) => hangUp(bridge, call, why),
+    }),
     remoteTarget,
     flow: from,
     localCseq: 0,
@@ -94,7 +99,6 @@ export function createCall(bridge: Bridge, invite: ServerTransaction, meetingId:
     isChanging: false,
     unacknowledged: null,
     endOnAck: null,
-    pin: null,
     timers: new Map(),
   };
   bridge.calls.set(call.key, call);
@@ -165,12 +169,7 @@ function finish(bridge: Bridge, call: Call): void {
   for (const { stream } of call.lines) if (stream !== null) media.close(stream);
   call.lines = [];
   end(service.counters.sip.calls);
-  const { participantId } = call;
-  call.participantId = null;
-  if (participantId === null) return;
-  bridge.callsByParticipant.delete(participantId);
-  // The meeting may be gone already, and its participants with it.
-  dismissParticipant(service, call.meetingId, participantId);
+  call.seat.leave();
 }
 
 /** Refuses the INVITE of a call that still rings. */

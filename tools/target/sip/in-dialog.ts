@@ -4,7 +4,6 @@
 
 import { contactsOf as contactsIn, parseMediaType, parseRAck } from '../../../node/wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from '../../../node/wire/sip/message.ts';
-import { receiveDigit } from './admission.ts';
 import { sendOk, sessionHeaders } from './answering.ts';
 import { type Bridge, capabilityHeaders, warning } from './bridge.ts';
 import { arrive, type Call, clearTimer, endByCaller } from './call.ts';
@@ -75,7 +74,7 @@ function receiveInfo(bridge: Bridge, call: Call, transaction: ServerTransaction)
   answer(bridge, transaction, digit === null ? 400 : 200);
   if (digit === null) return;
   bridge.service.counters.sip.digits.info += 1;
-  receiveDigit(bridge, call, digit);
+  call.seat.receiveDigit(digit);
 }
 
 /** RFC 3262, 3: only for the 180 that waits for it. */

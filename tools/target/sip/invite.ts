@@ -5,9 +5,8 @@
 
 import { contactsOf as contactsIn, tokenList } from '../../../node/wire/sip/headers.ts';
 import type { SipHeader } from '../../../node/wire/sip/message.ts';
-import { begin } from '../counters.ts';
-import { findMeeting } from '../meetings.ts';
-import { enterMeeting } from './admission.ts';
+import { dialledMeeting } from '../calls/seat.ts';
+import type { Meeting } from '../meetings.ts';
 import { answerCall } from './answering.ts';
 import { type Bridge, contactOf, reply, warning } from './bridge.ts';
 import { arrive, type Call, createCall, refuseCall, setTimer } from './call.ts';
@@ -21,7 +20,7 @@ import type { ServerTransaction } from './transactions.ts';
 
 /** A call that may ring. */
 interface Welcome {
-  readonly meetingId: string;
+  readonly meeting: Meeting;
   readonly remoteTarget: string;
   readonly lines: readonly Line[];
   readonly isOffer: boolean;
@@ -33,16 +32,6 @@ interface Refusal {
   readonly headers?: readonly SipHeader[];
 }
 
-/** Whom a first caller can ring who has made no meeting: it is there from the first call on. */
-const OPEN_MEETING = 'echo';
-
-function openFor({ service }: Bridge): void {
-  const { byId } = service.meetings;
-  if (byId.has(OPEN_MEETING)) return;
-  byId.set(OPEN_MEETING, { id: OPEN_MEETING, title: OPEN_MEETING, passcode: '0000', participants: new Map() });
-  begin(service.counters.meetings);
-}
-
 /** RFC 3261, 13.3.1; what 8.2 asks of every request was asked before. */
 function judge(bridge: Bridge, { request }: ServerTransaction): Welcome | Refusal {
   const { service, registrar, calls } = bridge;
@@ -50,9 +39,8 @@ function judge(bridge: Bridge, { request }: ServerTransaction): Welcome | Refusa
   const remoteTarget = typeof contacts === 'object' ? contacts?.[0]?.uri : undefined;
   if (remoteTarget === undefined) return { status: 400 };
   const user = userOf(request.uri) ?? '';
-  if (user === OPEN_MEETING) openFor(bridge);
-  const meeting = findMeeting(service.meetings, user);
-  if (!meeting.ok) {
+  const meeting = dialledMeeting(service, user);
+  if (meeting === undefined) {
     const elsewhere = contactsOf(registrar, user, service.clock.nowMs());
     return elsewhere.length > 0 ? { status: 302, headers: contactHeaders(elsewhere) } : { status: 404 };
   }
@@ -64,8 +52,8 @@ function judge(bridge: Bridge, { request }: ServerTransaction): Welcome | Refusa
   const lines = linesFor(null, offer);
   if (lines === null) return { status: 488, headers: [warning(305, 'no media line that this bridge speaks')] };
   if (calls.size >= service.options.sipCallsMax) return { status: 503, headers: [{ name: 'retry-after', value: '1' }] };
-  const isFull = meeting.value.participants.size >= service.options.participantsMax;
-  return isFull ? { status: 486 } : { meetingId: meeting.value.id, remoteTarget, lines, isOffer: offer === null, timer };
+  const isFull = meeting.participants.size >= service.options.participantsMax;
+  return isFull ? { status: 486 } : { meeting, remoteTarget, lines, isOffer: offer === null, timer };
 }
 
 function sendRinging(bridge: Bridge, call: Call, isReliable: boolean): void {
@@ -113,12 +101,9 @@ function ring(bridge: Bridge, call: Call, welcome: Welcome): void {
 }
 
 export function receiveInvite(bridge: Bridge, transaction: ServerTransaction): void {
-  const { settings } = bridge.service;
   const verdict = judge(bridge, transaction);
   if ('status' in verdict) return reply(bridge, transaction, verdict.status, verdict.headers);
-  const call = createCall(bridge, transaction, verdict.meetingId, verdict.remoteTarget);
-  const meeting = findMeeting(bridge.service.meetings, verdict.meetingId);
-  const passcode = meeting.ok ? meeting.value.passcode : '';
-  if (settings.sipPin === 'off' && enterMeeting(bridge, call, passcode) !== null) return refuseCall(bridge, call, 486);
+  const call = createCall(bridge, transaction, verdict.meeting, verdict.remoteTarget);
+  if (!call.seat.maybeReserve()) return refuseCall(bridge, call, 486);
   ring(bridge, call, verdict);
 }

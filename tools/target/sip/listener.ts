@@ -8,10 +8,10 @@ import { createSipFramer } from '../../../node/wire/sip/framing.ts';
 import type { SipMessage, SipParseFailure } from '../../../node/wire/sip/message.ts';
 import { parseSip } from '../../../node/wire/sip/parse.ts';
 import { writeResponse } from '../../../node/wire/sip/write.ts';
+import { createLocalHosts } from '../calls/local-host.ts';
 import { tick } from '../counters.ts';
 import type { Service } from '../service.ts';
 import type { Flow, Flows } from './flow.ts';
-import { createLocalHosts } from './local-host.ts';
 
 export interface Listener extends Flows {
   readonly port: number;

@@ -5,7 +5,7 @@
 
 import { isIP } from 'node:net';
 import type { Direction, MediaDescription, SdpCodec, SessionDescription } from '../../../node/wire/sdp.ts';
-import type { StreamFormat, StreamPlan } from './media-stream.ts';
+import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
 
 /** One m-line as we answer it: a plan for a stream, or none where it is refused. */
 export interface Line {

@@ -8,8 +8,8 @@ import { read16, read32 } from '../../../node/wire/big-endian.ts';
 import type { ReportBlock, SenderReport } from '../../../node/wire/rtcp.ts';
 import { writeNacks, writePli } from '../../../node/wire/rtcp-feedback.ts';
 import { extensionAt, extensionText } from '../../../node/wire/rtp-extensions.ts';
+import { createReception, recordPacket } from '../calls/reception.ts';
 import type { Service } from '../service.ts';
-import { createReception, recordPacket } from '../sip/reception.ts';
 import { Feed, PAYLOAD_BYTES_MAX, TICKS_PER_MS } from './feed.ts';
 import type { Line } from './lines.ts';
 

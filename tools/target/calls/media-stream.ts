@@ -1,7 +1,8 @@
-// One m-line of one call as the media side knows it: where packets go, which formats both sides agreed on, in which
-// directions, and what was received. Plain state; media.ts acts on it, calls.ts owns it.
+// One RTP session of a call as the media side knows it: where packets go, which formats both sides agreed on, in which
+// directions, and what was received. Plain state; media.ts acts on it, its call owns it.
 
 import { bitsAt, STREAMS } from '../chance.ts';
+import type { CallStats } from '../counters.ts';
 import type { PortPair, RemotePair } from './media-ports.ts';
 import { createReception, type Reception } from './reception.ts';
 
@@ -11,12 +12,14 @@ export interface StreamFormat {
   readonly clockRateHz: number;
 }
 
-/** What an offer and its answer settled for one m-line. */
+/** What an offer and its answer settled for one m-line, or H.245 for the channels of one kind. */
 export interface StreamPlan {
-  readonly kind: 'audio' | 'video';
+  readonly kind: 'audio' | 'video' | 'content';
   /** By payload type, for both directions; the first is the one we would send with. */
   readonly formats: ReadonlyMap<number, StreamFormat>;
-  /** Null until an answer to our offer tells it. `rtcpPort` null: multiplexed (RFC 5761). */
+  /** In their place for what we send, where each direction has its own (H.245). */
+  readonly formatsOut?: ReadonlyMap<number, StreamFormat>;
+  /** Null until the caller tells it. `rtcpPort` null: multiplexed (RFC 5761). */
   readonly remote: { readonly host: string; readonly port: number; readonly rtcpPort: number | null } | null;
   readonly sends: boolean;
   readonly receives: boolean;
@@ -25,6 +28,7 @@ export interface StreamPlan {
 /** Whose stream it is. */
 export interface StreamOwner {
   readonly meetingId: string;
+  readonly stats: CallStats;
   readonly onDigit: (digit: string) => void;
 }
 
@@ -45,6 +49,8 @@ export interface MediaStream {
   /** Our tone: its start, the next packet's number, packets sent. Null before the first. */
   tone: { readonly sinceMs: number; next: number; sent: number } | null;
 }
+
+export const formatsOutOf = ({ plan }: MediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;
 
 export function createStream(seed: number, index: number, plan: StreamPlan, owner: StreamOwner): MediaStream {
   return {

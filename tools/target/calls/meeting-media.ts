@@ -3,7 +3,7 @@
 // speaker keeps its place until it is silent for a while. So the cost of a meeting grows with three times its size, not
 // with its square.
 
-import type { MediaStream } from './media-stream.ts';
+import { formatsOutOf, type MediaStream, type StreamPlan } from './media-stream.ts';
 
 const SPEAKERS_MAX = 3;
 const SILENCE_MS = 400;
@@ -15,10 +15,10 @@ interface Speaker {
 
 export interface MeetingMedia {
   readonly streams: Set<MediaStream>;
-  readonly speakers: Record<'audio' | 'video', Speaker[]>;
+  readonly speakers: Record<StreamPlan['kind'], Speaker[]>;
 }
 
-export const createMeetingMedia = (): MeetingMedia => ({ streams: new Set(), speakers: { audio: [], video: [] } });
+export const createMeetingMedia = (): MeetingMedia => ({ streams: new Set(), speakers: { audio: [], video: [], content: [] } });
 
 export function leaveMeeting(meeting: MeetingMedia, stream: MediaStream): void {
   meeting.streams.delete(stream);
@@ -49,9 +49,9 @@ export function isSpeaking(meeting: MeetingMedia, stream: MediaStream, nowMs: nu
 export function payloadTypeFor(receiver: MediaStream, sender: MediaStream, payloadType: number): number | undefined {
   const format = sender.plan.formats.get(payloadType);
   if (format === undefined) return undefined;
-  const own = receiver.plan.formats.get(payloadType);
+  const own = formatsOutOf(receiver).get(payloadType);
   if (own?.name === format.name && own.clockRateHz === format.clockRateHz) return payloadType;
-  for (const [candidate, { name, clockRateHz }] of receiver.plan.formats) {
+  for (const [candidate, { name, clockRateHz }] of formatsOutOf(receiver)) {
     if (name === format.name && clockRateHz === format.clockRateHz) return candidate;
   }
   return undefined;

@@ -123,7 +123,9 @@ export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPor
         const [longestIdle] = idle;
         if (longestIdle !== undefined) return claim(longestIdle, stream, remote);
         if (users.size + opening.size < init.portsMax) return openAnother(stream, remote);
-        const shared = users.keys().find((pair) => isFree(pair, remote));
+        // Whose address is not known yet is safe only where nobody sends: H.323 calls hold pairs that they never use.
+        const unused = remote === null ? users.keys().find((pair) => pair.rtpStreams.size === 0) : undefined;
+        const shared = unused ?? users.keys().find((pair) => isFree(pair, remote));
         if (shared !== undefined) return claim(shared, stream, remote);
         const [soon] = opening;
         if (soon === undefined) return null;

@@ -3,7 +3,7 @@
 
 import type { Service } from '../service.ts';
 import type { WayOut } from './impairment.ts';
-import type { MediaStream } from './media-stream.ts';
+import { formatsOutOf, type MediaStream } from './media-stream.ts';
 import { TONES } from './tone.ts';
 
 export interface TonePlayer {
@@ -21,7 +21,7 @@ export function createTonePlayer(service: Service, wayOut: WayOut): TonePlayer {
   const packet = Buffer.alloc(12 + 160);
 
   function play(stream: MediaStream, nowMs: number): void {
-    const [payloadType, format] = stream.plan.formats.entries().next().value ?? [];
+    const [payloadType, format] = formatsOutOf(stream).entries().next().value ?? [];
     const payload = format === undefined ? undefined : TONES.get(format.name);
     if (payloadType === undefined || payload === undefined) return;
     stream.tone ??= { sinceMs: nowMs, next: 0, sent: 0 };

@@ -23,16 +23,15 @@ const DELAYED_MAX = 200_000;
 
 export function createWayOut(service: Service): WayOut {
   const { clock, options } = service;
-  const { rtp, injected } = service.counters.sip;
   const delayed: Delayed[] = [];
   let head = 0;
   let cancelTimer = (): void => {};
   let isTimerSet = false;
   let packets = 0;
 
-  function transmit({ pair, remote }: MediaStream, bytes: Uint8Array): void {
+  function transmit({ pair, remote, owner }: MediaStream, bytes: Uint8Array): void {
     if (pair === null || remote === null) return;
-    rtp.out += 1;
+    owner.stats.rtp.out += 1;
     pair.rtp.send(bytes, remote.rtp);
   }
 
@@ -58,7 +57,7 @@ export function createWayOut(service: Service): WayOut {
   function pass(stream: MediaStream, bytes: Uint8Array, delayMs: number): void {
     if (delayMs === 0 && delayed.length === 0) return transmit(stream, bytes);
     if (delayed.length - head >= DELAYED_MAX) {
-      injected.rtpLoss += 1;
+      stream.owner.stats.injected.rtpLoss += 1;
       return;
     }
     const nowMs = clock.nowMs();
@@ -70,6 +69,7 @@ export function createWayOut(service: Service): WayOut {
     send(stream, bytes) {
       const { rtpLossRate, rtpDuplicateRate, rtpReorderRate, rtpDelayMs } = service.settings;
       const draw = drawAt(options.seed, STREAMS.rtpFate, packets++);
+      const { injected } = stream.owner.stats;
       const { held } = stream;
       stream.held = null;
       if (draw < rtpLossRate) {

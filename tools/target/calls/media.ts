@@ -1,6 +1,6 @@
 // The bridge's media: what happens to each packet that comes in. RTP is checked, counted, searched for digits, and then
 // echoed or forwarded; RTCP is answered with a report, so that the caller can measure its round trip. Only what comes
-// from the address that the session description named is a stream's; the rest is counted as a stranger's. Which calls
+// from the address that the caller named is a stream's; the rest is counted as a stranger's. Which calls
 // exist and what they agreed on is the signalling's part.
 
 import type { NetAddress, UdpNetwork } from '../../../node/media/udp.ts';
@@ -115,56 +115,63 @@ class Hub implements Media {
 
   #receive(pair: PortPair<MediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
     const stream = (isRtcpPort ? pair.rtcpStreams : pair.rtpStreams).get(from.index);
-    if (stream === undefined) this.#reject('stranger');
+    // Ports have no protocol: all strangers stand with SIP.
+    if (stream === undefined) tick(this.#service.counters.sip.rtp.rejected, 'stranger');
     else if (isRtcpPort || isRtcp(bytes)) this.#receiveRtcp(stream, isRtcpPort, bytes);
     else this.#receiveRtp(stream, bytes);
   }
 
   #receiveRtp(stream: MediaStream, bytes: Uint8Array): void {
     const headerBytes = headerBytesOf(bytes);
-    if (headerBytes === 0) return this.#reject('truncated');
-    if (bytes[0]! >> 6 !== 2) return this.#reject('version');
+    if (headerBytes === 0) return this.#reject(stream, 'truncated');
+    if (bytes[0]! >> 6 !== 2) return this.#reject(stream, 'version');
     const format = stream.plan.formats.get(bytes[1]! & 0x7f);
-    if (format === undefined) return this.#reject('payload-type');
-    if (!stream.plan.receives) return this.#reject('on-hold');
-    this.#service.counters.sip.rtp.in += 1;
+    if (format === undefined) return this.#reject(stream, 'payload-type');
+    if (!stream.plan.receives) return this.#reject(stream, 'on-hold');
+    stream.owner.stats.rtp.in += 1;
     const nowMs = this.#service.clock.nowMs();
     const sequence = (bytes[2]! << 8) | bytes[3]!;
     recordPacket(stream.reception, uint32At(bytes, 8), sequence, uint32At(bytes, 4), nowMs * (format.clockRateHz / 1000));
     if (format.name === 'TELEPHONE-EVENT') {
       const digit = readDigit(stream, bytes, headerBytes);
       if (digit !== undefined) {
-        this.#service.counters.sip.digits.event += 1;
+        stream.owner.stats.digits.event += 1;
         stream.owner.onDigit(digit);
       }
     }
     if (!stream.isJoined) return;
     const { sipMedia } = this.#service.settings;
-    if (sipMedia === 'echo' && stream.plan.sends) this.#wayOut.send(stream, bytes);
-    else if (sipMedia === 'forward') this.#forward(stream, bytes, nowMs);
+    const isForOthers = stream.plan.kind === 'content' ? sipMedia !== 'none' : sipMedia === 'forward';
+    if (isForOthers) this.#forward(stream, bytes, nowMs);
+    else if (sipMedia === 'echo') this.#pass(stream, stream, bytes);
   }
 
   #forward(stream: MediaStream, bytes: Uint8Array, nowMs: number): void {
     const meeting = this.#meetings.get(stream.owner.meetingId);
     if (meeting === undefined || !isSpeaking(meeting, stream, nowMs)) return;
-    const second = bytes[1]!;
     for (const receiver of meeting.streams) {
-      if (receiver === stream || receiver.plan.kind !== stream.plan.kind || !receiver.plan.sends) continue;
-      const payloadType = payloadTypeFor(receiver, stream, second & 0x7f);
-      if (payloadType === undefined) continue;
-      bytes[1] = (second & 0x80) | payloadType;
-      this.#wayOut.send(receiver, bytes);
+      if (receiver !== stream && receiver.plan.kind === stream.plan.kind) this.#pass(stream, receiver, bytes);
     }
+  }
+
+  #pass(sender: MediaStream, receiver: MediaStream, bytes: Uint8Array): void {
+    if (!receiver.plan.sends) return;
+    const second = bytes[1]!;
+    const payloadType = payloadTypeFor(receiver, sender, second & 0x7f);
+    if (payloadType === undefined) return;
+    bytes[1] = (second & 0x80) | payloadType;
+    this.#wayOut.send(receiver, bytes);
+    bytes[1] = second;
   }
 
   #receiveRtcp(stream: MediaStream, isRtcpPort: boolean, bytes: Uint8Array): void {
     const { pair, remote } = stream;
-    if (pair === null || remote === null || isRtcpPort !== (remote.rtcp !== null)) return this.#reject('rtcp-port');
+    if (pair === null || remote === null || isRtcpPort !== (remote.rtcp !== null)) return this.#reject(stream, 'rtcp-port');
     const answer = answerRtcp(stream, bytes, this.#service.clock.nowMs());
-    if (answer === null) return this.#reject('rtcp');
-    this.#service.counters.sip.rtp.rtcpIn += 1;
+    if (answer === null) return this.#reject(stream, 'rtcp');
+    stream.owner.stats.rtp.rtcpIn += 1;
     if (answer.length === 0) return;
-    this.#service.counters.sip.rtp.rtcpOut += 1;
+    stream.owner.stats.rtp.rtcpOut += 1;
     (isRtcpPort ? pair.rtcp : pair.rtp).send(answer, remote.rtcp ?? remote.rtp);
   }
 
@@ -174,7 +181,7 @@ class Hub implements Media {
     return { rtp: this.#network.address(to, port), rtcp: rtcpPort === null ? null : this.#network.address(to, rtcpPort) };
   }
 
-  #reject(kind: string): void {
-    tick(this.#service.counters.sip.rtp.rejected, kind);
+  #reject(stream: MediaStream, kind: string): void {
+    tick(stream.owner.stats.rtp.rejected, kind);
   }
 }

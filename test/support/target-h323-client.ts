@@ -1,0 +1,116 @@
+// A terminal of our H.323 stack for tests that call the embedded target or a scripted peer: it keeps the events of its
+// calls, and waits for them.
+
+import { wallNowMs } from '../../node/adapters/clock.ts';
+import type { ChannelKind, LocalMedia } from '../../node/h323/control/types.ts';
+import { createH323Stack } from '../../node/h323/stack.ts';
+import type {
+  Address,
+  CallEvent,
+  H323Call,
+  H323StackInit,
+  Procedures,
+  RegisterInit,
+  Terminal,
+  TerminalInit,
+} from '../../node/h323/types.ts';
+import { createUdpNetwork } from '../../node/media/udp-network.ts';
+import { createTimers } from '../../node/worker/timers.ts';
+import { drawAt, STREAMS } from '../../tools/target/chance.ts';
+import { until } from './until.ts';
+
+export const HOST = '127.0.0.1';
+export const SLOW: Procedures = { isFastConnect: false, isTunnelling: false, isEarlyH245: false };
+export const TUNNELLED: Procedures = { ...SLOW, isTunnelling: true };
+export const FAST: Procedures = { isFastConnect: true, isTunnelling: true, isEarlyH245: true };
+
+/** Not the target's. */
+const SEED = 2;
+let draws = 0;
+
+const nowMs = (): number => performance.now();
+/** Nothing runs out or is sent twice because the machine is slow. */
+const PATIENT = { connectMs: 60_000, setupMs: 60_000, controlMs: 60_000, rasMs: 60_000 };
+
+function onFault(error: unknown): never {
+  throw error;
+}
+
+export const realTimers = () => createTimers({ nowMs, onFired() {}, onFault });
+export const udpNetwork = () => createUdpNetwork({ nowMs, kind: 'dgram' });
+
+/** Every kind on the same port, as a worker has it. */
+export function mediaAt(port: number, audio = 'PCMU', video?: string): LocalMedia {
+  const place = { rtp: { host: HOST, port }, rtcp: { host: HOST, port: port + 1 } };
+  const picture = video === undefined ? null : { ...place, codecs: [video], bitsPerSecond: 384_000 };
+  return {
+    audio: { ...place, codecs: [audio], bitsPerSecond: 64_000, ptimeMs: 20 },
+    video: picture,
+    content: picture,
+    hasTelephoneEvents: true,
+  };
+}
+
+export async function openTerminal(init: Partial<TerminalInit>, parts: Partial<H323StackInit> = {}) {
+  const clock = realTimers();
+  const network = parts.network ?? udpNetwork();
+  const stack = createH323Stack({
+    clock,
+    wallMs: wallNowMs,
+    random: () => drawAt(SEED, STREAMS.h323Stack, draws++),
+    network,
+    host: HOST,
+    product: 'test',
+    timers: PATIENT,
+    onCount() {},
+    ...parts,
+  });
+  const terminal = await stack.createTerminal({
+    role: 'terminal',
+    aliases: [{ kind: 'name', text: 'ann' }],
+    displayName: 'Ann',
+    procedures: FAST,
+    listenPort: 0,
+    ...init,
+  });
+  async function close(): Promise<void> {
+    await stack.close();
+    network.close();
+    clock.close();
+  }
+  return { stack, terminal, close };
+}
+
+export function register(terminal: Terminal, gatekeeper: Address, auth: RegisterInit['auth'] = null) {
+  return terminal.register({ gatekeeper, gatekeeperId: null, isDiscovering: true, timeToLiveS: 300, auth, dueMs: nowMs(), onEvent() {} });
+}
+
+export function watch(call: H323Call, events: readonly CallEvent[]) {
+  const find = (kind: CallEvent['kind']) => events.find((event) => event.kind === kind);
+  const channelNow = (kind: ChannelKind, direction: string) =>
+    call.channels().find((each) => each.kind === kind && each.direction === direction);
+  async function waitFor<Found>(what: string, look: () => Found | undefined): Promise<Found> {
+    await until(what, () => (look() ?? find('failed') ?? find('ended')) !== undefined);
+    const found = look();
+    if (found === undefined) throw new Error(`no ${what}, but ${JSON.stringify(events)}`);
+    return found;
+  }
+  return {
+    call,
+    channelNow,
+    event: (kind: CallEvent['kind']) => waitFor(kind, () => find(kind)),
+    response: (request: string) => waitFor(request, () => events.find((event) => event.kind === 'response' && event.request === request)),
+    channel: (kind: ChannelKind, direction: 'send' | 'receive') => waitFor(`${kind} to ${direction}`, () => channelNow(kind, direction)),
+  };
+}
+
+export type Watched = ReturnType<typeof watch>;
+
+export function dial(terminal: Terminal, text: string, address: Address | null, media: LocalMedia): Watched {
+  const events: CallEvent[] = [];
+  const to = [{ kind: /^\d+$/.test(text) ? 'digits' : 'name', text } as const];
+  return watch(
+    terminal.call({ to, address, media, bitsPerSecond: 64_000, dueMs: nowMs(), onEvent: (event) => events.push(event) }),
+    events,
+  );
+}

@@ -1,0 +1,204 @@
+// Our stack as caller and as callee of a peer that none of our code has encoded: the messages of
+// test/golden/h323-peer.txt, in the orders in which H323Plus and GnuGk send them. In a script a bare word is played, and
+// `?word` waits until we have sent such a message.
+
+import { expect, onTestFinished, test } from 'vitest';
+import { fromTransport, hexOf } from '../../node/h323/addresses.ts';
+import type { Address, CallEvent, IncomingCall, Pipe, PipeReader, TerminalInit } from '../../node/h323/types.ts';
+import { H323UserInformation } from '../../node/wire/h323/h225.ts';
+import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/wire/h323/h245.ts';
+import { decodeQ931 } from '../../node/wire/h323/q931.ts';
+import { RasMessage } from '../../node/wire/h323/ras.ts';
+import { decodePer } from '../../node/wire/per/codec.ts';
+import { framed, PEER_MESSAGES, unframing } from '../support/h323-peer.ts';
+import { MemoryTcp } from '../support/h323-tcp.ts';
+import {
+  dial,
+  FAST,
+  HOST,
+  mediaAt,
+  openTerminal,
+  realTimers,
+  register,
+  SLOW,
+  TUNNELLED,
+  type Watched,
+  watch,
+} from '../support/target-h323-client.ts';
+import { createLabNetwork } from '../support/target-sip-lab.ts';
+import { until } from '../support/until.ts';
+
+const PEER = '127.0.0.2';
+const MEDIA = mediaAt(6000, 'PCMA');
+const hex16 = (value: number): string => value.toString(16).padStart(4, '0');
+
+function must<Value>(result: { ok: true; value: Value } | { ok: false; failure: unknown }): Value {
+  if (!result.ok) throw new Error(JSON.stringify(result.failure));
+  return result.value;
+}
+
+class Player {
+  readonly tcp = new MemoryTcp(realTimers());
+  readonly network = createLabNetwork();
+  readonly #pipes: { q931?: Pipe; h245?: Pipe } = {};
+  readonly #heard = new Set<string>();
+  /** What stands for the placeholders of the file. */
+  readonly #ours = new Map<string, string>();
+  #rasPort = 0;
+
+  async listen(layer: 'q931' | 'h245', port: number): Promise<void> {
+    await this.tcp.at(PEER).listen(port, (pipe) => {
+      this.#pipes[layer] = pipe;
+      return this.#reader(layer);
+    });
+  }
+
+  connect(layer: 'q931' | 'h245', to: Address): void {
+    this.#pipes[layer] = this.tcp.at(PEER).connect(to, this.#reader(layer));
+  }
+
+  async play(script: string): Promise<void> {
+    for (const word of script.split(' ')) {
+      if (word.startsWith('?')) await until(word, () => this.#hasHeard(word.slice(1)));
+      else this.#send(word);
+    }
+  }
+
+  #send(name: string): void {
+    const { layer, hex } = PEER_MESSAGES.get(name)!;
+    const bytes = Buffer.from(
+      hex.replace(/^0802[19]234|(1d){16}|(cf){16}|abcd|218001/g, (found) => this.#ours.get(found.slice(0, 4)) ?? found),
+      'hex',
+    );
+    if (layer === 'ras') this.network.deliver(bytes, this.network.address(PEER, 1719), this.#rasPort);
+    else this.#pipes[layer]!.write(framed(bytes));
+  }
+
+  #hasHeard(name: string): boolean {
+    for (const { bytes, fromPort } of this.network.sent.splice(0)) {
+      const request = must(decodePer(RasMessage, bytes));
+      this.#rasPort = fromPort;
+      this.#note(request);
+      this.#answerTo((request.gatekeeperRequest ?? request.registrationRequest ?? request.admissionRequest)?.requestSeqNum);
+    }
+    return this.#heard.has(name);
+  }
+
+  #reader(layer: 'q931' | 'h245'): PipeReader {
+    return {
+      onOpen() {},
+      onEnd() {},
+      onBytes: unframing((bytes) => (layer === 'q931' ? this.#hearSignal(bytes) : this.#hearControl(bytes))),
+    };
+  }
+
+  #hearSignal(bytes: Uint8Array): void {
+    const { userUser, callReference } = must(decodeQ931(bytes));
+    const { h323MessageBody: body, h245Control = [] } = must(decodePer(H323UserInformation, userUser!)).h323UuPdu;
+    this.#note(body);
+    for (const pdu of h245Control) this.#hearControl(pdu);
+    if (body.connect?.h245Address !== undefined) this.connect('h245', fromTransport(body.connect.h245Address)!);
+    if (body.setup === undefined) return;
+    const { callIdentifier, conferenceID, fastStart = [] } = body.setup;
+    this.#ours.set('0802', `0802${hex16(0x8000 | callReference)}`);
+    this.#ours.set('1d1d', hexOf(callIdentifier!.guid)).set('cfcf', hexOf(conferenceID));
+    const offers = fastStart.map((offer) => must(decodePer(OpenLogicalChannel, offer)));
+    this.#answerTo(offers.find((offer) => offer.reverseLogicalChannelParameters === undefined)?.forwardLogicalChannelNumber);
+  }
+
+  #hearControl(bytes: Uint8Array): void {
+    const { request, response, command } = must(decodePer(MultimediaSystemControlMessage, bytes));
+    this.#note({ ...request, ...response, ...command });
+    const sequence = request?.terminalCapabilitySet?.sequenceNumber;
+    if (sequence !== undefined) this.#ours.set('2180', `2180${hexOf(Uint8Array.of(sequence))}`);
+    this.#answerTo(request?.openLogicalChannel?.forwardLogicalChannelNumber);
+  }
+
+  #note(choice: object): void {
+    for (const name of Object.keys(choice)) this.#heard.add(name);
+  }
+
+  /** These numbers begin at 1, which PER writes as 0. */
+  #answerTo(number: number | undefined): void {
+    if (number !== undefined) this.#ours.set('abcd', hex16(number - 1));
+  }
+}
+
+async function meet(init: Partial<TerminalInit>) {
+  const player = new Player();
+  const counted: string[] = [];
+  // With this number against the peer's we are the master.
+  const random = (): number => 0.25;
+  const { terminal, close } = await openTerminal(init, {
+    tcp: player.tcp.at(HOST),
+    network: player.network,
+    random,
+    onCount: (kind) => counted.push(kind),
+  });
+  onTestFinished(close);
+  await Promise.all([player.listen('q931', 1720), player.listen('h245', 1721)]);
+
+  async function expectCall({ event, channelNow }: Watched, goodbye: string): Promise<void> {
+    expect(await event('opened')).toMatchObject({ declined: [] });
+    const audio = { codec: { name: 'PCMA' }, payloadType: 8, dtmfPayloadType: 101, rtp: { host: PEER, port: 5000 }, rtcp: { port: 5001 } };
+    expect([channelNow('audio', 'send'), channelNow('audio', 'receive')]).toMatchObject([audio, audio]);
+    await player.play(goodbye);
+    expect(await event('ended')).toMatchObject({ by: 'remote' });
+    expect(counted).toEqual([]);
+  }
+  return { player, terminal, expectCall };
+}
+
+const ACKED = '?terminalCapabilitySet ?terminalCapabilitySetAck ?masterSlaveDeterminationAck';
+const SEPARATE = `?masterSlaveDetermination tcs msd ${ACKED} tcs-ack msd-ack olc ?openLogicalChannel olc-ack ?openLogicalChannelAck`;
+const IN_TUNNEL = `${ACKED} facility-acks facility-olc ?openLogicalChannel facility-olc-ack ?openLogicalChannelAck`;
+const ROUND_TRIP = 'facility-round-trip ?roundTripDelayResponse';
+
+test.each([
+  ['slow start', SLOW, `proceeding connect ${SEPARATE}`, 'end-session release'],
+  ['all that we offer refused', FAST, `proceeding connect ${SEPARATE}`, 'release'],
+  ['tunnelled', TUNNELLED, `proceeding-tunnelled connect-tunnelled ${IN_TUNNEL}`, 'release-tunnelled'],
+  [
+    'fast connect',
+    FAST,
+    `proceeding-tunnelled connect-fast ?terminalCapabilitySetAck ?masterSlaveDeterminationAck ${ROUND_TRIP}`,
+    'release-tunnelled',
+  ],
+])('we call: %s', async (_name, procedures, script, goodbye) => {
+  const { player, terminal, expectCall } = await meet({ procedures });
+  const watched = dial(terminal, 'room', { host: PEER, port: 1720 }, MEDIA);
+  await player.play(`?setup ${script}`);
+  await expectCall(watched, goodbye);
+});
+
+test('we call: through its gatekeeper', async () => {
+  const { player, terminal, expectCall } = await meet({ procedures: SLOW });
+  const registration = register(terminal, { host: PEER, port: 1719 });
+  await player.play('?gatekeeperRequest gcf ?registrationRequest rcf');
+  await until('we are registered', () => registration.state() === 'registered');
+  const watched = dial(terminal, 'room', null, MEDIA);
+  await player.play(`?admissionRequest acf ?setup proceeding connect ${SEPARATE}`);
+  await expectCall(watched, 'end-session release ?disengageRequest');
+});
+
+test.each([
+  ['slow start', `setup ?connect ${SEPARATE}`, 'end-session ?endSessionCommand ?releaseComplete'],
+  ['tunnelled', `setup-tunnelled ?connect facility-tcs-msd ${IN_TUNNEL}`, 'release-tunnelled'],
+  ['fast connect', `setup-fast ?connect ${ACKED} facility-acks ${ROUND_TRIP}`, 'release-tunnelled'],
+])('it calls: %s', async (_name, script, goodbye) => {
+  const events: CallEvent[] = [];
+  const incoming = Promise.withResolvers<IncomingCall>();
+  const { player, terminal, expectCall } = await meet({
+    onCall(call) {
+      call.listen((event) => events.push(event));
+      call.accept(MEDIA);
+      call.answer();
+      incoming.resolve(call);
+    },
+  });
+  player.connect('q931', terminal.address!);
+  await player.play(script);
+  const call = await incoming.promise;
+  expect([call.from, call.id]).toEqual([[{ kind: 'name', text: 'room' }], '1d'.repeat(16)]);
+  await expectCall(watch(call, events), goodbye);
+});

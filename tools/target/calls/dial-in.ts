@@ -1,0 +1,52 @@
+// The servers that take calls, put together and taken down: SIP and H.323 on one UDP network and one media hub, which is
+// why their callers hear each other. H.323 is loaded only where a port asks for it: its tables take time to build.
+
+import { lookup } from 'node:dns/promises';
+import type { UdpNetwork } from '../../../node/media/udp.ts';
+import { createUdpNetwork } from '../../../node/media/udp-network.ts';
+import type { Service } from '../service.ts';
+import { startSip } from '../sip/server.ts';
+import { createMedia, type Media } from './media.ts';
+
+export interface CallComponents {
+  readonly service: Service;
+  readonly network: UdpNetwork;
+  readonly media: Media;
+  /** IP literal to listen on. */
+  readonly host: string;
+}
+
+export interface CallServer {
+  /** Ends all calls, and gives their callers drainMsMax to hear of it. */
+  stop(): Promise<void>;
+}
+
+/** Fills in `service.ports`; null when no calls are taken. Rejects with the system's error when a port cannot be had. */
+export async function startDialIn(service: Service): Promise<CallServer | null> {
+  const { clock, options } = service;
+  const hasH323 = options.h323Port !== null || options.gatekeeperPort !== null;
+  if (options.sip === 'off' && !hasH323) return null;
+  const { address: host } = await lookup(options.host);
+  const network = createUdpNetwork({ nowMs: clock.nowMs });
+  const media = createMedia(service, network, host);
+  const components = { service, network, media, host };
+  const servers: CallServer[] = [];
+
+  async function stop(): Promise<void> {
+    await Promise.all(servers.map((server) => server.stop()));
+    media.stop();
+    network.close();
+  }
+
+  try {
+    if (options.sip === 'on') servers.push(await startSip(components));
+    if (hasH323) {
+      const { startH323 } = await import('../h323/server.ts');
+      servers.push(await startH323(components));
+    }
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { stop };
+}

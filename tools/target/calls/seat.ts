@@ -1,0 +1,125 @@
+// How a caller becomes a participant of a meeting, by SIP or H.323: at once, or with the passcode keyed in and ended by
+// # (sipPin). A wrong one, none in time, a full meeting, its end or the participant's removal end the call. How digits
+// travel and how a call is ended is the protocol's part.
+
+import { begin, type CallStats } from '../counters.ts';
+import { addParticipant, type Meeting } from '../meetings.ts';
+import { dismissParticipant, type Service } from '../service.ts';
+
+export type Dismissal = 'meeting' | 'participant' | 'dropped' | 'wrong-pin' | 'no-pin' | 'full';
+
+export interface Caller {
+  /** Of its protocol. */
+  readonly stats: CallStats;
+  /** The call is answered and its caller a participant: media of the meeting from now on. */
+  join(): void;
+  hangUp(why: Dismissal): void;
+}
+
+const PIN_DIGITS_MAX = 32;
+const NAME_CHARACTERS_MAX = 200;
+/** Whom a first caller can ring who has made no meeting: it is there from the first call on. */
+export const OPEN_MEETING = 'echo';
+
+export function dialledMeeting({ meetings: { byId }, counters }: Service, id: string): Meeting | undefined {
+  if (id === OPEN_MEETING && !byId.has(id)) {
+    byId.set(id, { id, title: id, passcode: '0000', participants: new Map() });
+    begin(counters.meetings);
+  }
+  return byId.get(id);
+}
+
+/** A caller's place in a meeting, from ringing until `leave`. */
+export class Seat {
+  readonly #service: Service;
+  readonly #meeting: Meeting;
+  readonly #name: string;
+  readonly #caller: Caller;
+  #participantId: string | null = null;
+  /** Digits so far; null when no PIN is asked for, or no more. */
+  #pin: string | null = null;
+  #cancelPin: (() => void) | undefined;
+  #cancelDrop: (() => void) | undefined;
+
+  constructor(service: Service, meeting: Meeting, name: string, caller: Caller) {
+    this.#service = service;
+    this.#meeting = meeting;
+    this.#name = name.slice(0, NAME_CHARACTERS_MAX);
+    this.#caller = caller;
+    const { byMeeting } = service.callers;
+    byMeeting.set(meeting, (byMeeting.get(meeting) ?? new Set<Caller>()).add(caller));
+  }
+
+  get participantId(): string | null {
+    return this.#participantId;
+  }
+
+  /** Before it rings: who needs no PIN is a participant from here on. False when there is no room. */
+  maybeReserve(): boolean {
+    return this.#service.settings.sipPin === 'required' || this.#enter(this.#meeting.passcode) === null;
+  }
+
+  answered(): void {
+    const { clock, settings } = this.#service;
+    const caller = this.#caller;
+    caller.stats.calls.answered += 1;
+    if (this.#participantId === null) this.#askPin();
+    else caller.join();
+    if (settings.sipDropAfterMs === null) return;
+    this.#cancelDrop = clock.after(settings.sipDropAfterMs, () => {
+      caller.stats.injected.drop += 1;
+      caller.hangUp('dropped');
+    });
+  }
+
+  receiveDigit(digit: string): void {
+    const pin = this.#pin;
+    if (pin === null) return;
+    if (digit !== '#') {
+      if (pin.length < PIN_DIGITS_MAX) this.#pin = pin + digit;
+      return;
+    }
+    this.#pin = null;
+    this.#cancelPin?.();
+    const why = this.#enter(pin);
+    if (why === null) this.#caller.join();
+    else this.#caller.hangUp(why);
+  }
+
+  leave(): void {
+    const { byMeeting, byParticipant } = this.#service.callers;
+    const participantId = this.#participantId;
+    this.#participantId = null;
+    this.#pin = null;
+    this.#cancelPin?.();
+    this.#cancelDrop?.();
+    byMeeting.get(this.#meeting)?.delete(this.#caller);
+    if (participantId === null) return;
+    byParticipant.delete(participantId);
+    // The meeting may be gone already, and its participants with it.
+    dismissParticipant(this.#service, this.#meeting.id, participantId);
+  }
+
+  #askPin(): void {
+    const { clock, settings } = this.#service;
+    this.#pin = '';
+    this.#cancelPin = clock.after(settings.sipPinMs, () => {
+      this.#pin = null;
+      this.#caller.hangUp('no-pin');
+    });
+  }
+
+  /** Takes the caller in; the reason when that cannot be. */
+  #enter(passcode: string): Dismissal | null {
+    const { meetings, options, counters, callers } = this.#service;
+    const added = addParticipant(meetings, options, this.#meeting.id, this.#name, passcode);
+    if (added.ok) {
+      begin(counters.participants);
+      this.#participantId = added.value.id;
+      callers.byParticipant.set(added.value.id, this.#caller);
+      return null;
+    }
+    if (added.refusal === 'wrong_passcode') return 'wrong-pin';
+    return added.refusal === 'too_many_participants' ? 'full' : 'meeting';
+  }
+}

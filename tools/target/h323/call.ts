@@ -1,0 +1,149 @@
+// One H.323 call at the bridge, from ringing to its end: its seat in a meeting, its streams, and what the stack's events
+// mean for them. A Setup does not say which media will follow, so every call gets ports for all three kinds.
+
+import type { CallEvent, IncomingCall, Refusal } from '../../../node/h323/types.ts';
+import type { Media } from '../calls/media.ts';
+import type { MediaStream, StreamOwner } from '../calls/media-stream.ts';
+import { type Caller, type Dismissal, Seat } from '../calls/seat.ts';
+import { begin, end, type H323Stats, tick } from '../counters.ts';
+import type { Meeting } from '../meetings.ts';
+import type { Service } from '../service.ts';
+import { KINDS, localMediaOf, planOf } from './channels.ts';
+import type { Floors } from './floors.ts';
+
+export interface Bridge {
+  readonly service: Service;
+  readonly media: Media;
+  readonly floors: Floors;
+  readonly calls: Set<Call>;
+  /** Setups that faults were drawn for. */
+  arrivals: number;
+  /** Nothing new is begun. */
+  isStopping: boolean;
+}
+
+export class Call implements Caller, StreamOwner {
+  readonly stats: H323Stats;
+  readonly meetingId: string;
+  readonly #bridge: Bridge;
+  readonly #incoming: IncomingCall;
+  readonly #meeting: Meeting;
+  readonly #seat: Seat;
+  readonly #streams: MediaStream[] = [];
+  #state: 'ringing' | 'answered' | 'joined' | 'ended' = 'ringing';
+  /** H.245 has opened what it could. */
+  #isOpened = false;
+  #role: 'outside' | 'viewer' | 'presenter' = 'outside';
+  #cancelAnswer: (() => void) | undefined;
+
+  constructor(bridge: Bridge, incoming: IncomingCall, meeting: Meeting) {
+    this.stats = bridge.service.counters.h323;
+    this.meetingId = meeting.id;
+    this.#bridge = bridge;
+    this.#incoming = incoming;
+    this.#meeting = meeting;
+    this.#seat = new Seat(bridge.service, meeting, incoming.from[0]?.text ?? incoming.id, this);
+  }
+
+  /** Answers when it has ports and the set time has passed. */
+  async ring(): Promise<void> {
+    const { service, media, calls } = this.#bridge;
+    calls.add(this);
+    begin(this.stats.calls);
+    this.#incoming.listen((event) => this.#receive(event));
+    if (!this.#seat.maybeReserve()) return this.#refuse('busy');
+    const opened = await Promise.allSettled(KINDS.map((kind) => media.open(planOf(kind, [], null), this)));
+    for (const each of opened) if (each.status === 'fulfilled' && each.value !== null) this.#streams.push(each.value);
+    if (this.#state === 'ended') return this.#closeStreams();
+    if (this.#streams.length < KINDS.length) return this.#refuse('overload');
+    this.#incoming.accept(localMediaOf(this.#streams, this.#incoming.localHost));
+    this.#incoming.ring();
+    this.#cancelAnswer = service.clock.after(service.settings.sipAnswerDelayMs, () => {
+      this.#state = 'answered';
+      this.#incoming.answer();
+      this.#seat.answered();
+    });
+  }
+
+  join(): void {
+    this.#state = 'joined';
+    this.#takePart();
+  }
+
+  hangUp(why: Dismissal | 'stopped' | 'no-port'): void {
+    if (this.#state === 'ended') return;
+    if (this.#state === 'ringing') return this.#refuse(why === 'no-port' ? 'overload' : 'unavailable');
+    tick(this.stats.calls.ended, why);
+    this.#incoming.hangUp();
+    this.#finish();
+  }
+
+  onDigit(digit: string): void {
+    this.#seat.receiveDigit(digit);
+  }
+
+  #receive(event: CallEvent): void {
+    if (this.#state === 'ended') return;
+    switch (event.kind) {
+      case 'channels':
+        return this.#followChannels();
+      case 'opened':
+        this.#isOpened = true;
+        return this.#takePart();
+      case 'input':
+        this.stats.digits.input += event.digits.length;
+        for (const digit of event.digits) this.onDigit(digit);
+        return;
+      case 'failed':
+        this.stats.calls.cancelled += 1;
+        return this.#finish();
+      case 'ended':
+        tick(this.stats.calls.ended, event.by === 'remote' ? 'caller' : event.by);
+        return this.#finish();
+    }
+  }
+
+  #followChannels(): void {
+    const channels = this.#incoming.channels();
+    for (const stream of this.#streams) {
+      const plan = planOf(stream.plan.kind, channels, stream.plan.remote);
+      if (plan.remote !== null && !this.#bridge.media.change(stream, plan)) return this.hangUp('no-port');
+    }
+    this.#takePart();
+  }
+
+  /** Brings the meeting up to date with the channels of a participant. */
+  #takePart(): void {
+    if (this.#state !== 'joined') return;
+    const { media, floors } = this.#bridge;
+    for (const stream of this.#streams) if (stream.remote !== null && !stream.isJoined) media.join(stream);
+    if (!this.#isOpened) return;
+    const before = this.#role;
+    this.#role = this.#streams.some(({ plan }) => plan.kind === 'content' && plan.receives) ? 'presenter' : 'viewer';
+    if (this.#role === before) return;
+    if (before === 'outside') floors.enter(this.#meeting, this.#incoming);
+    if (this.#role === 'viewer') return floors.release(this.#meeting, this.#incoming);
+    this.stats.presentations += 1;
+    floors.take(this.#meeting, this.#incoming);
+  }
+
+  #refuse(why: Refusal): void {
+    tick(this.stats.calls.rejected, why);
+    this.#incoming.reject(why);
+    this.#finish();
+  }
+
+  #finish(): void {
+    this.#state = 'ended';
+    this.#cancelAnswer?.();
+    this.#closeStreams();
+    this.#bridge.floors.leave(this.#meeting, this.#incoming);
+    this.#bridge.calls.delete(this);
+    end(this.stats.calls);
+    this.#seat.leave();
+  }
+
+  #closeStreams(): void {
+    for (const stream of this.#streams.splice(0)) this.#bridge.media.close(stream);
+  }
+}

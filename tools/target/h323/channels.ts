@@ -1,0 +1,47 @@
+// Between H.245 and the media hub: what the bridge can do, and what the logical channels of a call mean for its streams.
+// The bridge decodes nothing, so it takes every codec that the stack can name.
+
+import type { Channel, ChannelKind, LocalMedia, LocalStream } from '../../../node/h323/control/types.ts';
+import type { MediaStream, StreamFormat, StreamPlan } from '../calls/media-stream.ts';
+
+export const KINDS: readonly ChannelKind[] = ['audio', 'video', 'content'];
+
+const SOUND = { codecs: ['PCMU', 'PCMA', 'G722', 'G7221', 'opus'], bitsPerSecond: 64_000, ptimeMs: 20 };
+const PICTURE = { codecs: ['H264', 'H263'], bitsPerSecond: 4_000_000 };
+
+/** `host`: ours, as the caller reached it. */
+export function localMediaOf(streams: readonly MediaStream[], host: string): LocalMedia {
+  const local = (kind: ChannelKind): LocalStream | null => {
+    const pair = streams.find(({ plan }) => plan.kind === kind)?.pair;
+    if (!pair) return null;
+    return {
+      ...(kind === 'audio' ? SOUND : PICTURE),
+      rtp: { host, port: pair.rtp.local.port },
+      rtcp: { host, port: pair.rtcp.local.port },
+    };
+  };
+  return { audio: local('audio'), video: local('video'), content: local('content'), hasTelephoneEvents: true };
+}
+
+function formatsOf(channel: Channel | undefined): Map<number, StreamFormat> {
+  if (channel === undefined) return new Map();
+  const { name, clockRateHz } = channel.codec;
+  const formats = new Map([[channel.payloadType, { name: name.toUpperCase(), clockRateHz }]]);
+  if (channel.dtmfPayloadType !== null) formats.set(channel.dtmfPayloadType, { name: 'TELEPHONE-EVENT', clockRateHz });
+  return formats;
+}
+
+/** A stream whose channels are closed keeps the address that it had `before`, so that its port stays its own. */
+export function planOf(kind: ChannelKind, channels: readonly Channel[], before: StreamPlan['remote']): StreamPlan {
+  const sent = channels.find((channel) => channel.kind === kind && channel.direction === 'send');
+  const received = channels.find((channel) => channel.kind === kind && channel.direction === 'receive');
+  const known = sent ?? received;
+  return {
+    kind,
+    formats: formatsOf(received),
+    formatsOut: formatsOf(sent),
+    remote: known === undefined ? before : { ...known.rtp, rtcpPort: known.rtcp.port === known.rtp.port ? null : known.rtcp.port },
+    sends: sent !== undefined,
+    receives: received !== undefined,
+  };
+}

@@ -1,0 +1,45 @@
+// Who presents in each meeting (H.239): the one who began last. While somebody does, the bridge holds the token towards
+// every other H.323 participant and has a content channel open to it, which is also what unseats the presenter before.
+// The packets are the media hub's part.
+
+import type { H323Call } from '../../../node/h323/types.ts';
+import type { Meeting } from '../meetings.ts';
+
+type Member = Pick<H323Call, 'setContent'>;
+
+interface Floor {
+  readonly members: Set<Member>;
+  presenter: Member | null;
+}
+
+export class Floors {
+  readonly #floors = new WeakMap<Meeting, Floor>();
+
+  enter(meeting: Meeting, member: Member): void {
+    const floor = this.#floors.get(meeting) ?? { members: new Set(), presenter: null };
+    this.#floors.set(meeting, floor);
+    floor.members.add(member);
+    if (floor.presenter !== null) member.setContent(true);
+  }
+
+  take(meeting: Meeting, member: Member): void {
+    const floor = this.#floors.get(meeting);
+    if (floor === undefined) return;
+    // After another presenter all but that one are watching already.
+    const viewers = floor.presenter === null ? floor.members : [floor.presenter];
+    floor.presenter = member;
+    for (const viewer of viewers) if (viewer !== member) viewer.setContent(true);
+  }
+
+  release(meeting: Meeting, member: Member): void {
+    const floor = this.#floors.get(meeting);
+    if (floor?.presenter !== member) return;
+    floor.presenter = null;
+    for (const viewer of floor.members) if (viewer !== member) viewer.setContent(false);
+  }
+
+  leave(meeting: Meeting, member: Member): void {
+    this.release(meeting, member);
+    this.#floors.get(meeting)?.members.delete(member);
+  }
+}

@@ -1,0 +1,114 @@
+// The H.323 side of the target, put together and taken down: the generator's stack as one MCU, and the gatekeeper where
+// it is asked for. Here is decided which Setups ring, and in which meeting; from there on it is call.ts.
+
+import { createH323Stack } from '../../../node/h323/stack.ts';
+import type { Alias, H323StackInit, IncomingCall, Refusal } from '../../../node/h323/types.ts';
+import { createTimers } from '../../../node/worker/timers.ts';
+import type { CallComponents, CallServer } from '../calls/dial-in.ts';
+import { fateOf } from '../calls/fate.ts';
+import { createLocalHosts } from '../calls/local-host.ts';
+import { dialledMeeting, OPEN_MEETING } from '../calls/seat.ts';
+import { drawAt, STREAMS } from '../chance.ts';
+import { drain } from '../clock.ts';
+import { tick } from '../counters.ts';
+import type { Meeting } from '../meetings.ts';
+import type { Service } from '../service.ts';
+import { type Bridge, Call } from './call.ts';
+import { Floors } from './floors.ts';
+import { startGatekeeper } from './gatekeeper/gatekeeper.ts';
+import type { Gatekeeper } from './gatekeeper/types.ts';
+
+type Surroundings = Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'host'>;
+
+/** Room systems dial `ID`, `ID@HOST` or `h323:ID@HOST`; who dials the bare address comes into the open meeting. */
+function meetingOf(service: Service, aliases: readonly Alias[]): Meeting | undefined {
+  const ids = aliases.length === 0 ? [OPEN_MEETING] : aliases.map(({ text }) => text.replace(/^h323:|@.*/gi, ''));
+  return ids.map((id) => dialledMeeting(service, id)).find((meeting) => meeting !== undefined);
+}
+
+function judge(bridge: Bridge, incoming: IncomingCall): Meeting | Refusal | 'silent' {
+  const { service } = bridge;
+  const { options, counters } = service;
+  const fate = fateOf(service, counters.h323, drawAt(options.seed, STREAMS.h323Fate, bridge.arrivals++));
+  if (fate === 'silent') return fate;
+  if (fate === 'reject' || bridge.isStopping) return 'unavailable';
+  const meeting = meetingOf(service, incoming.to);
+  if (meeting === undefined) return 'not-found';
+  return meeting.participants.size >= options.participantsMax ? 'busy' : meeting;
+}
+
+function receiveSetup(bridge: Bridge, incoming: IncomingCall): void {
+  const verdict = judge(bridge, incoming);
+  if (typeof verdict === 'object') return void new Call(bridge, incoming, verdict).ring();
+  if (verdict === 'silent') return incoming.listen(() => {});
+  tick(bridge.service.counters.h323.calls.rejected, verdict);
+  incoming.reject(verdict);
+}
+
+function openGatekeeper(service: Service, surroundings: Surroundings, port: number, bridgePort: number): Promise<Gatekeeper> {
+  const { options, counters } = service;
+  return startGatekeeper({
+    ...surroundings,
+    port,
+    bridgePort,
+    localHost: createLocalHosts(surroundings.host),
+    isRoom: (alias) => meetingOf(service, [alias]) !== undefined,
+    isRouted: options.gatekeeperMode === 'routed',
+    password: options.gatekeeperAuth === 'on' ? options.sipPassword : null,
+    bitsPerSecondMax: options.gatekeeperKbps === null ? null : options.gatekeeperKbps * 1000,
+    registrationsMax: options.sipBindingsMax,
+    callsMax: options.sipCallsMax,
+    onCount: (kind) => tick(counters.h323.gatekeeper, kind),
+  });
+}
+
+/** Rejects with the system's error when a port cannot be had. */
+export async function startH323({ service, network, media, host }: CallComponents): Promise<CallServer> {
+  const { clock, options, counters, ports } = service;
+  const timers = createTimers({
+    nowMs: clock.nowMs,
+    onFired: () => {},
+    onFault(error) {
+      throw error;
+    },
+  });
+  const surroundings: Surroundings = { clock: timers, wallMs: () => clock.epochMs + clock.nowMs(), network, host };
+  const bridge: Bridge = { service, media, floors: new Floors(), calls: new Set(), arrivals: 0, isStopping: false };
+  let draws = 0;
+  const stack = createH323Stack({
+    ...surroundings,
+    random: () => drawAt(options.seed, STREAMS.h323Stack, draws++),
+    product: 'quilt-swarm target',
+    limits: { calls: options.sipCallsMax },
+    onCount: (kind, count) => tick(counters.h323.ignored, kind, count),
+  });
+  let gatekeeper: Gatekeeper | undefined;
+
+  async function stop(): Promise<void> {
+    bridge.isStopping = true;
+    for (const call of bridge.calls) call.hangUp('stopped');
+    await drain(clock, options.drainMsMax, () => stack.gauges().connections === 0 && (gatekeeper?.gauges().calls ?? 0) === 0);
+    await Promise.all([stack.close(), gatekeeper?.close()]);
+    timers.close();
+  }
+
+  try {
+    const terminal = await stack.createTerminal({
+      role: 'mcu',
+      aliases: [],
+      displayName: 'bridge',
+      procedures: { isFastConnect: options.h323FastConnect === 'on', isTunnelling: options.h323Tunnelling === 'on', isEarlyH245: false },
+      listenPort: options.h323Port ?? 0,
+      onCall: (incoming) => receiveSetup(bridge, incoming),
+    });
+    ports.h323 = terminal.address!.port;
+    if (options.gatekeeperPort !== null) {
+      gatekeeper = await openGatekeeper(service, surroundings, options.gatekeeperPort, ports.h323);
+      ports.gatekeeper = gatekeeper.port;
+    }
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { stop };
+}
