@@ -2,7 +2,7 @@
 // answers the call at once, and wants media where the server echoes datagrams.
 
 import type { Socket } from 'node:net';
-import { monotonicNowMs } from '../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import type { Pipe, Tcp } from '../../node/h323/types.ts';
 import type { UdpNetwork } from '../../node/media/udp.ts';
@@ -31,7 +31,7 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: () => socket.destroy() });
   const stack = createH323Stack({
     clock,
-    wallMs: Date.now,
+    wallMs: wallNowMs,
     random: createRng(port).float,
     network,
     tcp,

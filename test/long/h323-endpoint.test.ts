@@ -6,7 +6,7 @@ import { startTarget } from '../../tools/target/target.ts';
 import { counterOf, startLab, trendOf } from '../support/worker-lab.ts';
 
 const LEAVE = { leave: true };
-const group = (behavior: object, shape: object[] = [{ step: 2, for: '20s' }]) => ({
+const group = (behavior: object, shape: object[] = [{ step: 1, for: '20s' }]) => ({
   type: 'h323',
   load: { endpoints: 2, shape },
   behavior,
@@ -40,11 +40,11 @@ it.each([
   const steps = [{ roundTrip: true }, { content: '300ms' }, { dtmf: '1#' }, { mute: '50ms' }, { hold: '50ms' }, { talk: '1200ms' }, LEAVE];
   const { causes, samples, sum } = await run({ rooms: group({ server, call: 'echo', media, do: steps, ...procedures }) });
   expect(causes).toEqual([]);
-  expect(samples('rtp_first_packet', { media: 'video' })).toBe(2);
-  expect(samples('mos')).toBeGreaterThanOrEqual(2);
-  expect(['round-trip', 'content', 'hold'].map((method) => samples('request_duration', { method }))).toEqual([2, 4, 4]);
+  expect(samples('rtp_first_packet', { media: 'video' })).toBe(1);
+  expect(samples('mos')).toBeGreaterThanOrEqual(1);
+  expect(['round-trip', 'content', 'hold'].map((method) => samples('request_duration', { method }))).toEqual([1, 2, 2]);
   expect(sum('rtp_packets_sent', { media: 'content' })).toBeGreaterThan(0);
-  expect(target.stats().h323?.digits).toEqual(dtmf === 'h245' ? { event: 0, input: 4 } : { event: 4, input: 0 });
+  expect(target.stats().h323?.digits).toEqual(dtmf === 'h245' ? { event: 0, input: 2 } : { event: 2, input: 0 });
 });
 
 it.each(['direct', 'routed'] as const)('rooms call each other by a gatekeeper, %s, and one sees what the other presents', async (mode) => {

@@ -3,13 +3,12 @@
 // streams outlast their channels, so that a hold does not end what is measured; content comes and goes with them.
 
 import type { MediaPorts } from '../../calls/media-group.ts';
-import { MEDIA_KINDS, type MediaKind } from '../../calls/media-options.ts';
+import { MEDIA_KINDS, type MediaKind, type Streams } from '../../calls/media-options.ts';
 import type { AgreedStream } from '../../calls/streams.ts';
 import type { Channel, LocalMedia, LocalStream } from '../../h323/control/types.ts';
 import type { MediaPort } from '../../media/engine-types.ts';
 import type { StreamOptions } from '../../media/stream-options.ts';
 import { codecsOf, streamBitsPerSecond } from '../../media/stream-scripts.ts';
-import { streamsOf } from './compile.ts';
 import type { H323Options } from './options.ts';
 
 /** Calls are rated in B channels of ISDN. */
@@ -39,8 +38,7 @@ const abilityOf = (written: StreamOptions): Ability => ({
 
 const streamAt = (ability: Ability, port: MediaPort | null): LocalStream | null => port && { ...ability, rtp: port.rtp, rtcp: port.rtcp };
 
-export function createOffers(options: H323Options): Offers {
-  const streams = streamsOf(options);
+export function createOffers(options: H323Options, streams: Required<Streams>): Offers {
   const audio = { ...abilityOf(streams.audio), ptimeMs: packetMsOf(options) };
   const video = abilityOf(streams.video);
   const content = abilityOf(streams.content);

@@ -42,6 +42,7 @@ function timersOf({ timeouts = {}, answerTimeout }: H323Options): Partial<H323Ti
 export async function prepareH323(context: GroupContext<H323Options>): Promise<EndpointFactory> {
   const { options, recorder, clock } = context;
   const compiled = compileH323(options);
+  const streams = streamsOf(options);
   const places = placesOf(options);
   const serverPlace = places.server as Place;
   const { resolve, admit } = createAddressBook(context.admitTarget);
@@ -52,7 +53,7 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
   const ports = options.media.ports ?? (compiled.call === null ? 'own' : 'shared');
   const media = await prepareMedia(
     { ...context, admitTarget: admit },
-    { prefix: 'h323', server, isMuxed: false, media: { ...streamsOf(options), ports } },
+    { prefix: 'h323', server, isMuxed: false, media: { ...streams, ports } },
   );
   const stack = createH323Stack({
     clock,
@@ -75,7 +76,7 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
     serverPlace,
     server,
     gatekeeper,
-    offers: createOffers(options),
+    offers: createOffers(options, streams),
     procedures: { isFastConnect: options.fastConnect, isTunnelling: options.tunnelling, isEarlyH245: options.earlyH245 },
   };
   return {

@@ -33,6 +33,8 @@ const mediaShape = z.strictObject({
   dtmf: z.enum(['rfc4733', 'h245']).default('rfc4733').describe('Keys in the audio where the peer takes them, or as userInputIndication.'),
 });
 
+/** Of a gatekeeper, and of a user in H.235. */
+export const IDENTIFIER_LENGTH_MAX = 128;
 const ALIASES_MAX = 8;
 const aliasShape = z.string().min(1);
 const timeoutShape = durationShape.refine((ms) => ms > 0, 'expected more than 0').optional();
@@ -45,13 +47,21 @@ export const optionsShape = z.strictObject({
     .describe('Own alias, or several: a number or a name. Default: ${endpoint.id}.'),
   displayName: z.string().optional(),
   auth: z
-    .strictObject({ user: z.string().min(1).optional().describe('Default: the first alias.'), password: z.string() })
+    .strictObject({
+      user: z.string().min(1).max(IDENTIFIER_LENGTH_MAX).optional().describe('Default: the first alias.'),
+      password: z.string(),
+    })
     .optional()
     .describe('For the gatekeeper: H.235.1.'),
   register: z
     .strictObject({
       gatekeeper: z.string().optional().describe("HOST[:PORT] of RAS; default: port 1719 of the server's host."),
-      id: z.string().min(1).max(128).optional().describe("The gatekeeper's identifier, where one address has several zones."),
+      id: z
+        .string()
+        .min(1)
+        .max(IDENTIFIER_LENGTH_MAX)
+        .optional()
+        .describe("The gatekeeper's identifier, where one address has several zones."),
       discover: z.boolean().default(true).describe('A gatekeeper request (GRQ) comes first.'),
       expires: durationShape.default(600_000),
     })

@@ -14,8 +14,11 @@ import type { Offers } from './channels.ts';
 import type { CompiledH323 } from './compile.ts';
 import { aliasOf, type Place, parseCallee } from './dialling.ts';
 import { failureOf, H323Line, IncomingH323Line, type LineGroup, recordResponse } from './line.ts';
+import { IDENTIFIER_LENGTH_MAX } from './options.ts';
 
 const PORT_MAX = 65_535;
+
+const userOf = (text: string): string | null => (text === '' || text.length > IDENTIFIER_LENGTH_MAX ? null : text);
 
 export interface H323Group extends CompiledH323, LineGroup {
   readonly clock: Clock;
@@ -32,7 +35,6 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
   readonly registration: CallRegistration | null;
   readonly #group: H323Group;
   readonly #context: EndpointContext;
-  #firstAlias = '';
   #ports: MediaPorts | null = null;
   #terminal: Terminal | null = null;
 
@@ -52,12 +54,11 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
       tell({ cause: 'listen-port', detail: `there is no port ${listenPort}: lower listenPort`, side: 'generator' }, series, this.#context);
       return false;
     }
-    this.#firstAlias = aliases[0]!.text;
     this.#ports = await media.openPorts();
     this.#terminal = await stack.createTerminal({
       role: options.role,
       aliases,
-      displayName: displayName || this.#firstAlias,
+      displayName: displayName || aliases[0]!.text,
       procedures,
       ...(taker === null && this.registration === null ? {} : { listenPort }),
       ...(taker === null ? {} : { onCall: (call: IncomingCall) => this.#called(call, taker) }),
@@ -65,18 +66,19 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     return true;
   }
 
-  /** Null, and told, where a table's value makes no address. */
+  /** Null, and told, where a table's value is empty, too long or of another protocol. */
   #read<T>(template: Template, parse: (text: string) => T | null): T | null {
     const text = textOf(template, this.#context);
     if (text === null) return null;
     const parsed = parse(text);
-    if (parsed === null) this.#context.broken('cannot-render', `${template.source} is no H.323 address: '${text.slice(0, 80)}'`);
+    if (parsed === null)
+      this.#context.broken('cannot-render', `${template.source} is no name that H.323 can carry: '${text.slice(0, 80)}'`);
     return parsed;
   }
 
   bind(registering: Registering): Registration | null {
-    const { options, auth, gatekeeper, series } = this.#group;
-    const user = auth?.user ? textOf(auth.user, this.#context) : this.#firstAlias;
+    const { options, from, auth, gatekeeper, series } = this.#group;
+    const user = auth === null ? '' : this.#read(auth.user ?? from[0]!, (text) => userOf(auth.user === null ? aliasOf(text)!.text : text));
     const password = auth === null ? '' : textOf(auth.password, this.#context);
     if (user === null || password === null) return null;
     const { id = null, discover, expires } = options.register!;
