@@ -168,7 +168,6 @@ export interface CallInit {
   readonly media: LocalMedia;
   /** The call's rate in one direction, without content; the gatekeeper is asked for twice that. */
   readonly bitsPerSecond: number;
-  readonly dueMs: number;
   readonly onEvent: CallListener;
 }
 

@@ -141,7 +141,7 @@ export class StackLab {
     const onEvent = (event: CallEvent) => events.push(event);
     return {
       events,
-      call: terminal.call({ to: [{ kind: 'digits', text: '42' }], address, media, bitsPerSecond: 128_000, dueMs: 0, onEvent }),
+      call: terminal.call({ to: [{ kind: 'digits', text: '42' }], address, media, bitsPerSecond: 128_000, onEvent }),
     };
   }
 

@@ -109,8 +109,5 @@ export type Watched = ReturnType<typeof watch>;
 export function dial(terminal: Terminal, text: string, address: Address | null, media: LocalMedia): Watched {
   const events: CallEvent[] = [];
   const to = [{ kind: /^\d+$/.test(text) ? 'digits' : 'name', text } as const];
-  return watch(
-    terminal.call({ to, address, media, bitsPerSecond: 64_000, dueMs: nowMs(), onEvent: (event) => events.push(event) }),
-    events,
-  );
+  return watch(terminal.call({ to, address, media, bitsPerSecond: 64_000, onEvent: (event) => events.push(event) }), events);
 }

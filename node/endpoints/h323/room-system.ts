@@ -105,7 +105,7 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     const address = callee.address ?? (gatekeeper === null ? server : null);
     const media = offers.at(this.#ports!);
     return new H323Line(this.#group, this.#newStreams(), dueMs, (onEvent) =>
-      this.#terminal!.call({ to: callee.to, address, media, bitsPerSecond: offers.bitsPerSecond, dueMs, onEvent }),
+      this.#terminal!.call({ to: callee.to, address, media, bitsPerSecond: offers.bitsPerSecond, onEvent }),
     );
   }
 

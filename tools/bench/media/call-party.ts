@@ -1,7 +1,7 @@
 // The process that sip-calls.ts and h323-calls.ts measure: one signalling stack without media, in a process as a worker
 // is one. It answers calls, or makes them at a fixed rate and says the result.
 
-import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import type { LocalMedia } from '../../../node/h323/control/types.ts';
 import { createH323Stack } from '../../../node/h323/stack.ts';
@@ -93,7 +93,7 @@ const media: LocalMedia = {
 };
 
 async function openH323(procedures: Procedures, { port, rate }: PartyOrder): Promise<Dial> {
-  const stack = createH323Stack({ ...parts, wallMs: Date.now, host: HOST, product: 'quilt-swarm' });
+  const stack = createH323Stack({ ...parts, wallMs: wallNowMs, host: HOST, product: 'quilt-swarm' });
   const terminal = await stack.createTerminal({
     role: 'terminal',
     aliases: [{ kind: 'name', text: 'bench' }],
@@ -107,13 +107,12 @@ async function openH323(procedures: Procedures, { port, rate }: PartyOrder): Pro
       call.answer();
     },
   });
-  return (dueMs, onUp, onEnd) => {
+  return (_dueMs, onUp, onEnd) => {
     const call = terminal.call({
       to: [{ kind: 'name', text: 'service' }],
       address: { host: HOST, port },
       media,
       bitsPerSecond: 64_000,
-      dueMs,
       onEvent(event) {
         if (event.kind === 'opened') onUp(call);
         else if (event.kind === 'failed') onEnd(event.cause);
