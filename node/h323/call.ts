@@ -60,7 +60,8 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
   }
 
   sendInput(digits: string): void {
-    this.#control()?.sendInput(digits);
+    this.touch();
+    this.leg?.sendInput(digits);
   }
 
   setContent(isPresenting: boolean): void {

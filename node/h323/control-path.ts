@@ -19,6 +19,8 @@ export interface PathOwner {
 
 /** Of the PDUs in one message, which must fit a packet of 64 KiB with all else that it has. */
 const TUNNELLED_BYTES_MAX = 32_768;
+/** One message can ask for our capabilities 30,000 times. */
+const WAITING_PDUS_MAX = 1024;
 
 const isBelow = (one: Address, other: Address): boolean =>
   (Buffer.compare(ipBytesOf(one.host), ipBytesOf(other.host)) || one.port - other.port) < 0;
@@ -32,6 +34,8 @@ export class ControlPath implements ConnectionOwner {
   #tunnel: 'offered' | 'used' | 'off';
   #own: 'none' | 'binding' | 'bound' | 'named' | 'asked' | 'dialling' | 'open' | 'closed' = 'none';
   #isAskedFor = false;
+  /** The gateways of Cisco cannot read several PDUs in one message. */
+  #isOneByOne = false;
   #peerAddress: Address | null = null;
   #listener: TcpListener | null = null;
   #connection: Connection | null = null;
@@ -67,6 +71,7 @@ export class ControlPath implements ConnectionOwner {
 
   take(signal: ReadSignal): void {
     const isAsking = signal.reason === 'startH245';
+    if (signal.isFromCisco) this.#isOneByOne = true;
     if (this.#tunnel === 'offered' && signal.isTunnelling === false) {
       this.#tunnel = 'off';
       this.#pdus = [];
@@ -96,6 +101,7 @@ export class ControlPath implements ConnectionOwner {
 
   send(pdu: Uint8Array): void {
     if (pdu.length > TUNNELLED_BYTES_MAX) this.#core.count('oversized');
+    else if (this.#pdus.length === WAITING_PDUS_MAX) this.#core.count('flood');
     else if (this.isTunnelling || this.#own !== 'closed') this.#pdus.push(pdu);
   }
 
@@ -184,7 +190,7 @@ export class ControlPath implements ConnectionOwner {
       let bytes = 0;
       const beyond = this.#pdus.findIndex((pdu, index) => {
         bytes += pdu.length + 2;
-        return index > 0 && bytes > TUNNELLED_BYTES_MAX;
+        return index > 0 && (this.#isOneByOne || bytes > TUNNELLED_BYTES_MAX);
       });
       const pdus = this.#pdus.splice(0, beyond < 0 ? Infinity : beyond);
       if (carrier === undefined) signals.push({ kind: 'facility', h245: pdus });

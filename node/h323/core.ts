@@ -45,7 +45,8 @@ export interface Home {
 export interface CallIdentity {
   readonly direction: 'out' | 'in';
   readonly callReference: number;
-  readonly callId: Uint8Array;
+  /** Anew when it is forwarded. */
+  callId: Uint8Array;
   /** An MC may name another. */
   conferenceId: Uint8Array;
 }

@@ -39,6 +39,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
   #earlyPdus: Uint8Array[] = [];
   #isStarted = false;
   #isHeard = false;
+  #hasKeys = false;
   /** Our first PDUs went beside fastStart, where peers before version 4 do not look, and have no answer yet. */
   #isParallel = false;
   /** A peer may leave H.245 alone while it rings, so nothing of it is overdue before this. */
@@ -53,7 +54,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
 
   /** Either side wants H.245 before Connect. */
   get isEarly(): boolean {
-    return this.#home.init.procedures.isEarlyH245 || this.#path.isWantedByPeer;
+    return this.#home.init.procedures.isEarlyH245 || this.#hasKeys || this.#path.isWantedByPeer;
   }
 
   dial(to: Address): void {
@@ -76,6 +77,12 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
 
   onConnected(): void {
     this.#patientUntilMs = this.nowMs() + this.#home.core.timers.controlMs;
+  }
+
+  /** H.245 begins for them: who asks for a PIN in early media does not connect without. */
+  sendInput(digits: string): void {
+    this.#hasKeys = true;
+    this.control?.sendInput(digits);
   }
 
   send(signal: Signal): void {

@@ -57,7 +57,7 @@ export class OutgoingCall extends Call {
     else this.end('local', targetFailure('not-found', 'no address, and no gatekeeper to ask for one'), null);
   }
 
-  #setUp({ address, peerAliases, bitsPerSecond, endpointId }: Grant): void {
+  #setUp({ address, peerAliases, bitsPerSecond, endpointId, tokens }: Grant): void {
     if (this.media === null) return;
     const leg = new Leg(this.home, this);
     this.leg = leg;
@@ -67,7 +67,8 @@ export class OutgoingCall extends Call {
     if (!this.#isFastOffered) control.openChannels();
     // A routing gatekeeper is told the address that was dialled, not its own.
     const to = { aliases: peerAliases, address: endpointId === null ? address : this.#to.address };
-    const invitation = { to, bitsPerSecond, endpointId, isJoining: this.#isJoining };
+    const hasPictures = this.media.video !== null || this.media.content !== null;
+    const invitation = { to, bitsPerSecond, endpointId, tokens, hasPictures, isJoining: this.#isJoining };
     leg.send({ kind: 'setup', invitation, fastStart: this.#isFastOffered ? offers : undefined });
     leg.dial(address);
   }
@@ -94,6 +95,8 @@ export class OutgoingCall extends Call {
     this.leavePeer(releases.forwarded);
     if (this.state === 'over') return;
     this.state = 'initiated';
+    // Under the old one, a gatekeeper may take it for the call that it is clearing.
+    this.identity.callId = createGuid(this.home.core.init.random);
     // Without a gatekeeper, a name alone can only mean one at the same host.
     const known = this.home.ras === null ? this.#to.address : null;
     this.#to = { aliases: aliases.length > 0 ? aliases : this.#to.aliases, address: address ?? known };

@@ -40,9 +40,11 @@ export function writeSignal(signal: Signal, identity: CallIdentity, sender: Send
     userUser: encodePer(H323UserInformation, { h323UuPdu }),
   };
   if (signal.kind === 'setup') {
-    const { bitsPerSecond, to } = signal.invitation;
-    const channelCount = Math.max(1, Math.ceil(bitsPerSecond / CHANNEL_BITS_PER_SECOND));
-    message.bearerCapability = { transfer: TRANSFER.unrestrictedDigital, channelCount, layer1: LAYER_1.h221 };
+    const { bitsPerSecond, hasPictures, to } = signal.invitation;
+    // A gateway takes anything but speech for a data call, which no telephone answers.
+    const transfer = hasPictures ? TRANSFER.unrestrictedDigital : TRANSFER.speech;
+    const channelCount = hasPictures ? Math.max(1, Math.ceil(bitsPerSecond / CHANNEL_BITS_PER_SECOND)) : 1;
+    message.bearerCapability = { transfer, channelCount, layer1: LAYER_1.h221 };
     message.callingNumber = numberOf(sender.init.aliases);
     message.calledNumber = numberOf(to.aliases);
   }
@@ -110,7 +112,7 @@ function bodyOf(signal: Signal, identity: CallIdentity, sender: Sender): H323Mes
 }
 
 function setupOf(signal: Extract<Signal, { kind: 'setup' }>, identity: CallIdentity, sender: Sender): Setup {
-  const { to, isJoining, endpointId } = signal.invitation;
+  const { to, isJoining, endpointId, tokens } = signal.invitation;
   return {
     protocolIdentifier: H225_PROTOCOL,
     h245Address: transportOf(signal.h245Address),
@@ -124,6 +126,7 @@ function setupOf(signal: Extract<Signal, { kind: 'setup' }>, identity: CallIdent
     callType: { pointToPoint: null },
     sourceCallSignalAddress: transportOf(sender.address),
     callIdentifier: { guid: identity.callId },
+    tokens,
     cryptoTokens: sender.ras?.signer?.tokens(),
     fastStart: signal.fastStart,
     mediaWaitForConnect: false,

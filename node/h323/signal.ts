@@ -12,6 +12,8 @@ import type { Address, Alias } from './types.ts';
 
 /** The unit of a bearer capability's rate. */
 export const CHANNEL_BITS_PER_SECOND = 64_000;
+/** By T.35. */
+const CISCO = { country: 181, manufacturer: 18 };
 
 interface SignalFields {
   fastStart?: readonly Uint8Array[];
@@ -41,12 +43,15 @@ export interface Invitation {
   readonly bitsPerSecond: number;
   readonly endpointId: string | null;
   readonly isJoining: boolean;
+  readonly hasPictures: boolean;
+  readonly tokens: Uint8Array | undefined;
 }
 
 export interface ReadSignal extends SignalFields {
   readonly kind: keyof typeof Q931_TYPE | 'unknown';
   readonly callReference: number;
   readonly keypad?: string;
+  isFromCisco?: boolean;
   arrival?: Arrival;
   detour?: Detour;
   /** Why its user-user element could not be read. */
@@ -81,20 +86,25 @@ export function readSignal(payload: Uint8Array): ReadSignal | string {
   const information = decodePer(H323UserInformation, userUser);
   if (!information.ok) return { ...signal, fault: information.failure.detail };
   const pdu = information.value.h323UuPdu;
-  // A gatekeeper that answers before the callee cannot know what that will do (H.323, 8.2.1).
-  if (pdu.provisionalRespToH245Tunnelling === undefined || kind === 'connect') signal.isTunnelling = pdu.h245Tunnelling === true;
   signal.h245 = pdu.h245Control;
   readBody(pdu.h323MessageBody, message.value, signal);
+  // A gatekeeper that speaks before the callee cannot know what that will do, and does not always say so (H.323, 8.2.1).
+  const isPeersWord = kind === 'setup' || kind === 'alerting' || kind === 'progress' || signal.h245Address !== null;
+  if (kind === 'connect' || (isPeersWord && pdu.provisionalRespToH245Tunnelling === undefined))
+    signal.isTunnelling = pdu.h245Tunnelling === true;
   return signal;
 }
 
 function readBody(body: H323MessageBody, message: Q931Message, into: ReadSignal): void {
   const { setup, facility } = body;
-  const answer = body.callProceeding ?? body.alerting ?? body.connect ?? body.progress ?? facility;
+  const progress = body.callProceeding ?? body.alerting ?? body.connect ?? body.progress;
+  const answer = progress ?? facility;
+  const vendor = (setup?.sourceInfo ?? progress?.destinationInfo)?.vendor?.vendor;
   const reason: object | undefined = (facility ?? body.releaseComplete)?.reason;
   into.fastStart = (setup ?? answer ?? body.information)?.fastStart;
   into.isFastRefused = (answer ?? body.information)?.fastConnectRefused !== undefined;
   into.h245Address = fromTransport((setup ?? answer)?.h245Address);
+  into.isFromCisco = vendor?.t35CountryCode === CISCO.country && vendor.manufacturerCode === CISCO.manufacturer;
   into.parallelH245 = setup?.parallelH245Control;
   into.reason = reason && chosen(reason);
   if (setup !== undefined && into.kind === 'setup') into.arrival = arrivalOf(setup, message);

@@ -3,6 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
+import { formatsOf } from '../../node/h323/control/formats.ts';
 import { writeAddress } from '../../node/h323/control/proposal.ts';
 import type { CommandMessage, ControlMessage, RequestMessage } from '../../node/wire/h323/h245.ts';
 import type { AudioCapability, Capability } from '../../node/wire/h323/h245-capabilities.ts';
@@ -230,6 +231,25 @@ describe('a scripted peer', () => {
     expect(said[0]?.response?.openLogicalChannelAck?.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters?.sessionID).toBe(1);
     side.hear(ack(102));
     expect([side.flows('send'), side.refusals('OLC')]).toEqual([['audio G722 9'], [null]]);
+  });
+
+  it('gets no keys under the payload type of the voice, nor in a channel that it has stopped', () => {
+    const [stopped, other] = connect(new Side(), new Side({ role: 'mcu' }));
+    deliver(stopped, other);
+    stopped.hear({ command: { flowControlCommand: { scope: { wholeMultiplex: null }, restriction: { maximumBitRate: 0 } } } });
+    expect(stopped.control.channels()[0]?.dtmfPayloadType).toBeNull();
+    const side = new Side({ audio: ['opus'] });
+    side.control.answerFast(new Side({ audio: ['opus'] }).control.offerFast());
+    side.hear(setOf([{ receiveRTPAudioTelephonyEventCapability: { dynamicRTPPayloadType: 111, audioTelephoneEvent: '0-15' } }]));
+    expect(side.control.channels()[0]).toMatchObject({ payloadType: 111, dtmfPayloadType: null });
+  });
+
+  it('is offered packets of a length that H.245 can say, whatever stands beside a capture', () => {
+    const place = { host: '192.0.2.1', port: 5000 };
+    const sizes = [0, 1000].flatMap((ptimeMs) =>
+      formatsOf('audio', { codecs: ['PCMA'], bitsPerSecond: 1, ptimeMs, rtp: place, rtcp: place }),
+    );
+    expect(sizes).toMatchObject([{ size: 1 }, { size: 256 }]);
   });
 
   it('pauses us, and has us begin again', () => {

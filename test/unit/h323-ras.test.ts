@@ -31,6 +31,15 @@ const confirm = (more: Partial<RasBody<'registrationConfirm'>> = {}) => ({
 });
 
 describe('a registration', () => {
+  it('keeps the time to live that it was given, however long it has asked for', async () => {
+    const { hear } = await lab.terminal('ann', { timeToLiveS: 2 ** 32 });
+    for (const terms of [{ timeToLive: 4 }, {}]) {
+      await hear(confirm(terms));
+      await lab.clock.turn(3_000);
+    }
+    expect(lab.all('registrationRequest')).toHaveLength(3);
+  });
+
   it('is discovered, renewed lightly and ended', async () => {
     const gatekeeper = await lab.gatekeeper();
     const { client, events } = await lab.terminal('ann', { isDiscovering: true });

@@ -7,8 +7,11 @@ import type { IncomingCall } from '../../node/h323/types.ts';
 import type { Facility, H323MessageBody } from '../../node/wire/h323/h225.ts';
 import { H225_PROTOCOL as protocolIdentifier } from '../../node/wire/h323/h225-common.ts';
 import { Q931_TYPE } from '../../node/wire/h323/q931.ts';
+import { TRANSFER } from '../../node/wire/h323/q931-elements.ts';
+import { encodeRas } from '../../node/wire/h323/ras-messages.ts';
 import { startGatekeeper } from '../../tools/target/h323/gatekeeper/gatekeeper.ts';
 import { CALLEE, CALLER, mediaAt, StackLab, UNINVITED, type Watched } from '../support/h323-stack-lab.ts';
+import { HOST, RAS_PORT, RasLab } from '../support/ras-lab.ts';
 
 let lab: StackLab;
 beforeEach(() => {
@@ -169,9 +172,14 @@ describe('a peer of other habits', () => {
     await expectWorking(await lab.call('fast tunnel early'));
   });
 
-  it('answers for the callee, and leaves tunnelling open', async () => {
+  it.each([
+    [Q931_TYPE.progress, { provisionalRespToH245Tunnelling: null }],
+    [Q931_TYPE.callProceeding, {}],
+    [Q931_TYPE.facility, { h323MessageBody: { empty: null } }],
+  ])('answers for the callee with type %i, and leaves tunnelling open', async (type, more) => {
     lab.edit(
-      (pdu) => pdu.h323MessageBody.callProceeding && Object.assign(pdu, { h245Tunnelling: false, provisionalRespToH245Tunnelling: null }),
+      (pdu, message) =>
+        pdu.h323MessageBody.callProceeding && Object.assign(message, { type, pdu: { ...pdu, h245Tunnelling: false, ...more } }),
     );
     await lab.callee('tunnel');
     await expectWorking(await lab.call('tunnel'));
@@ -191,6 +199,77 @@ describe('a peer of other habits', () => {
     await lab.callee('fast tunnel early', (call) => call.ring());
     const out = await lab.call('fast tunnel');
     expect([storyOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
+  });
+
+  it('wants keys before it answers, and has not begun H.245', async () => {
+    lab.edit((pdu) => pdu.h323MessageBody.alerting && delete pdu.h245Control);
+    await lab.callee('fast tunnel early', (call) => call.ring());
+    (await lab.call('fast tunnel')).call.sendInput('7');
+    await lab.clock.turn(10);
+    expect(taken().events).toContainEqual({ kind: 'input', digits: '7' });
+  });
+
+  it('passes over fast connect, opens its channels while it rings, and waits for ours', async () => {
+    lab.edit((pdu) => delete pdu.h323MessageBody.setup?.fastStart);
+    await lab.callee('early', (call) => call.ring());
+    const out = await lab.call('fast tunnel');
+    expect(channelsOf(out)).toEqual(ALL_CHANNELS);
+    taken().call.answer();
+    await expectWorking(out);
+  });
+
+  it("is Cisco's, and reads one tunnelled PDU a message", async () => {
+    const vendor = { vendor: { t35CountryCode: 181, t35Extension: 0, manufacturerCode: 18 } };
+    lab.edit(({ h323MessageBody: { connect }, h245Control }, { isFromCallee }) => {
+      if (connect) connect.destinationInfo.vendor = vendor;
+      if (!isFromCallee) (h245Control as Uint8Array[] | undefined)?.splice(1);
+    });
+    await lab.callee('tunnel');
+    await expectWorking(await lab.call('tunnel'));
+  });
+
+  it('is a gateway, and tells speech from data by the bearer', async () => {
+    await lab.callee('slow');
+    for (lab.hasPictures of [false, true]) await lab.call('slow');
+    expect(lab.sentByCaller().flatMap(({ bearerCapability }) => bearerCapability ?? [])).toMatchObject([
+      { transfer: TRANSFER.speech, channelCount: 1 },
+      { transfer: TRANSFER.unrestrictedDigital, channelCount: 2 },
+    ]);
+  });
+
+  it('is a gatekeeper whose tokens the Setup has to show, unless they would not fit', async () => {
+    const ras = new RasLab();
+    lab.init = { network: ras.network, host: HOST };
+    await lab.callee('slow');
+    const terminal = await lab.terminal(CALLER, 'slow', { listenPort: CALLEE.port });
+    await ras.gatekeeper();
+    terminal.register({
+      gatekeeper: { host: HOST, port: RAS_PORT },
+      gatekeeperId: null,
+      isDiscovering: false,
+      timeToLiveS: 60,
+      auth: null,
+      dueMs: 0,
+      onEvent() {},
+    });
+    ras.isLost = ({ admissionRequest }) => admissionRequest !== undefined;
+    const token = Uint8Array.of(1, 0, 0, 1, 42);
+    for (const tokens of [token, new Uint8Array(65_400)]) {
+      lab.place(terminal);
+      await ras.settle();
+      const { requestSeqNum, bandWidth } = ras.last('admissionRequest');
+      const admissionConfirm = {
+        requestSeqNum,
+        bandWidth,
+        callModel: { direct: null },
+        destCallSignalAddress: toTransport(CALLEE),
+        tokens,
+      };
+      ras.carry(encodeRas({ admissionConfirm }, null), RAS_PORT, ras.last('registrationRequest').rasAddress[0]!.ipAddress!.port);
+      await ras.settle();
+      await lab.clock.turn(100);
+    }
+    expect(lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody.setup?.tokens)).toEqual([token, undefined]);
   });
 
   it('names no H.245 address, and is asked to connect', async () => {
@@ -218,7 +297,8 @@ describe('a peer of other habits', () => {
     await lab.script([facility({ reason: { [reason]: null }, alternativeAddress: toTransport(other), conferenceID })]);
     await lab.callee('fast tunnel', undefined, other);
     await expectWorking(await lab.call('fast tunnel early'));
-    const [, release, setup] = lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody);
+    const [first, release, setup] = lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody);
+    expect(setup?.setup?.callIdentifier).not.toEqual(first?.setup?.callIdentifier);
     expect(release?.releaseComplete?.reason).toEqual({ facilityCallDeflection: null });
     expect(setup?.setup).toMatchObject(
       reason === 'routeCallToMC' ? { conferenceID, conferenceGoal: { join: null } } : { conferenceGoal: { create: null } },
@@ -249,10 +329,11 @@ describe('a peer of other habits', () => {
     await lab.script([]);
     const out = await lab.call('tunnel');
     // sendTerminalCapabilitySet, 200 times in a row.
-    const h245Control = new Array(3).fill(hex('4480'.repeat(200)));
+    const h245Control = new Array(6).fill(hex('4480'.repeat(200)));
     lab.say({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
     await lab.clock.turn(10);
     expect(lab.sentByCaller().length).toBeGreaterThan(3);
+    expect(lab.sentByCaller().flatMap(({ pdu }) => pdu?.h245Control ?? [])).toHaveLength(1024);
     out.call.hangUp();
   });
 

@@ -61,7 +61,7 @@ const PICTURES = ['sqcifMPI', 'qcifMPI', 'cifMPI', 'cif4MPI'] as const;
 export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): Format[] {
   const known: Format[] =
     kind === 'audio'
-      ? [PCMU, PCMA, G722, G7221, OPUS].map((codec) => ({ kind, codec, size: Math.min(256, Math.ceil(ptimeMs)) }))
+      ? [PCMU, PCMA, G722, G7221, OPUS].map((codec) => ({ kind, codec, size: Math.min(256, Math.ceil(ptimeMs) || 1) }))
       : [
           { kind, codec: H264, size: LEVEL_3_1, bitsPerSecond },
           { kind, codec: H263, size: PICTURES.length - 1, bitsPerSecond: Math.min(bitsPerSecond, H263_RATE_MAX), intervals: [1, 1, 1, 1] },

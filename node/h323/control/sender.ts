@@ -51,13 +51,15 @@ export class Sender {
     const { kind, codec, size, bitsPerSecond = Infinity } = format;
     const { media } = this.#link.init;
     const limit = Math.min(this.#flowBitsPerSecond, bitsPerSecond < media[kind]!.bitsPerSecond ? bitsPerSecond : Infinity);
+    // Else keys go by H.245. Fast connect has chosen its payload type before the peer named that of events.
+    const hasEvents = kind === 'audio' && media.hasTelephoneEvents && limit > 0 && peer?.eventsPayloadType !== payloadType;
     return {
       kind,
       direction: 'send',
       codec,
       payloadType,
       ptimeMs: kind === 'audio' ? Math.max(PTIME_MS_MIN, size) : null,
-      dtmfPayloadType: kind === 'audio' && media.hasTelephoneEvents ? (peer?.eventsPayloadType ?? null) : null,
+      dtmfPayloadType: hasEvents ? (peer?.eventsPayloadType ?? null) : null,
       bitsPerSecondMax: limit === Infinity ? undefined : limit,
       rtp,
       rtcp: rtcp ?? rtcpBeside(rtp),

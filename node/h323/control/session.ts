@@ -11,7 +11,7 @@ import {
   type ResponseMessage,
   SIGNAL_TYPES,
 } from '../../wire/h323/h245.ts';
-import type { RequestMode } from '../../wire/h323/h245-channels.ts';
+import type { OpenLogicalChannel, RequestMode } from '../../wire/h323/h245-channels.ts';
 import { chosen, decodePer } from '../../wire/per/codec.ts';
 import { plainAnswer, type TerminalLabel } from './answers.ts';
 import { Exchange } from './exchange.ts';
@@ -284,7 +284,7 @@ class Session implements Control {
   #maybeAnswer(request: RequestMessage): boolean {
     const { masterSlaveDetermination: determination, requestChannelClose: close } = request;
     if (determination) this.#masterSlave.onRequest(determination.terminalType, determination.statusDeterminationNumber);
-    else if (request.openLogicalChannel) this.#receivers.onOpen(request.openLogicalChannel);
+    else if (request.openLogicalChannel) this.#onOpenRequest(request.openLogicalChannel);
     else if (request.closeLogicalChannel) this.#receivers.onClose(request.closeLogicalChannel.forwardLogicalChannelNumber);
     else if (close) this.#onCloseRequest(close.forwardLogicalChannelNumber, close.reason?.reopen === null);
     else if (request.requestMode) this.#onModeRequest(request.requestMode);
@@ -295,6 +295,12 @@ class Session implements Control {
       this.#link.send({ response });
     }
     return true;
+  }
+
+  /** Who opens a channel this way is done with fast connect, and may not connect before it has ours. */
+  #onOpenRequest(pdu: OpenLogicalChannel): void {
+    if (this.#opening === 'not-yet') this.#opening = 'wanted';
+    this.#receivers.onOpen(pdu);
   }
 
   #onCloseRequest(forwardLogicalChannelNumber: number, isToReopen: boolean): void {

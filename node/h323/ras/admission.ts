@@ -14,6 +14,8 @@ import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTer
 const POINT_TO_POINT = { pointToPoint: null };
 /** Of a peer. They go from a Setup into the ARQ and from an ACF into the Setup, and either has to fit its packet. */
 const ALIASES_MAX = 16;
+/** The same for an ACF's tokens; longer ones are left out. */
+const TOKENS_BYTES_MAX = 8192;
 
 /** What a full registration has brought. */
 export interface Binding {
@@ -22,6 +24,7 @@ export interface Binding {
   /** The gatekeeper's, if it routes calls. */
   readonly signalAddress: Address | null;
   readonly preGranted: RasBody<'registrationConfirm'>['preGrantedARQ'];
+  readonly timeToLiveS: number | undefined;
 }
 
 export interface AdmissionOwner {
@@ -45,6 +48,7 @@ interface Terms {
   readonly units: number;
   readonly isRouted: boolean;
   readonly reportEveryS: number | undefined;
+  readonly tokens?: Uint8Array;
 }
 
 export class CallAdmission implements Admission {
@@ -197,6 +201,7 @@ export class CallAdmission implements Admission {
       units: confirm.bandWidth,
       isRouted: confirm.callModel.gatekeeperRouted !== undefined,
       reportEveryS: confirm.irrFrequency,
+      tokens: (confirm.tokens?.length ?? 0) <= TOKENS_BYTES_MAX ? confirm.tokens : undefined,
     });
   }
 
@@ -223,6 +228,7 @@ export class CallAdmission implements Admission {
       peerAliases: terms.peerAliases,
       bitsPerSecond: this.#bitsPerSecond,
       endpointId: terms.isRouted ? endpointId : null,
+      tokens: terms.tokens,
     });
   }
 

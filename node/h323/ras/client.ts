@@ -210,9 +210,10 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
         gatekeeperId,
         signalAddress,
         preGranted: confirm.preGrantedARQ,
+        timeToLiveS: confirm.timeToLive,
       });
     }
-    const lifeMs = Math.min(confirm.timeToLive ?? Infinity, this.#init.timeToLiveS) * 1000;
+    const lifeMs = Math.min(confirm.timeToLive ?? this.#binding?.timeToLiveS ?? Infinity, this.#init.timeToLiveS) * 1000;
     const renewAtMs = atMs + lifeMs * (RENEW_SHARE_MIN + random() * RENEW_SHARE_SPREAD);
     this.#timer = clock.at(renewAtMs, () => this.#renew(renewAtMs));
     this.#placeWaiting();

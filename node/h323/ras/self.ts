@@ -17,6 +17,8 @@ export interface Self {
   readonly endpointId: string | undefined;
 }
 
+const TIME_TO_LIVE_S_MAX = 0xffff_ffff;
+
 const rasAddressOf = ({ terminal, rasPort }: Self) => toTransport({ host: terminal.address.host, port: rasPort });
 const aliasesOf = ({ terminal }: Self) => (terminal.aliases.length > 0 ? toAliases(terminal.aliases) : undefined);
 
@@ -45,7 +47,7 @@ export function registrationRequest(self: Self, timeToLiveS: number, isDiscovere
     terminalAlias: keepAlive ? undefined : aliasesOf(self),
     gatekeeperIdentifier: self.gatekeeperId,
     endpointVendor: vendorOf(self.product),
-    timeToLive: Math.max(1, Math.ceil(timeToLiveS)),
+    timeToLive: Math.min(TIME_TO_LIVE_S_MAX, Math.max(1, Math.ceil(timeToLiveS))),
     keepAlive,
     endpointIdentifier: self.endpointId,
     willSupplyUUIEs: false,

@@ -48,6 +48,8 @@ export interface Grant {
   readonly bitsPerSecond: number;
   /** For the Setup's endpointIdentifier; null unless the call goes through the gatekeeper. */
   readonly endpointId: string | null;
+  /** The ACF's, as they came: the Setup shows with them that it was admitted. */
+  readonly tokens?: Uint8Array;
 }
 
 /** `onAdmitted` or `onRefused` comes first. Nothing follows `onRefused`, `onDropped` or `disengage`. */
