@@ -33,6 +33,7 @@ export interface MediaPorts {
 export interface MediaGroup {
   /** That of all groups in the worker. */
   readonly engine: MediaEngine;
+  readonly nowMs: () => number;
   /** 0 <= x < 1: for tags, keys and waits of the group's signalling. */
   readonly random: () => number;
   /** Local address that the server, and so media, reach us at. */
@@ -76,6 +77,7 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
     const borrowed = shared === null ? null : { ...shared, close: () => {} };
     return {
       engine,
+      nowMs: clock.nowMs,
       random,
       host,
       audio,

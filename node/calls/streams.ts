@@ -68,7 +68,7 @@ export class CallStreams implements CallMedia {
    * Takes over what was agreed, first or again, each kind once; or says why RTP may not go where the peer wants it.
    * Streams that are new in a running call begin at `atMs`.
    */
-  agree(agreed: readonly AgreedStream[], atMs = this.#startMs): string | null {
+  agree(agreed: readonly AgreedStream[], atMs = this.#group.nowMs()): string | null {
     for (const { isSending, remote } of agreed) {
       if (!isSending) continue;
       try {
@@ -180,7 +180,7 @@ export class CallStreams implements CallMedia {
       if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), agreed: each });
       else {
         if (each.isSending) open.stream.retarget(each.remote);
-        if (each.incoming && !isReceivedAs(each, open.agreed)) open.stream.recode(this.#receiveOf(each), each.dtmfPayloadType);
+        if (!isReceivedAs(each, open.agreed)) open.stream.recode(this.#receiveOf(each), each.dtmfPayloadType);
         // The silence of a peer that held is no gap.
         if (this.#isHeldByPeer(open.agreed) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
         open.agreed = each;

@@ -5,20 +5,22 @@ import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import type { KindMedia, MediaGroup, MediaPorts } from '../../node/calls/media-group.ts';
 import { type AgreedStream, CallStreams } from '../../node/calls/streams.ts';
-import type { MediaPort, MediaStream, MediaTotals } from '../../node/media/engine-types.ts';
+import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../../node/media/engine-types.ts';
 
 const totals = { packetsReceived: 3 } as MediaTotals;
 
 function createLab() {
   const story: string[] = [];
-  const openStream = ({ remote, series }: { remote: { port: number }; series: unknown }): MediaStream => {
+  const startsMs: number[] = [];
+  const openStream = ({ remote, series, startAtMs }: MediaStreamInit): MediaStream => {
+    startsMs.push(startAtMs);
     const name = String(series);
     story.push(`${name} to ${remote.port}`);
     return {
       setSending: (isSending) => void story.push(`${name} ${isSending ? 'sends' : 'is silent'}`),
       setReceiving: (isReceiving) => void story.push(`${name} ${isReceiving ? 'hears' : 'is deaf'}`),
       retarget: ({ port }) => void story.push(`${name} moves to ${port}`),
-      recode: ({ codec }) => void story.push(`${name} takes ${codec}`),
+      recode: ({ codec }, keys) => void story.push(`${name} takes ${codec}${keys === null ? '' : ` and keys as ${keys}`}`),
       sendKeyframe: () => void story.push(`${name} sends a keyframe`),
       sendDtmf: (digits) => digits.length * 100,
       sendBye: () => void story.push(`${name} says goodbye`),
@@ -33,6 +35,7 @@ function createLab() {
   const kind = (name: string) => ({ codecs: [], scriptFor: () => null, series: name }) as unknown as KindMedia;
   const group = {
     engine: { openStream },
+    nowMs: () => 60_000,
     host: '127.0.0.1',
     audio: kind('audio'),
     video: kind('video'),
@@ -44,7 +47,7 @@ function createLab() {
   const port = {} as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
   const streams = new CallStreams(group, ports, { rng: createRng(1) });
-  return { streams, told: () => story.splice(0) };
+  return { streams, startsMs, told: () => story.splice(0) };
 }
 
 const agreed = (kind: AgreedStream['kind'], port: number, over: Partial<AgreedStream> = {}): AgreedStream => ({
@@ -110,11 +113,11 @@ it('press keys only where the peer takes them, and go only where we are invited'
   expect(streams.press('12')).toBeNull();
   streams.agree([agreed('audio', 1, { dtmfPayloadType: 101 })]);
   expect(streams.press('12')).toBe(200);
-  told();
+  expect(told()).toContain('audio takes PCMU and keys as 101');
   const elsewhere = { host: '10.0.0.1', port: 9, rtcpPort: null, ssrc: null };
   expect(streams.agree([agreed('audio', 9, { remote: elsewhere })])).toBe('not invited');
   // Where nothing is sent, nobody has to be asked.
-  expect(streams.agree([agreed('audio', 9, { remote: elsewhere, isSending: false })])).toBeNull();
+  expect(streams.agree([agreed('audio', 9, { remote: elsewhere, isSending: false, dtmfPayloadType: 101 })])).toBeNull();
   expect(told()).toEqual(['audio is silent', 'audio hears']);
 });
 
@@ -142,4 +145,12 @@ it('take another codec for what comes in without ending what is sent; content is
   streams.agree([agreed('content', 2)]);
   streams.sendKeyframe('content');
   expect([told().at(-1), streams.expectsPackets(), streams.packetsReceived()]).toEqual(['content sends a keyframe', false, 0]);
+});
+
+it('that are new in a running call begin then, not when the call did', () => {
+  const { streams, startsMs } = createLab();
+  streams.agree([agreed('audio', 1)]);
+  streams.start(5, () => {});
+  streams.agree([agreed('audio', 1), agreed('video', 2)]);
+  expect(startsMs).toEqual([5, 60_000]);
 });
