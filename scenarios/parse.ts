@@ -29,7 +29,7 @@ import { namesAt } from './names-at.ts';
 import { keyText } from './problems.ts';
 import { groupShape, isName, scalarSections, scenarioShape } from './schema.ts';
 import { checkTargets, type Loaded, loadTables } from './sections.ts';
-import { type Finding, keysAt } from './shape-problems.ts';
+import { asSpelled, type Finding, keysAt } from './shape-problems.ts';
 import { readSource, type Source } from './source-map.ts';
 import { withTotal } from './total.ts';
 import { pathKey, type Resolved, resolveTargets, resolveVariables, type Substituted, substituteTree } from './variables.ts';
@@ -226,7 +226,8 @@ function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly
 /** Findings with file, line, column and key; those that follow from a variable without a value are left out. */
 function placed({ substituted }: Work, findings: readonly Finding[], source: Source, file: string): Problem[] {
   const problems: Problem[] = [];
-  for (const { path, part, code, message, hint } of findings) {
+  for (const finding of findings) {
+    const { path, part, code, message, hint } = asSpelled(finding, source.spellingOf(finding.path));
     if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
     const shown = { code, message, ...(hint === undefined ? {} : { hint }) };
     const first = String(path[0] ?? '');

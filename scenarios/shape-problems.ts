@@ -71,6 +71,14 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
   return [{ path, part: 'value', code, message: messageOf(issue, found), ...(hint === undefined ? {} : { hint }) }];
 }
 
+const QUOTE_IT = 'quote it: ';
+
+/** To YAML 0049171 is 49171: who is told to quote that dials another number. */
+export function asSpelled(finding: Finding, spelling: string | undefined): Finding {
+  if (spelling === undefined || !finding.hint?.startsWith(QUOTE_IT)) return finding;
+  return { ...finding, hint: `${QUOTE_IT}'${spelling}'` };
+}
+
 /** `$token` was meant to be `token`. */
 function nameHint(key: string): string | undefined {
   const name = key.replace(/[^\w-]+/g, '_').replace(/^[^A-Za-z]+|_+$/g, '');
@@ -90,6 +98,11 @@ const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> =
   stages: ['shape', 'shape: [{ ramp: 100%, over: 1m }, { hold: 5m }]'],
   thinkTime: ['think', 'think'],
   sleep: ['think', 'think'],
+  fastStart: ['fastConnect', 'fastConnect'],
+  h245Tunneling: ['tunnelling', 'tunnelling'],
+  gatekeeper: ['fastConnect', 'register: { gatekeeper: HOST }'],
+  alias: ['register', 'from'],
+  password: ['register', 'auth: { password: ... }'],
 };
 
 /** Written beside `load`, where they belong into it. */
@@ -137,14 +150,21 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean')) {
     if (looksLikeDuration(path)) return `with its unit: ${String(found)}s`;
-    return shareHint(found, path) ?? `quote it: '${String(found)}'`;
+    return shareHint(found, path) ?? `${QUOTE_IT}'${String(found)}'`;
   }
+  if (issue.code === 'invalid_type' && issue.expected === 'object') return SHORTEST_MAPS.get(path.at(-1));
   return undefined;
 }
 
+/** Maps that people write as one value. */
+const SHORTEST_MAPS = new Map<unknown, string>([
+  ['register', 'write register: {}, or leave it out'],
+  ['pin', "write pin: { digits: '1234#' }"],
+]);
+
 /** Keys that hold durations: there a bare number wants a unit rather than quotes. */
 const durationKeys =
-  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver)$|Timeout$/;
+  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
 
 const shareHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
@@ -193,7 +213,9 @@ function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], 
     ? `name it: NAME: { ${String(key)}: ... }`
     : typeof found === 'string'
       ? typoHint(found, wanted)
-      : shareHint(found, path);
+      : typeof found === 'number' && wanted.join() === 'text,a list'
+        ? `${QUOTE_IT}'${found}'`
+        : shareHint(found, path);
   const message = `must be ${wanted.join(' or ') || 'something else'}, not ${kindOf(found)}`;
   return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message, ...(hint === undefined ? {} : { hint }) };
 }

@@ -33,7 +33,7 @@ export interface Source {
   readonly problems: readonly Problem[];
   /** Numbers that a person may have meant as texts. */
   readonly notes: readonly Problem[];
-  /** How a number under `variables` is written there: 0471, 1.10. */
+  /** How a number is written, where it prints otherwise: 0471, 1.10. */
   readonly spellingOf: (path: readonly PropertyKey[]) => string | undefined;
   /**
    * Line and column of a path: of its key, or of its value. A path that is not there gives its nearest ancestor that
@@ -93,7 +93,7 @@ export function readSource(written: string, file: string): Result<Source> {
   const notes = spelled.odd.map(
     ({ path, message, hint }): Problem => ({ code: 'QUILT_ODD_VALUE', file, ...placeOf(path, 'value'), message, hint }),
   );
-  return { ok: true, value: { value, problems, notes, spellingOf: (path) => spelled.variables.get(path.map(String).join('.')), placeOf } };
+  return { ok: true, value: { value, problems, notes, spellingOf: (path) => spelled.numbers.get(path.map(String).join('.')), placeOf } };
 }
 
 /** Levels of brackets; the deepest scenario has ten. The parser would take long to find out. */
@@ -130,7 +130,7 @@ function duplicateProblem(at: number, file: string, lineCounter: LineCounter): P
 }
 
 interface Spelled {
-  readonly variables: ReadonlyMap<string, string>;
+  readonly numbers: ReadonlyMap<string, string>;
   readonly odd: readonly { readonly path: readonly PropertyKey[]; readonly message: string; readonly hint: string }[];
 }
 
@@ -142,7 +142,7 @@ const LABELS = /^(tags|groups\.[^.]+\.(tags|constraints))\.[^.]+$/;
  * 2733382000000000049. Labels and variables keep their text, and long numbers their digits.
  */
 function keepSpellings(document: Document.Parsed): Spelled {
-  const variables = new Map<string, string>();
+  const numbers = new Map<string, string>();
   const odd: Spelled['odd'][number][] = [];
   visit(document, {
     Scalar(key, node, ancestors) {
@@ -161,8 +161,9 @@ function keepSpellings(document: Document.Parsed): Spelled {
       if (key === 'key' || typeof value !== 'number' || source === undefined || source === String(value)) return;
       const path = pathThrough([...ancestors, node]);
       const text = path.join('.');
+      numbers.set(text, source);
+      if (path[0] === 'variables') return;
       if (LABELS.test(text)) node.value = source;
-      else if (path[0] === 'variables') variables.set(text, source);
       else if (/^[+-]?\d+$/.test(source) && !Number.isSafeInteger(value)) node.value = path.includes('json') ? exactNumber(source) : source;
       else if (THOUSANDS.test(source))
         odd.push({ path, message: `${source} is the number ${value}`, hint: `write ${source.replace('.', '')} for thousands` });
@@ -170,7 +171,7 @@ function keepSpellings(document: Document.Parsed): Spelled {
         odd.push({ path, message: `${source} is the number ${value}`, hint: `in quotes it stays '${source}'` });
     },
   });
-  return { variables, odd };
+  return { numbers, odd };
 }
 
 /** Keys and places in lists from the document down to a node. */
