@@ -6,6 +6,8 @@
 import { encodeG711, type G711Law } from '../wire/g711.ts';
 import { h263Payloads } from '../wire/h263.ts';
 import { h264Frame, h264Payloads } from '../wire/h264.ts';
+import { slicedFrame } from '../wire/pictures/h264-slices.ts';
+import type { PictureHeight } from '../wire/pictures/types.ts';
 import { vp8Frame, vp8Payloads } from '../wire/vp8.ts';
 import { type PacketScript, type ScriptPacket, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { AudioCodec, VideoCodec } from './stream-options.ts';
@@ -27,6 +29,8 @@ export interface VideoInit {
   readonly gop: number;
   /** RTP payload of a packet, 64 to 1,400. */
   readonly packetBytesMax: number;
+  /** H.264 is a picture that decodes, in packets of 400 bytes or more. */
+  readonly isDecodable?: boolean | undefined;
 }
 
 export const PROFILES = ['audio-80k', 'video-150k'] as const;
@@ -92,19 +96,14 @@ function opusPattern(ptimeMs: number, bytes: number): Uint8Array {
  * Synthetic video, one group of pictures a cycle: the first frame a keyframe, four times as large as the others. Bytes
  * that a frame has too many or too few are made good by the next, so the rate of a cycle is right to a few bytes.
  */
-export function videoScript({ codec, bitsPerSecond, framesPerSecond, gop, packetBytesMax }: VideoInit): PacketScript {
+export function videoScript(init: VideoInit): PacketScript {
+  const { codec, bitsPerSecond, framesPerSecond, gop } = init;
   const share = (bitsPerSecond * gop) / (8 * framesPerSecond * (gop - 1 + KEYFRAME_WEIGHT));
   const packets: ScriptPacket[] = [];
   let owed = 0;
   for (let frame = 0; frame < gop; frame++) {
-    const isKeyframe = frame === 0;
-    owed += share * (isKeyframe ? KEYFRAME_WEIGHT : 1);
-    const payloads = fitFrame(owed, (bytes) => {
-      if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
-      if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
-      // Picture ids are 7 bits and may not jump where the cycle begins again.
-      return vp8Payloads(vp8Frame({ isKeyframe, bytes }), packetBytesMax, gop % 128 === 0 ? frame & 0x7f : null);
-    });
+    owed += share * (frame === 0 ? KEYFRAME_WEIGHT : 1);
+    const payloads = framePayloads(init, frame, owed);
     owed -= wireBytes(payloads);
     for (const [index, payload] of payloads.entries()) {
       packets.push({
@@ -125,6 +124,28 @@ export function videoScript({ codec, bitsPerSecond, framesPerSecond, gop, packet
     cycleTicks,
     beginsWithKeyframe: true,
   };
+}
+
+/** `wanted`: bytes on the wire. */
+function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Array[] {
+  const { codec, gop, packetBytesMax, isDecodable } = init;
+  if (codec === 'H264' && isDecodable) {
+    const packing = { unitBytesMax: packetBytesMax, overheadBytes: WIRE_OVERHEAD_BYTES };
+    return slicedFrame({ height: heightOf(init), sinceKey: frame, bytes: wanted, isExact: frame === gop - 1, ...packing });
+  }
+  const isKeyframe = frame === 0;
+  return fitFrame(wanted, (bytes) => {
+    if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
+    if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
+    // Picture ids are 7 bits and may not jump where the cycle begins again.
+    return vp8Payloads(vp8Frame({ isKeyframe, bytes }), packetBytesMax, gop % 128 === 0 ? frame & 0x7f : null);
+  });
+}
+
+/** About what room systems send at a rate. Level 3.1 ends at 720 lines and 30 frames a second. */
+function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): PictureHeight {
+  if (bitsPerSecond < 256_000) return 180;
+  return bitsPerSecond < 768_000 || framesPerSecond > 30 ? 360 : 720;
 }
 
 const wireBytes = (payloads: readonly Uint8Array[]): number => payloads.reduce((sum, { length }) => sum + length + WIRE_OVERHEAD_BYTES, 0);

@@ -58,5 +58,10 @@ export const videoShape = z.union([
 ]);
 
 export type AudioOptions = Exclude<z.output<typeof audioShape>, false | string>;
-export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & { codec: VideoCodec; accept?: VideoCodec[] | undefined };
+export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
+  codec: VideoCodec;
+  accept?: VideoCodec[] | undefined;
+  /** Said by the endpoint type, not by people: see `VideoInit`. */
+  isDecodable?: boolean;
+};
 export type StreamOptions = z.output<typeof audioShape> | 'video-150k' | VideoOptions;

@@ -116,13 +116,14 @@ function scriptOf(
 const packetBytes = ({ bitrate = OPUS_BPS, packetTime }: AudioOptions, codec: AudioCodec): number =>
   codec === 'opus' ? Math.round((bitrate * packetTime) / 8000) : BYTES_PER_MS[codec] * packetTime;
 
-const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery }: VideoOptions): PacketScript =>
+const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery, isDecodable }: VideoOptions): PacketScript =>
   videoScript({
     codec,
     bitsPerSecond: bitrate,
     framesPerSecond,
     gop: Math.max(1, Math.round((framesPerSecond * keyframeEvery) / 1000)),
     packetBytesMax: VIDEO_PACKET_BYTES,
+    isDecodable,
   });
 
 function scriptIn(path: string, result: ScriptResult): PacketScript {

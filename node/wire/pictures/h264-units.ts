@@ -25,21 +25,32 @@ export function sequenceParameters(height: PictureHeight): Uint8Array {
 
 export const PICTURE_PARAMETERS: Uint8Array = Buffer.of(0x68, 0xce, 0x38, 0x80);
 
-/** Key frames that follow each other must differ in `parity`. */
-export function keySlice(height: PictureHeight, parity: number): Uint8Array {
-  const writer = new BitWriter().golomb(0, 7, 0).bits(0, FRAME_NUMBER_BITS).golomb(parity);
-  writer.bits(0, ORDER_BITS).bits(0, 2).golomb(0);
-  // Intra 16x16 from the mean of the neighbours, which is grey where there are none; nothing added.
-  for (let left = macroblockCount(height); left > 0; left--) writer.bits(0b00100_1_1_1, 8);
-  return writer.unit(0x65);
+/** Of an IDR slice. Key frames that follow each other must differ in `parity`. */
+export function keyHeader(firstBlock: number, parity: number): BitWriter {
+  const writer = new BitWriter().golomb(firstBlock, 7, 0).bits(0, FRAME_NUMBER_BITS).golomb(parity);
+  return writer.bits(0, ORDER_BITS).bits(0, 2).golomb(0);
+}
+
+/** A byte each: intra 16x16 from the mean of the neighbours, which is grey where there are none; nothing added. */
+export function greyBlocks(writer: BitWriter, count: number): BitWriter {
+  for (let left = count; left > 0; left--) writer.bits(0b00100_1_1_1, 8);
+  return writer;
+}
+
+export const keySlice = (height: PictureHeight, parity: number): Uint8Array =>
+  greyBlocks(keyHeader(0, parity), macroblockCount(height)).unit(0x65);
+
+/** Of a P slice. */
+export function repeatHeader(firstBlock: number, sinceKey: number, referenceEvery: number): BitWriter {
+  const writer = new BitWriter().golomb(firstBlock, 5, 0).bits(Math.ceil(sinceKey / referenceEvery), FRAME_NUMBER_BITS);
+  writer.bits(2 * sinceKey, ORDER_BITS).bits(0, sinceKey % referenceEvery === 0 ? 3 : 2);
+  return writer.golomb(0);
 }
 
 /** A P slice that skips every macroblock. */
 export function repeatSlice(height: PictureHeight, sinceKey: number, referenceEvery: number): Uint8Array {
-  const isReference = sinceKey % referenceEvery === 0;
-  const writer = new BitWriter().golomb(0, 5, 0).bits(Math.ceil(sinceKey / referenceEvery), FRAME_NUMBER_BITS);
-  writer.bits(2 * sinceKey, ORDER_BITS).bits(0, isReference ? 3 : 2);
-  return writer.golomb(0, macroblockCount(height)).unit(isReference ? 0x41 : 0x01);
+  const writer = repeatHeader(0, sinceKey, referenceEvery).golomb(macroblockCount(height));
+  return writer.unit(sinceKey % referenceEvery === 0 ? 0x41 : 0x01);
 }
 
 /** Baseline, main and extended: always 4:2:0 with 8 bits. */

@@ -1,0 +1,86 @@
+// H.264 for room systems and for bridges that transcode: the grey picture, with as many uncompressed macroblocks (I_PCM)
+// as its bytes pay for, which change from frame to frame. No unit is larger than a packet, so the stream is right in the
+// single NAL unit mode, the only one that every receiver takes (H.241), and in the non-interleaved one.
+
+import type { BitWriter } from './bits.ts';
+import { greyBlocks, keyHeader, PICTURE_PARAMETERS, repeatHeader, sequenceParameters } from './h264-units.ts';
+import { macroblockCount } from './still.ts';
+import type { PictureHeight } from './types.ts';
+
+export interface SlicedFrame {
+  readonly height: PictureHeight;
+  /** 0: a key frame. */
+  readonly sinceKey: number;
+  /** Wanted of all units with their overhead; it gets more where the bare picture needs more. */
+  readonly bytes: number;
+  /** What makes no whole macroblock is filled up, at the price of a packet. Otherwise it is left out. */
+  readonly isExact: boolean;
+  /** At least 400: one macroblock and the header of its slice. */
+  readonly unitBytesMax: number;
+  /** Of the packet around each unit. */
+  readonly overheadBytes: number;
+}
+
+const SAMPLES = 384;
+/** With its type. */
+const RAW_BYTES = SAMPLES + 2;
+const SLICE_BYTES_MAX = 12;
+/** mb_type I_PCM, in I and in P slices. */
+const RAW_TYPE = { key: 25, repeat: 30 };
+/** Level 3.1 wants pictures compressed to a quarter (table A-1, MinCR). */
+const RAW_SHARE_MAX = 0.24;
+const FILLER = 12;
+const FILLER_BYTES_MIN = 2;
+
+/** The NAL units of a frame, each the payload of one packet. */
+export function slicedFrame(frame: SlicedFrame): Uint8Array[] {
+  const { height, sinceKey, bytes, isExact, unitBytesMax, overheadBytes } = frame;
+  const blocks = macroblockCount(height);
+  const units = sinceKey === 0 ? [sequenceParameters(height), PICTURE_PARAMETERS] : [];
+  const greyBytes = sinceKey === 0 ? blocks : 0;
+  const bytesLeft = (): number => units.reduce((left, { length }) => left - length - overheadBytes, Math.floor(bytes));
+  const slicesFor = (raw: number): number => {
+    let count = 1;
+    while (count < blocks && SLICE_BYTES_MAX + Math.ceil(greyBytes / count) + Math.ceil(raw / count) * RAW_BYTES > unitBytesMax) count++;
+    return count;
+  };
+  const room = bytesLeft() - greyBytes;
+  const rawMax = Math.floor(blocks * RAW_SHARE_MAX);
+  let raw = Math.max(0, Math.min(rawMax, Math.floor(room / RAW_BYTES)));
+  while (raw > 0 && raw * RAW_BYTES + slicesFor(raw) * (SLICE_BYTES_MAX + overheadBytes) > room) raw--;
+  const count = slicesFor(raw);
+  for (let index = 0; index < count; index++) {
+    const before = (total: number): number => Math.floor((total * index) / count);
+    const own = (total: number): number => Math.floor((total * (index + 1)) / count) - before(total);
+    units.push(slice(sinceKey, before(blocks), own(blocks) - own(raw), own(raw)));
+  }
+  if (!isExact && raw < rawMax) return units;
+  for (let left = bytesLeft() - overheadBytes; left >= FILLER_BYTES_MIN; left -= unitBytesMax + overheadBytes)
+    units.push(filler(Math.min(left, unitBytesMax)));
+  return units;
+}
+
+/** Raw macroblocks come last: beside one, a grey one would be coded by other tables. */
+function slice(sinceKey: number, firstBlock: number, plainCount: number, rawCount: number): Uint8Array {
+  const isKey = sinceKey === 0;
+  const writer = isKey ? greyBlocks(keyHeader(firstBlock, 0), plainCount) : repeatHeader(firstBlock, sinceKey, 1).golomb(plainCount);
+  for (let index = 0; index < rawCount; index++) {
+    // None is skipped between two.
+    if (!isKey && index > 0) writer.golomb(0);
+    writeSamples(writer.golomb(isKey ? RAW_TYPE.key : RAW_TYPE.repeat), sinceKey + firstBlock + plainCount + index);
+  }
+  return writer.unit(isKey ? 0x65 : 0x41);
+}
+
+/** Within the range of video, so never zero: nothing needs escaping, and the size is known. */
+function writeSamples(writer: BitWriter, seed: number): void {
+  writer.align();
+  for (let index = 0; index < SAMPLES; index++) writer.bits(16 + (((index + seed) ** 2 * 73) % 211), 8);
+}
+
+function filler(bytes: number): Uint8Array {
+  const unit = new Uint8Array(bytes).fill(0xff);
+  unit[0] = FILLER;
+  unit[bytes - 1] = 0x80;
+  return unit;
+}
