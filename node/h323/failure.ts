@@ -40,10 +40,36 @@ const words = new Map<string | number | undefined, string>(
   Object.entries(meanings).flatMap(([word, keys]) => keys.map((key) => [key, word] as const)),
 );
 
+/** Those that gateways and bridges give. */
+const Q850_NAMES: Readonly<Record<number, string>> = {
+  1: 'unallocated number',
+  3: 'no route to destination',
+  16: 'normal call clearing',
+  17: 'user busy',
+  18: 'no user responding',
+  19: 'no answer from user',
+  20: 'subscriber absent',
+  21: 'call rejected',
+  27: 'destination out of order',
+  28: 'invalid number format',
+  31: 'normal, unspecified',
+  34: 'no circuit available',
+  38: 'network out of order',
+  41: 'temporary failure',
+  42: 'switching equipment congestion',
+  47: 'resource unavailable',
+  65: 'bearer capability not implemented',
+  88: 'incompatible destination',
+  102: 'recovery on timer expiry',
+  111: 'protocol error',
+  127: 'interworking, unspecified',
+};
+const causeText = (cause: number): string => `Q.850 cause ${cause}${cause in Q850_NAMES ? ` (${Q850_NAMES[cause]})` : ''}`;
+
 export const targetFailure = (cause: string, detail: string): H323Failure => ({ side: 'target', cause, detail });
 
 export function releaseFailure({ reason, cause }: Partial<Release>): H323Failure {
-  const detail = `ReleaseComplete${reason === undefined ? '' : `, ${reason}`}${cause === undefined ? '' : `, Q.850 cause ${cause}`}`;
+  const detail = `ReleaseComplete${reason === undefined ? '' : `, ${reason}`}${cause === undefined ? '' : `, ${causeText(cause)}`}`;
   return targetFailure(words.get(reason) ?? words.get(cause) ?? 'rejected', detail);
 }
 

@@ -73,3 +73,9 @@ it.each([
   const { causes } = await run({ rooms: group({ server, call: 'echo', ...('auth' in behavior && { register }), ...behavior }) });
   expect(causes).toEqual([`target ${cause}`]);
 });
+
+it("a listenPort that is taken is the generator's", async () => {
+  const { server, target } = await serve();
+  const { causes } = await run({ rooms: group({ server, listenPort: target.h323Port }) });
+  expect(causes).toEqual(['generator listen-port']);
+});

@@ -1,14 +1,17 @@
 // What the h323 type makes of what people write, and of the channels that a peer opens.
 
+import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { MachineFacts } from '../../node/endpoints/endpoint.ts';
 import { agreedOf } from '../../node/endpoints/h323/channels.ts';
+import { streamsOf } from '../../node/endpoints/h323/compile.ts';
 import { parseCallee } from '../../node/endpoints/h323/dialling.ts';
 import { endpointType } from '../../node/endpoints/h323/index.ts';
 import { optionsShape, pictureShape } from '../../node/endpoints/h323/options.ts';
 import type { Channel } from '../../node/h323/control/types.ts';
 import { scriptBitsPerSecond } from '../../node/media/packet-script.ts';
 import { scriptChoice } from '../../node/media/stream-scripts.ts';
+import { needs } from '../support/parts.ts';
 
 const optionsOf = (over: object = {}) => optionsShape.parse({ server: 'h323:127.0.0.1', call: '1', ...over });
 
@@ -21,6 +24,10 @@ it.each([
   ['h323:8000@Bridge.test', 'digits 8000', { host: '10.0.0.1', port: 1730 }],
   ['h323:a@[::1]:99', 'name a', { host: '::1', port: 99 }],
   ['h323:10.0.0.2', '', { host: '10.0.0.2', port: 1720 }],
+  ['10.0.0.2##0800#12', 'digits 0800#12', { host: '10.0.0.2', port: 1720 }],
+  ['h323:bridge.test##Board room', 'name Board room', { host: '10.0.0.1', port: 1730 }],
+  ['12##34', 'digits 12##34', null],
+  ['a@2001:DB8:0::01', 'name a', { host: '2001:db8::1', port: 1720 }],
 ])('%s is dialled', (text, alias, address) => {
   const callee = parseCallee(text, { host: 'bridge.test', port: 1730 }, '10.0.0.1');
   expect([callee?.to.map((each) => `${each.kind} ${each.text}`).join(), callee?.address]).toEqual([alias, address]);
@@ -31,6 +38,7 @@ it.each([
   ['register.gatekeeper', { register: { gatekeeper: 'a:70000' } }],
   ['call', { call: 'sip:1@bridge.test' }],
   ['call', { call: undefined }],
+  ['call', { call: '1@10.0.0.2:99999' }],
   ['from', { from: ['a', ' '] }],
   ['auth', { auth: { password: 'x' } }],
   ['do', { do: [{ content: '1s' }] }],
@@ -38,6 +46,22 @@ it.each([
   ['media.audio.packetTime', { media: { audio: { codec: 'G7221', packetTime: '30ms' } } }],
 ])('a wrong %s is told before the run', (key, over) => {
   expect(endpointType.check?.(optionsOf(over), {} as MachineFacts)).toMatchObject([{ key }]);
+});
+
+it.each([
+  [{ server: 'h323:a:2719', register: {} }, ['a:1720', 'a:2719']],
+  [{ server: 'h323:a:1720', register: {} }, ['a:1720', 'a:1719']],
+  [{ server: 'h323:a:1730', register: { gatekeeper: 'b' } }, ['a:1730', 'b:1719']],
+  [{ server: '[0:0:0:0:0:0:0:1]', call: '1@10.0.0.2' }, ['[::1]:1720', '10.0.0.2:1720']],
+])('%j goes to %j', (over, places) => {
+  expect(endpointType.targets(optionsOf(over)).filter((place) => !place.endsWith('*'))).toEqual(places);
+});
+
+it('tells the plan its sockets, and people that bandwidth limits nothing', () => {
+  const waiting = { call: undefined, register: {}, bandwidth: '128k', media: { video: 'video-150k' } };
+  const all = [{}, { tunnelling: false }, waiting].map(optionsOf);
+  expect(all.map((options) => endpointType.connections?.(options).each)).toEqual([1, 2, 7]);
+  expect(all.map((options) => endpointType.remarks?.(options, {}).length)).toEqual([0, 0, 1]);
 });
 
 const channel = (kind: Channel['kind'], direction: Channel['direction'], name: string, payloadType: number): Channel => ({
@@ -73,4 +97,30 @@ it('G.722.1 and H.263 have packets of their rate', () => {
   const video = scriptChoice(pictureShape.parse({ accept: ['H263'] }), noFile)('H263', null)!;
   expect(scriptBitsPerSecond(video) / 150_000).toBeCloseTo(1, 2);
   expect([...video.packets[0]!.payload.subarray(0, 9)]).toEqual([0, 0x60, 0, 0, 0, 0, 0x80, 2, 0x0c]);
+});
+
+const h264Of = (video: unknown) =>
+  scriptChoice(streamsOf(optionsOf({ media: { video } })).video || 'video-150k', () => new Uint8Array())('H264', null)!;
+const pictures = [
+  { bitrate: 150_000, framesPerSecond: 15, keyframeEvery: '2s' },
+  { bitrate: 250_000, framesPerSecond: 1, keyframeEvery: '2s' },
+  { bitrate: 384_000, framesPerSecond: 10, keyframeEvery: '300ms' },
+  { bitrate: 2_000_000, framesPerSecond: 30, keyframeEvery: '100ms' },
+];
+
+it.each(pictures)('H.264 of %j has its rate, in single NAL units', (video) => {
+  const script = h264Of(video);
+  expect(scriptBitsPerSecond(script) / video.bitrate).toBeCloseTo(1, 2);
+  expect(script.packets.filter(({ payload }) => (payload[0]! & 0x1f) > 23 || payload.length > 1200)).toEqual([]);
+});
+
+const ffmpeg = needs('ffmpeg');
+
+it.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes H.264, to pictures that all differ'), () => {
+  const packets = pictures.flatMap((video) => h264Of(video).packets);
+  const input = Buffer.concat(packets.flatMap(({ payload }) => [Buffer.of(0, 0, 0, 1), payload]));
+  const command = '-v error -err_detect explode -threads 1 -f h264 -i - -fps_mode passthrough -f framemd5 -';
+  const { stdout, stderr } = spawnSync('ffmpeg', command.split(' '), { input, encoding: 'utf8' });
+  expect(stderr).toBe('');
+  expect(new Set(stdout.match(/\w{32}$/gm)).size).toBe(packets.filter(({ marker }) => marker).length);
 });

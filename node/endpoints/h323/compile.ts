@@ -14,17 +14,25 @@ export function placesOf(options: H323Options): { readonly server: Place | null;
   const { register } = options;
   const server = parsePlace(options.server, CALL_PORT);
   if (register?.gatekeeper !== undefined) return { server, gatekeeper: parsePlace(register.gatekeeper, RAS_PORT) };
-  return { server, gatekeeper: register === undefined || server === null ? null : { host: server.host, port: RAS_PORT } };
+  if (register === undefined || server === null) return { server, gatekeeper: null };
+  // The server is the gatekeeper, and so a port of its own is that of RAS.
+  const { host, port } = server;
+  return { server: { host, port: CALL_PORT }, gatekeeper: { host, port: port === CALL_PORT ? RAS_PORT : port } };
 }
 
 /** The profile is VP8 elsewhere, which no room system has. */
-const inH264 = (written: StreamOptions): StreamOptions => (written === 'video-150k' ? pictureShape.parse({}) : written);
+function picturesOf(written: H323Options['media']['video']): StreamOptions {
+  return written && { ...(written === 'video-150k' ? pictureShape.parse({}) : written), isDecodable: true };
+}
 
 export const streamsOf = ({ media }: H323Options): Required<Streams> => ({
   audio: media.audio,
-  video: inH264(media.video),
-  content: inH264(media.content),
+  video: picturesOf(media.video),
+  content: picturesOf(media.content),
 });
+
+/** H.245 tells no SSRC: calls between two shared ports could not be told apart. */
+export const portsOf = ({ media, call }: H323Options): 'shared' | 'own' => media.ports ?? (call === undefined ? 'own' : 'shared');
 
 export interface CompiledH323 {
   readonly from: readonly Template[];

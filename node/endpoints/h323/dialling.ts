@@ -4,6 +4,7 @@
 import { isIP } from 'node:net';
 import { parseAlias } from '../../h323/addresses.ts';
 import type { Address, Alias } from '../../h323/types.ts';
+import { formatIpv6, parseIpv6 } from '../../media/ip-text.ts';
 import { listedUser } from '../../wire/sip/uri.ts';
 
 export const CALL_PORT = 1720;
@@ -11,8 +12,12 @@ export const RAS_PORT = 1719;
 
 const SCHEME = /^h323:(\/\/)?/i;
 const PLACE = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+))(?::(\d{1,5}))?$/i;
+/** As the keypads of room systems have it, and so invitations. */
+const HOST_FIRST = /^([^#@]+)##(.+)$/;
+/** Meant as a place, whether it is one or not. */
+const LIKE_PLACE = /^(\d+(\.\d+){3}|\[.*\]):\d*$/;
 
-/** As written: the host may be a name. */
+/** The host may be a name. */
 export interface Place {
   readonly host: string;
   readonly port: number;
@@ -20,8 +25,10 @@ export interface Place {
 
 /** Of [h323:]HOST[:PORT]; null for anything else. */
 export function parsePlace(text: string, usualPort: number): Place | null {
-  const [, literal, name, digits] = PLACE.exec(text.replace(SCHEME, '')) ?? [];
-  const host = (literal ?? name)?.toLowerCase();
+  const rest = text.replace(SCHEME, '');
+  const [, literal, name, digits] = PLACE.exec(isIP(rest) === 6 ? `[${rest}]` : rest) ?? [];
+  // Targets are compared as text with what peers tell in bytes.
+  const host = literal !== undefined && isIP(literal) === 6 ? formatIpv6(parseIpv6(literal)) : name?.toLowerCase();
   const port = Number(digits ?? usualPort);
   return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
 }
@@ -41,9 +48,12 @@ export interface Callee {
 /** `serverIp`: what the server's host stands for. Null: it is nobody's name. */
 export function parseCallee(text: string, server: Place, serverIp: string): Callee | null {
   if (/^(sips?|tel):/i.test(text)) return null;
-  const rest = text.trim().replace(SCHEME, '');
+  const written = text.trim().replace(SCHEME, '');
+  const [, host = '', room] = HOST_FIRST.exec(written) ?? [];
+  const rest = addressIn(host.trim(), server, serverIp) === null ? written : `${room}@${host.trim()}`;
   const at = rest.lastIndexOf('@');
   const address = addressIn(rest.slice(at + 1), server, serverIp);
+  if (address === null && LIKE_PLACE.test(rest.slice(at + 1))) return null;
   if (address !== null && at <= 0) return { to: [], address };
   const alias = aliasOf(address !== null ? rest.slice(0, at) : at < 0 ? rest : text);
   return alias === null ? null : { to: [alias], address };

@@ -10,7 +10,7 @@ import { createH323Stack } from '../../h323/stack.ts';
 import type { Address, H323Timers } from '../../h323/types.ts';
 import type { EndpointFactory, GroupContext } from '../endpoint.ts';
 import { createOffers } from './channels.ts';
-import { compileH323, placesOf, streamsOf } from './compile.ts';
+import { compileH323, placesOf, portsOf, streamsOf } from './compile.ts';
 import type { Place } from './dialling.ts';
 import type { H323Options } from './options.ts';
 import { type H323Group, RoomSystem } from './room-system.ts';
@@ -49,11 +49,9 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
   const server = await resolve(serverPlace);
   const gatekeeper = places.gatekeeper === null ? null : await resolve(places.gatekeeper);
   const series = { ...createCallSeries(recorder, 'h323'), ...createRequestSeries(recorder, 'h323') };
-  // H.245 tells no SSRC: calls between two shared ports could not be told apart.
-  const ports = options.media.ports ?? (compiled.call === null ? 'own' : 'shared');
   const media = await prepareMedia(
     { ...context, admitTarget: admit },
-    { prefix: 'h323', server, isMuxed: false, media: { ...streams, ports } },
+    { prefix: 'h323', server, isMuxed: false, media: { ...streams, ports: portsOf(options) } },
   );
   const stack = createH323Stack({
     clock,

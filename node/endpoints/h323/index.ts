@@ -8,8 +8,10 @@ import { uriHost } from '../../base/host-port.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../calls/metrics.ts';
 import { mediaMetrics } from '../../media/metrics.ts';
+import { streamBitsPerSecond } from '../../media/stream-scripts.ts';
+import type { HeldAtPlaces } from '../../plan/held-connections.ts';
 import type { EndpointType, MachineFacts } from '../endpoint.ts';
-import { placesOf, streamsOf } from './compile.ts';
+import { placesOf, portsOf, streamsOf } from './compile.ts';
 import { aliasOf, parseCallee } from './dialling.ts';
 import { type H323Options, optionsShape } from './options.ts';
 
@@ -26,11 +28,15 @@ function check(options: H323Options, facts: MachineFacts): Problem[] {
   const { call, from = [], register, auth, listenPort, bandwidth, media } = options;
   const { server, gatekeeper } = placesOf(options);
   if (server === null)
-    complain('server', `not an H.323 server: ${options.server}`, 'write h323:HOST or h323:HOST:PORT, the same for the whole group');
+    complain(
+      'server',
+      `not an H.323 server: ${options.server}`,
+      'write h323:HOST or h323:HOST:PORT, the same for the whole group; a room stands under call',
+    );
   if (gatekeeper === null && register?.gatekeeper !== undefined)
     complain('register.gatekeeper', `not a gatekeeper: ${register.gatekeeper}`, 'write HOST or HOST:PORT, the same for the whole group');
   if (server !== null && isLiteral(call) && parseCallee(call, server, server.host) === null)
-    complain('call', `not an H.323 address: ${call}`, 'write ALIAS, h323:ALIAS@HOST or h323:HOST');
+    complain('call', `not an H.323 address: ${call}`, 'write ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST');
   if ([from].flat().some((alias) => isLiteral(alias) && aliasOf(alias) === null))
     complain('from', 'an alias has 1 to 256 characters', 'write a number or a name');
   if (auth !== undefined && register === undefined)
@@ -44,11 +50,32 @@ function check(options: H323Options, facts: MachineFacts): Problem[] {
   return [...problems, ...checkCallMedia(streamsOf(options), facts, 'QUILT_H323_OPTION')];
 }
 
-/** Server and gatekeeper, and any port of their hosts: H.245 and media have ports that only a call tells. */
-const targetsOf = (options: H323Options): string[] =>
-  Object.values(placesOf(options)).flatMap((place) =>
-    place === null ? [] : [`${uriHost(place.host)}:${place.port}`, `${uriHost(place.host)}:*`],
+function remarks(options: H323Options): Problem[] {
+  const { bandwidth, media } = options;
+  if (bandwidth === undefined || (typeof media.video === 'object' && media.video.pcap !== undefined)) return [];
+  const videoBps = streamBitsPerSecond(streamsOf(options).video);
+  if (videoBps <= bandwidth) return [];
+  const message = `peers are told ${bandwidth} bit/s, and get ${videoBps} of video alone`;
+  return [{ code: 'QUILT_ODD_VALUE', message, key: 'bandwidth', hint: 'what is sent is media.video.bitrate' }];
+}
+
+/** The places that are written out, and any port of their hosts: H.245 and media have ports that only a call tells. */
+function targetsOf(options: H323Options): string[] {
+  const { server, gatekeeper } = placesOf(options);
+  const callee = server !== null && isLiteral(options.call) ? parseCallee(options.call, server, server.host) : null;
+  return [server, gatekeeper, callee?.address].flatMap((place) =>
+    place ? [`${uriHost(place.host)}:${place.port}`, `${uriHost(place.host)}:*`] : [],
   );
+}
+
+/** All sockets count as open files; only those of a call lead to the target. */
+function connections(options: H323Options): HeldAtPlaces {
+  const ofCall = options.tunnelling ? 1 : 2;
+  const ofTerminal = options.register !== undefined ? 2 : options.call === undefined ? 1 : 0;
+  const ofMedia = portsOf(options) === 'own' ? 2 * Object.values(streamsOf(options)).filter(Boolean).length : 0;
+  const url = targetsOf(options)[0] ?? '';
+  return { each: ofCall + ofTerminal + ofMedia, areSpread: false, places: [{ url, each: ofCall, areSpread: false }] };
+}
 
 const calls = callMetrics('h323', { answer: 'its Connect, admission included', ringing: 'Alerting', request: 'Setup' });
 
@@ -57,6 +84,8 @@ export const endpointType: EndpointType<H323Options> = {
   summary: 'a room system: registers, calls or answers by H.323, with audio, video and presentations of measured quality',
   options: optionsShape,
   check,
+  remarks,
+  connections,
   targets: targetsOf,
   metrics: [
     // The first trend is the one that stands for the type.

@@ -37,6 +37,8 @@ export class H323Line implements Call {
   readonly #group: LineGroup;
   readonly #call: H323Call;
   readonly #dueMs: number;
+  /** The alias that we asked for: of a table's thousand numbers, a failure says which. */
+  readonly #called: string | null;
   #listener: CallListener | null = null;
   #agreed: readonly AgreedStream[] = [];
   #stage: 'calling' | 'early' | 'connected' | 'leaving' = 'calling';
@@ -44,10 +46,17 @@ export class H323Line implements Call {
   #awaited: { readonly request: ControlRequest; readonly done: () => void } | null = null;
 
   /** `connect`: makes the call, or takes it, with this listener. */
-  constructor(group: LineGroup, media: CallStreams, dueMs: number, connect: (onEvent: H323CallListener) => H323Call) {
+  constructor(
+    group: LineGroup,
+    media: CallStreams,
+    dueMs: number,
+    called: string | null,
+    connect: (onEvent: H323CallListener) => H323Call,
+  ) {
     this.#group = group;
     this.media = media;
     this.#dueMs = dueMs;
+    this.#called = called;
     this.#call = connect(this.#onEvent.bind(this));
     this.direction = this.#call.direction;
   }
@@ -106,7 +115,8 @@ export class H323Line implements Call {
       case 'response':
         return this.#onResponse(event, listener);
       case 'failed':
-        return this.direction === 'in' && event.cause === 'cancelled' ? listener.withdrawn() : listener.failed(failureOf(event));
+        if (this.direction === 'in' && event.cause === 'cancelled') return listener.withdrawn();
+        return listener.failed(failureOf(this.#called === null ? event : { ...event, detail: `${event.detail}; called ${this.#called}` }));
       case 'ended':
         return listener.ended(event.by, event.detail);
     }
@@ -151,7 +161,7 @@ export class IncomingH323Line extends H323Line implements IncomingCall {
   readonly #incoming: IncomingH323Call;
 
   constructor(group: LineGroup, media: CallStreams, atMs: number, incoming: IncomingH323Call) {
-    super(group, media, atMs, (onEvent) => {
+    super(group, media, atMs, null, (onEvent) => {
       incoming.listen(onEvent);
       return incoming;
     });

@@ -55,7 +55,7 @@ export const optionsShape = z.strictObject({
     .describe('For the gatekeeper: H.235.1.'),
   register: z
     .strictObject({
-      gatekeeper: z.string().optional().describe("HOST[:PORT] of RAS; default: port 1719 of the server's host."),
+      gatekeeper: z.string().optional().describe('HOST[:PORT] of RAS; default: the server, with 1719 for 1720.'),
       id: z
         .string()
         .min(1)
@@ -67,7 +67,9 @@ export const optionsShape = z.strictObject({
     })
     .optional()
     .describe('Register before anything else, renew in time, ask for admission of each call, unregister on leave.'),
-  call: aliasShape.optional().describe('Whom to call: ALIAS, h323:ALIAS@HOST or h323:HOST. Without it the endpoint waits for calls.'),
+  call: aliasShape
+    .optional()
+    .describe('Whom to call: ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST. Without it the endpoint waits for calls.'),
   listenPort: z.int().min(1).max(65_535).optional().describe("Where the group's first endpoint takes calls; the next one a port higher."),
   ...callOptions,
   do: stepsShape(contentStep, roundTripStep).default(TALK_ON),

@@ -45,25 +45,33 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
   }
 
   async open(taker: CallTaker<H323Line> | null): Promise<boolean> {
-    const { stack, media, options, from, procedures, series } = this.#group;
+    const { stack, media, options, from, procedures } = this.#group;
     const aliases: Alias[] = from.flatMap((template) => this.#read(template, aliasOf) ?? []);
     const displayName = textOf(this.#group.displayName, this.#context);
     if (aliases.length < from.length || displayName === null) return false;
     const listenPort = options.listenPort === undefined ? 0 : options.listenPort + Number(this.#context.values['endpoint.index']);
-    if (listenPort > PORT_MAX) {
-      tell({ cause: 'listen-port', detail: `there is no port ${listenPort}: lower listenPort`, side: 'generator' }, series, this.#context);
-      return false;
-    }
+    if (listenPort > PORT_MAX) return this.#cannotListen(`there is no port ${listenPort}: lower listenPort`);
     this.#ports = await media.openPorts();
-    this.#terminal = await stack.createTerminal({
-      role: options.role,
-      aliases,
-      displayName: displayName || aliases[0]!.text,
-      procedures,
-      ...(taker === null && this.registration === null ? {} : { listenPort }),
-      ...(taker === null ? {} : { onCall: (call: IncomingCall) => this.#called(call, taker) }),
-    });
+    try {
+      this.#terminal = await stack.createTerminal({
+        role: options.role,
+        aliases,
+        displayName: displayName || aliases[0]!.text,
+        procedures,
+        ...(taker === null && this.registration === null ? {} : { listenPort }),
+        ...(taker === null ? {} : { onCall: (call: IncomingCall) => this.#called(call, taker) }),
+      });
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code !== 'EADDRINUSE' && code !== 'EACCES') throw error;
+      return this.#cannotListen(listenPort === 0 ? `no port is left: ${message}` : `${message}: take another listenPort`);
+    }
     return true;
+  }
+
+  #cannotListen(detail: string): false {
+    tell({ cause: 'listen-port', detail, side: 'generator' }, this.#group.series, this.#context);
+    return false;
   }
 
   /** Null, and told, where a table's value is empty, too long or of another protocol. */
@@ -104,7 +112,7 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     if (callee === null) return null;
     const address = callee.address ?? (gatekeeper === null ? server : null);
     const media = offers.at(this.#ports!);
-    return new H323Line(this.#group, this.#newStreams(), dueMs, (onEvent) =>
+    return new H323Line(this.#group, this.#newStreams(), dueMs, callee.to[0]?.text ?? null, (onEvent) =>
       this.#terminal!.call({ to: callee.to, address, media, bitsPerSecond: offers.bitsPerSecond, onEvent }),
     );
   }

@@ -23,6 +23,8 @@ const HINTS: Readonly<Record<string, string>> = {
   duplicateAlias: 'another terminal has the alias, or one of an earlier run whose registration has not run out',
   invalidCallSignalAddress: 'is there a NAT on the way?',
   requestDenied: 'mostly for lack of bandwidth',
+  securityDenial: 'a password is missing or wrong, or this alias or address is not allowed',
+  terminalExcluded: 'is its identifier right, and does it serve this network?',
   securityIntegrityFailed: 'is the password right?',
   securityWrongSyncTime: 'its clock and ours differ too much',
 };

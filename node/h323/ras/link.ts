@@ -156,7 +156,8 @@ export class RasLink {
   #transmit(pending: Pending): void {
     const { clock, rasMs, onCount } = this.#components;
     if (pending.sendings === SENDINGS_MAX) {
-      const failure = pending.suspicion ?? targetFailure('timeout', `no answer of the gatekeeper to the ${pending.name}`);
+      const place = this.#gatekeeper === null ? '' : ` at ${addressText(this.#gatekeeper)}`;
+      const failure = pending.suspicion ?? targetFailure('timeout', `${pending.name}${place}: no answer of the gatekeeper`);
       return this.#finish(pending, { ok: false, failure });
     }
     if (pending.sendings > 0) onCount('retransmission-sent', 1);
