@@ -154,7 +154,7 @@ export class ControlPath implements ConnectionOwner {
   async #listen(): Promise<void> {
     this.#own = 'binding';
     try {
-      const listener = await this.#core.tcp.listen(0, (pipe) => this.#accept(pipe));
+      const listener = await this.#core.tcp.listen(0, (pipe, from) => this.#accept(pipe, from));
       if (!this.isBinding) return listener.close();
       this.#listener = listener;
       this.#own = 'bound';
@@ -164,8 +164,15 @@ export class ControlPath implements ConnectionOwner {
     }
   }
 
-  #accept(pipe: Pipe): Connection | null {
+  /** From any target, not only the peer in signalling: a gatekeeper may route that and leave H.245 to the two ends. */
+  #accept(pipe: Pipe, from: Address): Connection | null {
     if (this.#listener === null) return null;
+    try {
+      this.#core.init.admit?.(from.host, from.port);
+    } catch {
+      this.#core.count('h245-stranger');
+      return null;
+    }
     this.#connection = Connection.accept(this.#core, pipe, this);
     this.#connection.onOpen();
     return this.#connection;

@@ -34,10 +34,11 @@ export class NodeTcp implements Tcp {
     return new NodePipe(socket);
   }
 
-  async listen(port: number, onPipe: (pipe: Pipe) => PipeReader | null): Promise<TcpListener> {
+  async listen(port: number, onPipe: (pipe: Pipe, from: Address) => PipeReader | null): Promise<TcpListener> {
     const server = createServer({ noDelay: true }, (socket) => {
       // One that was reset while it waited has no addresses any more.
-      const reader = socket.localAddress === undefined ? null : onPipe(new NodePipe(socket));
+      const { remoteAddress, remotePort = 0 } = socket;
+      const reader = remoteAddress === undefined ? null : onPipe(new NodePipe(socket), { host: plain(remoteAddress), port: remotePort });
       if (reader === null) return void socket.destroy();
       socket.on('data', (bytes: Buffer) => reader.onBytes(bytes));
       watchEnd(socket, reader);
@@ -63,6 +64,9 @@ export class NodeTcp implements Tcp {
   }
 }
 
+/** A listener on :: sees IPv4 in the form of IPv6, and a link-local address with its zone. */
+const plain = (host: string): string => host.replace(/^::ffff:(?=\d+\.)|%.*/, '');
+
 function watchEnd(socket: Socket, reader: PipeReader): void {
   socket.on('end', () => reader.onEnd(null));
   socket.on('error', (error: NodeJS.ErrnoException) => reader.onEnd(error.code ?? error.message));
@@ -76,8 +80,7 @@ class NodePipe implements Pipe {
   }
 
   localHost(): string {
-    // A listener on :: sees IPv4 in the form of IPv6, and a link-local address with its zone.
-    return (this.#socket.localAddress ?? '0.0.0.0').replace(/^::ffff:(?=\d+\.)|%.*/, '');
+    return plain(this.#socket.localAddress ?? '0.0.0.0');
   }
 
   queuedBytes(): number {

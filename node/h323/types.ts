@@ -35,7 +35,7 @@ export interface H323Limits {
 export interface Tcp {
   connect(to: Address, reader: PipeReader): Pipe;
   /** Port 0: any. A connection that gets no reader is closed. */
-  listen(port: number, onPipe: (pipe: Pipe) => PipeReader | null): Promise<TcpListener>;
+  listen(port: number, onPipe: (pipe: Pipe, from: Address) => PipeReader | null): Promise<TcpListener>;
 }
 
 export interface TcpListener {

@@ -5,7 +5,7 @@ import type { Clock } from '../../node/base/clock.ts';
 import type { Address, Pipe, PipeReader, Tcp } from '../../node/h323/types.ts';
 
 export class MemoryTcp {
-  readonly listeners = new Map<string, (pipe: Pipe) => PipeReader | null>();
+  readonly listeners = new Map<string, (pipe: Pipe, from: Address) => PipeReader | null>();
   readonly pipes = new Set<Pipe>();
   readonly dialled: Address[] = [];
   /** `port`: the one that was dialled. */
@@ -46,7 +46,7 @@ export class MemoryTcp {
       const onPipe = this.listeners.get(`${to.host} ${to.port}`);
       if (onPipe === undefined) return reader.onEnd('ECONNREFUSED');
       this.pipes.add(far);
-      farReader = onPipe(far);
+      farReader = onPipe(far, { host, port: 50_000 });
       if (farReader === null) far.destroy();
       reader.onOpen();
     });

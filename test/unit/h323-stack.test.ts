@@ -403,6 +403,16 @@ describe('a bad peer', () => {
     );
   });
 
+  it("is a stranger, and first at a call's H.245 port", async () => {
+    lab.edit(({ h323MessageBody: { connect } }) => {
+      const to = fromTransport(connect?.h245Address);
+      const pipe = to && lab.tcp.at(UNINVITED.host).connect(to, { onOpen() {}, onBytes() {}, onEnd: (): void => pipe?.destroy() });
+    });
+    await lab.callee('slow');
+    await expectWorking(await lab.call('slow'));
+    expect(lab.counts).toEqual(['h245-stranger']);
+  });
+
   it('never answers H.245', async () => {
     lab.edit((pdu) => delete pdu.h245Control);
     await lab.callee('tunnel');
