@@ -1,16 +1,18 @@
 // A fold (report/run-fold.ts) as a file beside windows.bin, with the bytes of it that it stands for. It is a cache for the
-// very program that wrote it, so its form promises nothing: a line that names form and program, the length of the state,
-// the state as V8 serializes it, its byte arrays, and a CRC-32 of all. The byte arrays, encoded histograms, are most of
-// it. They are never changed, so they can be written while the fold goes on, and are not copied when they are read.
+// very program that wrote it, so its form promises nothing: a line that names form and program, sections, and a CRC-32
+// of all. A section is the length of a state, that state as V8 serializes it, and its byte arrays. These, encoded histograms,
+// are most of the file. They are never changed, so they can be written while the fold goes on, and are not copied when they
+// are read. Each point of the timeline is a section after the first: all in one take many seconds, without a break.
 
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
 import { crc32 } from 'node:zlib';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { KeptFold } from '../report/run-fold.ts';
+import type { Point } from '../report/timeline.ts';
 
 // Documented by Node, and missing from its types.
 declare module 'v8' {
@@ -23,7 +25,7 @@ declare module 'v8' {
 }
 
 /** Raise it when a fold changes its shape: a program that runs from its sources has no hash that would tell. */
-const CHECKPOINT_VERSION = 1;
+const CHECKPOINT_VERSION = 2;
 /** Fewer are folded in a few seconds, and get no checkpoint. */
 export const CHECKPOINT_WINDOWS_MIN = 20_000;
 
@@ -75,6 +77,10 @@ class StateReader extends DefaultDeserializer {
     this.#arrays = new Uint8Array(arrays.buffer, arrays.byteOffset, arrays.length);
   }
 
+  get bytesLeft(): number {
+    return this.#arrays.length;
+  }
+
   override _readHostObject(): ArrayBufferView {
     const length = this.readUint32();
     if (length === 0) return super._readHostObject();
@@ -92,27 +98,69 @@ function word(value: number): Buffer {
   return bytes;
 }
 
-function* withChecksum(parts: readonly Uint8Array[]): Generator<Uint8Array> {
+function sectionOf(value: unknown): Uint8Array[] {
+  const writer = new StateWriter();
+  writer.writeHeader();
+  writer.writeValue(value);
+  const state = writer.releaseBuffer();
+  return [word(state.length), state, ...writer.arrays];
+}
+
+function* partsOf(program: string, checkpoint: Checkpoint): Generator<Uint8Array> {
+  const { fold } = checkpoint;
+  const timeline = { ...fold.aggregate.timeline, points: new Map(), unjoined: [] };
+  yield firstLine(program);
+  yield* sectionOf({ ...checkpoint, fold: { ...fold, aggregate: { ...fold.aggregate, timeline } } });
+  for (const entry of fold.aggregate.timeline.points) yield* sectionOf(entry);
+}
+
+function* sectionsIn(bytes: Buffer): Generator<unknown> {
+  for (let at = 0; at < bytes.length; ) {
+    const arraysAt = at + WORD_BYTES + bytes.readUInt32BE(at);
+    const reader = new StateReader(bytes.subarray(at + WORD_BYTES, arraysAt), bytes.subarray(arraysAt));
+    reader.readHeader();
+    yield reader.readValue();
+    at = bytes.length - reader.bytesLeft;
+  }
+}
+
+function* piecesOf(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+  const waiting: Uint8Array[] = [];
+  let bytes = 0;
+  for (const part of parts) {
+    waiting.push(part);
+    bytes += part.length;
+    if (bytes < PIECE_BYTES) continue;
+    yield Buffer.concat(waiting.splice(0));
+    bytes = 0;
+  }
+  if (bytes > 0) yield Buffer.concat(waiting);
+}
+
+/** Throws before the disk is full: that would end a run, even if it were for a moment only. */
+async function* contentOf(parts: Iterable<Uint8Array>, folder: string): AsyncGenerator<Uint8Array> {
+  const { blocks, bavail, bsize } = await statfs(folder);
   let sum = 0;
-  for (let next = 0; next < parts.length; ) {
-    const first = next;
-    for (let bytes = 0; next < parts.length && bytes < PIECE_BYTES; next++) bytes += parts[next]!.length;
-    const piece = Buffer.concat(parts.slice(first, next));
+  let bytes = 0;
+  for (const piece of piecesOf(parts)) {
+    bytes += piece.length;
+    // Some file systems tell no size.
+    if (blocks > 0 && bytes > (bavail * bsize) / 2) throw new Error('it would take more than half of the room that is left on the disk');
     sum = crc32(piece, sum);
     yield piece;
   }
   yield word(sum);
 }
 
-/** The state is taken before the call returns. The file is replaced whole or not at all. */
-export async function writeCheckpoint(path: string, program: string, checkpoint: Checkpoint): Promise<void> {
-  const writer = new StateWriter();
-  writer.writeHeader();
-  writer.writeValue(checkpoint);
-  const state = writer.releaseBuffer();
+/**
+ * The file is replaced whole or not at all. The state of a fold that `isGoingOn` is taken before the call returns; any
+ * other is taken piece by piece, and must not change until it is written.
+ */
+export async function writeCheckpoint(path: string, program: string, checkpoint: Checkpoint, { isGoingOn = false } = {}): Promise<void> {
+  const parts = partsOf(program, checkpoint);
   const draft = join(dirname(path), `.${basename(path)}.part`);
   try {
-    await writeFile(draft, withChecksum([firstLine(program), word(state.length), state, ...writer.arrays]), { mode: 0o600 });
+    await writeFile(draft, contentOf(isGoingOn ? [...parts] : parts, dirname(path)), { mode: 0o600 });
     await rename(draft, path);
   } finally {
     await rm(draft, { force: true });
@@ -128,11 +176,9 @@ export function readCheckpoint(path: string, program: string): Result<Checkpoint
     if (!word(crc32(body)).equals(file.subarray(body.length))) return unusable('it is damaged');
     const line = firstLine(program);
     if (!line.equals(body.subarray(0, line.length))) return unusable('another version of the program wrote it');
-    const stateAt = line.length + WORD_BYTES;
-    const arraysAt = stateAt + body.readUInt32BE(line.length);
-    const reader = new StateReader(body.subarray(stateAt, arraysAt), body.subarray(arraysAt));
-    reader.readHeader();
-    return ok(reader.readValue() as Checkpoint);
+    const [checkpoint, ...points] = [...sectionsIn(body.subarray(line.length))] as [Checkpoint, ...[number, Point][]];
+    checkpoint.fold.aggregate.timeline.points = new Map(points);
+    return ok(checkpoint);
   } catch (error) {
     return unusable(`it cannot be read: ${(error as Error).message}`);
   }

@@ -30,6 +30,8 @@ export interface CheckpointKeeperInit {
 const SPACING = 10;
 /** Taking the state stops the process, and it grows: beyond this the next one might come near the coordinator's lease. */
 const STALL_MS_MAX = 750;
+/** A timeline of more takes about that long. It may have five times as many before the first checkpoint is due. */
+const CELLS_MAX = 300_000;
 
 export class CheckpointKeeper {
   readonly #init: CheckpointKeeperInit;
@@ -87,7 +89,8 @@ export class CheckpointKeeper {
   async writeIfDue(): Promise<void> {
     if (this.#fold === null || this.#writing !== null || this.#fold.windows < this.#dueAtWindows) return;
     const { clock, log } = this.#init;
-    const { windows } = this.#fold;
+    const { windows, aggregate } = this.#fold;
+    if (aggregate.timeline.points.values().reduce((sum, { cells }) => sum + cells.size, 0) > CELLS_MAX) return;
     const beganMs = clock.nowMs();
     this.#writing = this.#write(RUN_FILES.localCheckpoint);
     const stallMs = Math.round(clock.nowMs() - beganMs);
@@ -98,7 +101,7 @@ export class CheckpointKeeper {
     this.#writing = null;
   }
 
-  /** Never rejects. */
+  /** Nothing may be added meanwhile. Never rejects. */
   async finish(): Promise<void> {
     await this.#loading;
     await this.#writing;
@@ -118,8 +121,9 @@ export class CheckpointKeeper {
       runFolder.flush();
       const coveredBytes = this.#fileBytes();
       const fingerprint = fingerprintOf(this.#windowsPath, coveredBytes);
-      await writeCheckpoint(join(runFolder.path, name), version, { fold: keptOf(this.#fold), coveredBytes, fingerprint });
-      if (name === RUN_FILES.checkpoint) await rm(join(runFolder.path, RUN_FILES.localCheckpoint), { force: true });
+      const isGoingOn = name === RUN_FILES.localCheckpoint;
+      await writeCheckpoint(join(runFolder.path, name), version, { fold: keptOf(this.#fold), coveredBytes, fingerprint }, { isGoingOn });
+      if (!isGoingOn) await rm(join(runFolder.path, RUN_FILES.localCheckpoint), { force: true });
     } catch (error) {
       this.#warn(error);
     }

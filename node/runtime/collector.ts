@@ -138,6 +138,10 @@ class Collecting implements Collector {
   #aggregate: Aggregate;
   readonly #keeper: CheckpointKeeper;
   #collecting: Promise<void> | null = null;
+  /** Never rejects. */
+  #writing: Promise<unknown> = Promise.resolve();
+  /** What comes in the breaks of writing a report waits, so that all its files tell of the same windows. */
+  #late: [NodeId, readonly WindowFrame[]][] | null = null;
   #report: RunReport | null = null;
   #placeMetrics: ReadonlySet<string> | null = null;
   #saved: SavedFacts | null = null;
@@ -191,6 +195,7 @@ class Collecting implements Collector {
   }
 
   add(node: NodeId, windows: readonly WindowFrame[]): void {
+    if (this.#late !== null) return void this.#late.push([node, windows]);
     const fresh = windows.filter(({ number }) => !hasWindow(this.#aggregate, node, number));
     for (const frame of fresh) {
       const window = decodeWindow(frame.payload);
@@ -272,6 +277,18 @@ class Collecting implements Collector {
     for (const changed of noteBreaches(this.#breaches, results, nowMs)) note(changed);
   }
 
+  #writeInTurn(run: LoadedRun, input: JudgeInput): Promise<RunReport> {
+    const written = this.#writing.then(() => this.#write(run, input)).finally(() => this.#addLate());
+    this.#writing = Promise.allSettled([written]);
+    return written;
+  }
+
+  #addLate(): void {
+    const late = this.#late ?? [];
+    this.#late = null;
+    for (const [node, windows] of late) this.add(node, windows);
+  }
+
   async #write(run: LoadedRun, { reason, message, missing, madeAloneBy }: JudgeInput): Promise<RunReport> {
     const { state, clock, version, notes, lostAtMs, runFolder, renderSummary } = this.#init;
     await this.#collecting;
@@ -280,6 +297,7 @@ class Collecting implements Collector {
       this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
       await this.#foldStore();
     }
+    this.#late = [];
     const aggregate = this.#aggregate;
     const files = filesOf(runFolder.path);
     const wallMs = clock.wallMs();
@@ -305,7 +323,7 @@ class Collecting implements Collector {
     const tell = (exit: ExitName, message: string): void => emit({ type: 'judged', exit, message });
     const run = this.#init.run();
     if (run === null) return tell('setupFailed', input.message);
-    this.#write(run, input).then(
+    this.#writeInTurn(run, input).then(
       ({ summary }) => tell(summary.verdict.exit, summary.verdict.reasons[0]?.message ?? 'passed'),
       (error) => {
         log.error({ error: error instanceof Error ? error.stack : String(error) }, 'report not written');
@@ -316,10 +334,11 @@ class Collecting implements Collector {
 
   async judgeAlone(input: JudgeInput): Promise<void> {
     const run = this.#init.run();
+    await this.#writing;
     if (this.#report !== null || run === null) return;
     this.start();
     this.#cancelTimer();
-    await this.#write(run, input);
+    await this.#writeInTurn(run, input);
   }
 
   adopt(adopted: RunReport): void {

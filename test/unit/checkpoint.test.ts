@@ -77,7 +77,7 @@ async function coordinate(first: typeof all, init: Partial<CheckpointKeeperInit>
   add(first.slice(0, 1));
   await keeper.prepare();
   add(first.slice(1));
-  return { keeper, add };
+  return { keeper, add, aggregate };
 }
 const finished = async (...given: Parameters<typeof coordinate>): Promise<void> => (await coordinate(...given)).keeper.finish();
 
@@ -209,6 +209,14 @@ describe('a coordinator', () => {
     add(all.slice(20, 40));
     await keeper.writeIfDue();
     expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(isWritten);
+  });
+
+  it('does not begin one on the way whose timeline would cost it the lease', async () => {
+    const { keeper, aggregate } = await coordinate(all.slice(0, 20));
+    const cells = new Map(Array.from({ length: 400 }, (_, index) => [`${index}`, { kind: 'counter', sum: 1 } as const]));
+    for (let key = 0; key < 3600; key++) aggregate.timeline.points.set(key, { cells, load: new Map(), isPacked: true });
+    await keeper.writeIfDue();
+    expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(false);
   });
 
   it('goes on when it cannot write', async () => {

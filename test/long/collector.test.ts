@@ -1,0 +1,57 @@
+// A report is written with breaks. What happens in them must not show in its files.
+
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
+import { encodeWindow } from '../../node/report/window-codec.ts';
+import { createCollector } from '../../node/runtime/collector.ts';
+import type { LoadedRun } from '../../node/runtime/load-run.ts';
+import { openRunFolder, RUN_FILES } from '../../node/runtime/run-folder.ts';
+import { createRuntimeClock } from '../../node/runtime/runtime-clock.ts';
+import { simulate } from '../../tools/bench/report-long/simulated.ts';
+import { scenarioOf } from '../../tools/sim/final-report.ts';
+import { makeWindow } from '../support/windows.ts';
+
+it('lets a late window, and a node that wants to leave, wait until the report is whole', { timeout: 60_000 }, async () => {
+  const { state, plan, manifest, lostAtMs, end } = simulate(1, 40);
+  const runFolder = openRunFolder(mkdtempSync(join(tmpdir(), 'quilt-collector-')));
+  onTestFinished(() => {
+    runFolder.close();
+    rmSync(runFolder.path, { recursive: true });
+  });
+  const isWhole = (): boolean => existsSync(join(runFolder.path, RUN_FILES.heat));
+  const onMerged = vi.fn(isWhole);
+  const summarized = Promise.withResolvers<void>();
+  let looks = 0;
+  const collector = createCollector({
+    // Every step seems long enough for a break.
+    clock: { ...createRuntimeClock(monotonicNowMs, wallNowMs), nowMs: () => 1000 * looks++ },
+    log: { info() {}, warn() {}, error() {}, flush() {}, tail: () => [] },
+    runFolder,
+    state,
+    lostAtMs,
+    store: { windowNodes: async () => [], windows: async () => [] },
+    run: () => ({ manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {} }, types: [] }) as unknown as LoadedRun,
+    onMerged,
+    notes: [],
+    note() {},
+    version: '',
+    uploadMsMax: 0,
+    renderSummary() {
+      summarized.resolve();
+      return '';
+    },
+    emit() {},
+  });
+  const add = (number: number): void =>
+    collector.add('a', [{ number, payload: encodeWindow(makeWindow({ number, startMs: number * 1000, durations: { viewers: [1] } })) }]);
+  add(1);
+  collector.judge(end);
+  await summarized.promise;
+  add(2);
+  await collector.judgeAlone(end);
+  expect(isWhole()).toBe(true);
+  expect(onMerged.mock.results.map(({ value }) => value)).toEqual([false, true]);
+});
