@@ -197,7 +197,8 @@ export class Conversation<C extends Call> implements CallListener {
     this.#watch = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (media.expectsPackets() && received === this.#received) {
-        media.markLost();
+        // Before the last look but one the call was alive: sound that was silent then had paused.
+        media.markLost(2 * withinMs);
         this.#fail(cause, silenceOf(withinMs, media.stranger()));
         return this.#hangUp();
       }

@@ -142,8 +142,8 @@ export class CallStreams implements CallMedia {
     return sum;
   }
 
-  markLost(): void {
-    for (const { stream } of this.#streams.values()) stream.markLost();
+  markLost(forMsMax: number): void {
+    for (const { stream } of this.#streams.values()) stream.markLost(forMsMax);
   }
 
   stranger(): string | null {

@@ -68,7 +68,7 @@ export interface CallMedia {
   expectsPackets(): boolean;
   packetsReceived(): number;
   /** Nothing has come for too long: that silence is an outage, and is scored as one. */
-  markLost(): void;
+  markLost(forMsMax: number): void;
   /** Who sent us media that was not agreed on, in words; null: nobody did. */
   stranger(): string | null;
   /** Nothing more is sent; what the peer sends until it knows is still measured. */

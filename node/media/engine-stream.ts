@@ -29,6 +29,7 @@ import { quickestCipher } from './openssl.ts';
 import type { CompiledScript, Pacer } from './pacer.ts';
 import type { PacketNetwork, PayloadStore } from './packet-batch.ts';
 import { PacketScratch } from './packet-scratch.ts';
+import { PeerReports } from './peer-reports.ts';
 import { type IntervalFacts, QualityMeter } from './quality.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from './receive-stats.ts';
@@ -40,9 +41,6 @@ import type { Wheel } from './wheel.ts';
 const PACKET_BYTES_MAX = 2_048;
 /** Of a stream that is closed: its peer may have stopped a moment before we heard that the call is over. */
 const LAST_SILENCE_MS = 1000;
-/** Reports come every five seconds, give or take a half (RFC 3550, 6.3.1). */
-const RTCP_OVERDUE_MS = 8000;
-const NEVER = Number.POSITIVE_INFINITY;
 
 /** Outcomes of receiving that are counted as rejections, by kind. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
@@ -100,8 +98,8 @@ export class EngineStream implements MediaStream {
   #hasSentBye = false;
   #hasFirst = false;
   #isSending = true;
-  /** When the peer's next RTCP is overdue. None is awaited while we send nothing: a peer that holds may send none. */
-  #rtcpOverdueMs = NEVER;
+  /** None is awaited while we send nothing: a peer that holds may send none. */
+  readonly #peerReports = new PeerReports();
   #lastTotals: MediaTotals | null = null;
 
   /** `countsIndex`: of `counts` in the engine's list. */
@@ -287,7 +285,8 @@ export class EngineStream implements MediaStream {
   /** `isProven`: its sender has the SSRC that this stream's RTP has. */
   receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
     if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
-    this.#rtcpOverdueMs = this.#isSending && packet.type !== 'bye' ? atMs + RTCP_OVERDUE_MS : NEVER;
+    if (packet.type === 'bye') this.#peerReports.forget();
+    else if (this.#isSending && (packet.type === 'sr' || packet.type === 'rr')) this.#peerReports.take(atMs);
     let roundTripMs: number | null = null;
     if (packet.type === 'sr' && packet.ssrc === this.demuxStream.ownSsrc) roundTripMs = this.rtcp.takeEcho(packet, atMs);
     else if (packet.type === 'sr') this.rtcp.takeSenderReport(packet, atMs);
@@ -322,7 +321,7 @@ export class EngineStream implements MediaStream {
       bytes: this.#parts.rows.get(this.id, BYTES_RECEIVED),
       socketDrops,
       roundTripMs: this.rtcp.roundTripMs,
-      isPeerGone: atMs > this.#rtcpOverdueMs,
+      peerGoneMs: this.#peerReports.goneMs(atMs),
     };
   }
 
@@ -378,7 +377,7 @@ export class EngineStream implements MediaStream {
   setSending(isSending: boolean): void {
     if (!this.#isOpen) return;
     this.#isSending = isSending;
-    if (!isSending) this.#rtcpOverdueMs = NEVER;
+    if (!isSending) this.#peerReports.forget();
     this.#parts.pacer.setSending(this.id, isSending, this.#parts.nowMs());
     this.#parts.network.wake();
   }
@@ -414,7 +413,7 @@ export class EngineStream implements MediaStream {
     this.remote = remote;
     rows.set(this.id, REMOTE, remote.index);
     this.#remoteRtcp = remoteRtcp;
-    this.#rtcpOverdueMs = NEVER;
+    this.#peerReports.forget();
     demuxStream.address = remote.index;
     demuxStream.rtcpAddress = remoteRtcp.index;
     demuxStream.toldSsrc = ssrc;
@@ -454,8 +453,8 @@ export class EngineStream implements MediaStream {
     if (this.init.mile?.isCut !== true) this.#sendRtcp(this.rtcp.goodbye(this.#reportFacts(nowMs())));
   }
 
-  markLost(): void {
-    if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost();
+  markLost(forMsMax?: number): void {
+    if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost(forMsMax);
   }
 
   totals(): MediaTotals {

@@ -97,8 +97,8 @@ export interface MediaStream {
    * about to leave.
    */
   readonly sendBye: () => void;
-  /** The owner takes the present silence for an outage: its intervals get a MOS. */
-  readonly markLost: () => void;
+  /** The owner takes the present silence for an outage: its intervals get a MOS, as far back as `forMsMax`. */
+  readonly markLost: (forMsMax?: number) => void;
   readonly totals: () => MediaTotals;
   /** Sends RTCP BYE where `sendBye` has not, records the last, unfinished interval, and forgets the stream. */
   readonly close: () => MediaTotals;

@@ -31,8 +31,8 @@ export interface IntervalFacts {
   readonly bytes: number;
   readonly socketDrops: number;
   readonly roundTripMs: number | null;
-  /** It sent RTCP, and that is overdue. */
-  readonly isPeerGone: boolean;
+  /** Since its last RTCP, where the next is overdue; else 0. */
+  readonly peerGoneMs: number;
 }
 
 export class QualityMeter {
@@ -62,8 +62,9 @@ export class QualityMeter {
     this.#next(facts);
   }
 
-  /** The present silence is an outage. */
-  markLost(): void {
+  /** The present silence is an outage, but for what is longer ago than `forMsMax`. */
+  markLost(forMsMax = Number.POSITIVE_INFINITY): void {
+    this.#limitSilence(forMsMax);
     this.#isLost = true;
     this.#settleSilence(true);
   }
@@ -88,7 +89,7 @@ export class QualityMeter {
     if (facts.atMs - this.#startMs >= REST_MS_MIN) this.end(facts);
   }
 
-  #record({ atMs, bytes, socketDrops, roundTripMs, isPeerGone }: IntervalFacts): void {
+  #record({ atMs, bytes, socketDrops, roundTripMs, peerGoneMs }: IntervalFacts): void {
     const { table, row, series, codec, expectedBitsPerSecond } = this.#init;
     const elapsedMs = atMs - this.#startMs;
     if (elapsedMs <= 0) return;
@@ -101,7 +102,9 @@ export class QualityMeter {
       if (hasDropped) return;
       this.#silentCount += 1;
       this.#silentMs += elapsedMs;
-      if (isPeerGone || this.#isLost) this.#settleSilence(true);
+      // As long as it reported, its silence was a pause.
+      if (peerGoneMs > 0) this.#limitSilence(peerGoneMs);
+      if (peerGoneMs > 0 || this.#isLost) this.#settleSilence(true);
       return;
     }
     this.#settleSilence(!hasDropped && (expected - received) * PACKET_MS_MAX >= this.#silentMs);
@@ -116,6 +119,10 @@ export class QualityMeter {
     series.lossShare.record(lost / expected);
     if (codec === null) return;
     this.#score(mosOf({ codec, lossShare: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
+  }
+
+  #limitSilence(ms: number): void {
+    if (ms < this.#silentMs) this.#silentCount = Math.ceil((this.#silentCount * ms) / this.#silentMs);
   }
 
   #settleSilence(isOutage: boolean): void {

@@ -1,10 +1,14 @@
 // What a stream's meter makes of intervals in which nothing came. An outage has the lowest MOS, and a pause has none.
 
 import { expect, it } from 'vitest';
+import { createMediaEngine } from '../../node/media/engine.ts';
 import { createMediaSeries } from '../../node/media/metrics.ts';
 import { type IntervalFacts, QualityMeter } from '../../node/media/quality.ts';
 import type { ReceiveTable } from '../../node/media/receive-stats.ts';
 import { createStatistics } from '../../node/report/stats.ts';
+import { writeRtcp } from '../../node/wire/rtcp.ts';
+import { keepSeries } from '../support/media-series.ts';
+import { createStillNetwork } from '../support/still-network.ts';
 
 type Step = 'given up' | 'held' | (Partial<IntervalFacts> & { readonly came?: number; readonly lost?: number });
 
@@ -13,8 +17,9 @@ const [GOOD, SILENT] = [{ came: 250 }, {}];
 it.each<[string, Step[], number[], string?]>([
   ['a pause', [GOOD, SILENT, SILENT, { came: 249, lost: 1 }], [4.4, 4.4]],
   ['an outage that the next packet proves', [GOOD, SILENT, SILENT, { came: 250, lost: 500 }], [4.4, 1, 1, 1.4]],
-  ['a peer whose RTCP stops too, once', [SILENT, { isPeerGone: true }, 'given up'], [1, 1]],
+  ['a peer whose RTCP stops too, once', [SILENT, { peerGoneMs: 9000 }, 'given up'], [1, 1]],
   ['an outage by the word of the owner, until packets come', [SILENT, 'given up', SILENT, GOOD, SILENT], [1, 1, 4.4]],
+  ['no long pause before an outage', [SILENT, SILENT, SILENT, SILENT, 'given up'], [1, 1]],
   ['no silence from before a hold', [SILENT, 'held', 'given up'], []],
   ['nothing that our own socket dropped', [{ socketDrops: 9 }, 'given up'], []],
   ['no codec that has no MOS', [GOOD, SILENT, 'given up'], [], 'G722'],
@@ -29,9 +34,9 @@ it.each<[string, Step[], number[], string?]>([
     expectedBitsPerSecond: null,
     onMos: (mos) => scores.push(Number(mos.toFixed(1))),
   });
-  const facts = { atMs: 0, bytes: 0, socketDrops: 0, roundTripMs: null, isPeerGone: false };
+  const facts = { atMs: 0, bytes: 0, socketDrops: 0, roundTripMs: null, peerGoneMs: 0 };
   for (const step of steps) {
-    if (step === 'given up') meter.markLost();
+    if (step === 'given up') meter.markLost(10_000);
     else if (step === 'held') meter.begin(facts);
     else {
       const { came = 0, lost = 0, ...others } = step;
@@ -42,4 +47,41 @@ it.each<[string, Step[], number[], string?]>([
     }
   }
   expect(scores).toEqual(wanted);
+});
+
+it.each([
+  { everyS: 5, untilS: 0, outages: 0 },
+  { everyS: 5, untilS: 120, outages: 0 },
+  { everyS: 10, untilS: 120, outages: 0 },
+  { everyS: 30, untilS: 120, outages: 0 },
+  { everyS: 5, untilS: 102, outages: 4 },
+])('two minutes of a silent peer that reports every $everyS s until $untilS s have $outages intervals of outage', async (peer) => {
+  const network = createStillNetwork();
+  let nowMs = 0;
+  const engine = createMediaEngine({ nowMs: () => nowMs, network, random: () => 0.5, health: { taint() {}, socketDrops() {} } });
+  const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
+  const series = keepSeries();
+  engine.openStream({
+    port,
+    remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: 2 },
+    ssrc: 1,
+    firstSequence: 0,
+    firstTimestamp: 0,
+    cname: 'test',
+    script: null,
+    sendPayloadType: 0,
+    startAtMs: 0,
+    receive: { payloadTypes: [0], clockRateHz: 8000, codec: 'PCMU', expectedBitsPerSecond: null },
+    dtmfPayloadType: null,
+    srtp: null,
+    series,
+  });
+  const report = writeRtcp([{ type: 'rr', ssrc: 2, reports: [] }]);
+  for (let second = 1; second <= 121; second++) {
+    nowMs = second * 1000;
+    network.pass(nowMs);
+    if (second % peer.everyS === 1 && second < peer.untilS)
+      network.receive(port.rtp.port, report, network.address('127.0.0.1', 4000), nowMs);
+  }
+  expect(series.values.mos).toEqual(Array(peer.outages).fill(1));
 });
