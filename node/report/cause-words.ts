@@ -47,6 +47,12 @@ const SILENT_WORDS: Readonly<Record<string, Words>> = {
 const NEVER_CONNECTED = /: no connection (within|for) /;
 /** A connection was there, and the upgrade to a WebSocket was not answered on it. */
 const NO_UPGRADE = /: no answer to the upgrade /;
+/** UDP: a wrong port is as silent as a gatekeeper that hangs. */
+const NO_RAS = /: no answer of the gatekeeper/;
+const NO_GATEKEEPER: Words = {
+  text: 'no answer of the gatekeeper',
+  remedy: 'does it run, is that its port for RAS (mostly 1719), and does a firewall let UDP through?',
+};
 
 /** Causes of answers that were none, or not the right ones; what stands behind a colon or is a number is filled in. */
 const ANSWERED_WORDS: readonly (readonly [RegExp, Words])[] = [
@@ -71,6 +77,7 @@ const ANSWERED_WORDS: readonly (readonly [RegExp, Words])[] = [
     /^redirect-refused$/,
     { text: "a redirect led to a place that is not among the run's targets", remedy: 'write it under `targets` if load may go there' },
   ],
+  [/^auth-rejected$/, { text: 'auth rejected', remedy: 'check user and password under `auth`' }],
   [/^redirect-limit$/, { text: 'too many redirects', remedy: null }],
   [/^garbage$/, { text: 'the answer made no sense', remedy: 'is the port right, and is this the protocol that it speaks?' }],
   [/^message$/, { text: 'a message said that something went wrong', remedy: null }],
@@ -120,9 +127,9 @@ export interface Trouble {
   readonly isSilence: boolean;
 }
 
-/** Examples of endpoints say `NAME at HOST:PORT: what the system said`; the second form is Node's own. */
+/** Examples of endpoints say `NAME at HOST:PORT: what the system said`; the second form is Node's own, the third H.323's. */
 const placeIn = (example: string): string | null =>
-  /(?:^| )at (\S+): /.exec(example)?.[1] ?? /ECONNREFUSED (\S+:\d+)/.exec(example)?.[1] ?? null;
+  /(?:^| )at (\S+): /.exec(example)?.[1] ?? /ECONNREFUSED (\S+:\d+)/.exec(example)?.[1] ?? /^(\S+:\d+): E[A-Z]+/.exec(example)?.[1] ?? null;
 
 function silentWords(cause: string, example: string, place: string | null): Words | undefined {
   if (cause === 'tls') {
@@ -131,6 +138,7 @@ function silentWords(cause: string, example: string, place: string | null): Word
     return { text: `${text} (${withoutAdvice(detail).replace(OPENSSL_FRAME, '$1')})`, remedy };
   }
   if (NEVER_CONNECTED.test(example)) return NO_CONNECTION;
+  if (NO_RAS.test(example)) return NO_GATEKEEPER;
   if (NO_UPGRADE.test(example)) return { text: 'no answer to the upgrade', remedy: HANGS };
   return Object.hasOwn(SILENT_WORDS, cause) ? SILENT_WORDS[cause] : undefined;
 }
@@ -190,6 +198,8 @@ const GENERATOR_WORDS: Readonly<Record<string, string>> = {
   'invalid-request': 'a request could not be sent as it was written',
   'memory-exhausted': 'too many large answers were being read at once',
   'sockets-exhausted': 'this machine had no socket or port left',
+  'register-sockets-exhausted': 'this machine had no socket or port left to register from',
+  'listen-port': 'this machine could not listen at a port',
 };
 
 /** What the generator itself did wrong. */

@@ -198,3 +198,10 @@ it("an error's example says nothing twice, leaves Node's own advice out, and is 
   expect(networkDetail({ message: advised }, place)).toBe('self-signed certificate');
   expect(networkDetail({ message: '', code: 'ECONNREFUSED' }, place)).toBe('ECONNREFUSED');
 });
+
+it.each([
+  ['register-timeout', 'GRQ at [::1]:1720: no answer of the gatekeeper', 'UDP'],
+  ['connect-refused', '[::1]:1720: ECONNREFUSED; called 8000', 'port'],
+])('%s of H.323 says where, and what to look at', (cause, example, remedy) => {
+  expect(troubleOf({ cause, example })).toMatchObject({ place: '[::1]:1720', deadRemedy: expect.stringContaining(remedy) });
+});
