@@ -52,7 +52,9 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #beganMs: number;
   #isUnderWay = false;
   #hasRung = false;
-  #isPinPressed = false;
+  #isOpened = false;
+  /** One that could not be pressed before the answer is pressed after it. */
+  #earlyPin: 'none' | 'due' | 'pressed' = 'none';
   #received = 0;
   /** How it will be told when the call is over; set by whoever hangs up. */
   #end: ConversationEnd | null = null;
@@ -115,12 +117,11 @@ export class Conversation<C extends Call> implements CallListener {
     const dueMs = atMs - responseMs;
     this.#call.media.start(atMs, (firstMs) => this.#group.series.earlyMedia.record(firstMs - dueMs));
     const { pin } = this.#group.behavior;
-    if (pin?.isEarly !== true || this.#isPinPressed) return;
-    this.#isPinPressed = true;
-    // Whether media can carry it is known by now; signalling has no call yet.
+    if (pin?.isEarly !== true || this.#earlyPin !== 'none') return;
+    this.#earlyPin = 'due';
     this.#after(pin.afterMs, () => {
       const digits = textOf(pin.digits, this.#context);
-      if (digits !== null) this.#call.media.press(digits);
+      if (digits === null || this.#call.media.press(digits) !== null || this.#call.maybeKeyEarly?.(digits)) this.#earlyPin = 'pressed';
     });
   }
 
@@ -140,11 +141,12 @@ export class Conversation<C extends Call> implements CallListener {
     if (this.#end !== null || this.#isOver) return;
     const { media } = this.#call;
     const { options, pin } = this.#group.behavior;
+    this.#isOpened = true;
     media.start(atMs, () => {
       if (options.joinedWhen === 'media') this.#join();
     });
     if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
-    if (pin === null || this.#isPinPressed) this.#act();
+    if (pin === null || this.#earlyPin === 'pressed') this.#act();
     else this.#after(pin.afterMs, () => this.#press(pin.digits));
   }
 
@@ -199,7 +201,7 @@ export class Conversation<C extends Call> implements CallListener {
       if (media.expectsPackets() && received === this.#received) {
         // Before the last look but one the call was alive: sound that was silent then had paused.
         media.markLost(2 * withinMs);
-        this.#fail(cause, silenceOf(withinMs, media.stranger()));
+        this.#fail(cause, silenceOf(withinMs, this.#isOpened ? media.stranger() : 'answered, but signalling has not opened the media'));
         return this.#hangUp();
       }
       this.#received = received;

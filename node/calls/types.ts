@@ -45,6 +45,8 @@ export interface Call {
   hold(isHeld: boolean, done: () => void): void;
   /** One key, where media cannot carry it. */
   key(digit: string, done: () => void): void;
+  /** Keys before the answer, where signalling can carry them then. */
+  maybeKeyEarly?(digits: string): boolean;
   /** Takes back what was not answered, ends what was. Safe at any time; `failed` or `ended` follows. */
   hangUp(): void;
 }

@@ -193,6 +193,8 @@ export class ControlPath implements ConnectionOwner {
 
   #fillTunnel(signals: Signal[]): void {
     let carrier = signals.at(-1);
+    // Asterisk does not look for PDUs there.
+    if (carrier?.kind === 'alerting') carrier = undefined;
     while (this.#pdus.length > 0) {
       let bytes = 0;
       const beyond = this.#pdus.findIndex((pdu, index) => {

@@ -70,7 +70,9 @@ export const targetFailure = (cause: string, detail: string): H323Failure => ({ 
 
 export function releaseFailure({ reason, cause }: Partial<Release>): H323Failure {
   const detail = `ReleaseComplete${reason === undefined ? '' : `, ${reason}`}${cause === undefined ? '' : `, ${causeText(cause)}`}`;
-  return targetFailure(words.get(reason) ?? words.get(cause) ?? 'rejected', detail);
+  // Asterisk gives the reason noBandwidth for congestion of any kind.
+  const byReason = reason === 'noBandwidth' && cause === releases.overload.cause ? undefined : words.get(reason);
+  return targetFailure(byReason ?? words.get(cause) ?? 'rejected', detail);
 }
 
 /** `code` is the system's. */

@@ -40,8 +40,8 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
   #isStarted = false;
   #isHeard = false;
   #hasKeys = false;
-  /** Our first PDUs went beside fastStart, where peers before version 4 do not look, and have no answer yet. */
-  #isParallel = false;
+  /** Our first PDUs went in the Setup, where Asterisk and peers before version 4 may not look, and have no answer yet. */
+  #isInSetup = false;
   /** A peer may leave H.245 alone while it rings, so nothing of it is overdue before this. */
   #patientUntilMs = Infinity;
   #ending: { readonly by: string; readonly failure: H323Failure; readonly atMs: number } | null = null;
@@ -144,10 +144,10 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     if (this.#connection?.isOpen !== true) return;
     this.#path.take(signal);
     const isTunnelRefused = !this.#path.isUsable && !this.#isHeard;
-    const isOverlooked = this.#isParallel && (this.#isHeard || signal.kind === 'connect');
+    const isOverlooked = this.#isInSetup && (this.#isHeard || signal.kind === 'connect');
     if (isTunnelRefused || isOverlooked) {
       this.#isStarted = false;
-      this.#isParallel = false;
+      this.#isInSetup = false;
     }
   }
 
@@ -198,7 +198,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
   }
 
   onControl(event: ControlEvent): void {
-    if (event.kind === 'response' && event.request === 'TCS') this.#isParallel = false;
+    if (event.kind === 'response' && event.request === 'TCS') this.#isInSetup = false;
     this.#owner.tell(event);
   }
 
@@ -230,7 +230,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     const payloads: Uint8Array[] = [];
     for (const signal of this.#signals.splice(0)) {
       signal.isTunnelling = this.#path.isTunnelling;
-      if (signal.parallelH245 !== undefined) this.#isParallel = true;
+      if (signal.kind === 'setup' && (signal.parallelH245 ?? signal.h245) !== undefined) this.#isInSetup = true;
       payloads.push(writeSignal(signal, this.#owner.identity, this.#home));
     }
     this.#connection?.send(payloads);

@@ -85,6 +85,16 @@ describe('in a call', () => {
     ]);
   });
 
+  it('an early PIN that the answer overtakes is pressed after it', async () => {
+    const lab = await startCallLab({ behavior: { pin: { digits: '47#', after: '1s', early: true } } });
+    lab.call().told.early(lab.nowMs(), 0);
+    await lab.advance(200);
+    lab.call().told.answered(lab.nowMs(), 200);
+    lab.call().told.opened(lab.nowMs());
+    await lab.advance(2000);
+    expect(lab.story.filter((line) => line.includes('press'))).toEqual(['1200 call 1: press 47#']);
+  });
+
   it('who rejoins does not wait for ever until the peer says goodbye too, and tells that it did not', async () => {
     const lab = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '2s' }] } });
     const [first] = lab.calls;
@@ -166,7 +176,7 @@ describe('media', () => {
     lab.call().told.answered(lab.nowMs(), 500);
     await lab.advance(3000);
     expect(lab.story.slice(1)).toEqual([
-      '3500 failed media-silent: no packet within 3000 ms',
+      '3500 failed media-silent: no packet within 3000 ms; answered, but signalling has not opened the media',
       '3500 call 1: media leave',
       '3500 call 1: hang up',
     ]);

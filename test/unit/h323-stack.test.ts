@@ -166,6 +166,17 @@ describe('a peer of other habits', () => {
     expect([taken().call.from, taken().call.to]).toEqual([[parseAlias('Ann')], [parseAlias('42')]]);
   });
 
+  it.each([
+    ['setup', 'tunnel early', 'tunnel'],
+    ['alerting', 'tunnel', 'tunnel early'],
+  ] as const)('overlooks H.245 in %s', async (kind, caller, callee) => {
+    lab.edit((pdu) => pdu.h323MessageBody[kind] && delete pdu.h245Control);
+    await lab.callee(callee, (call) => call.ring());
+    const out = await lab.call(caller);
+    taken().call.answer();
+    await expectWorking(out);
+  });
+
   it('overlooks parallel H.245', async () => {
     lab.edit((pdu) => delete pdu.h323MessageBody.setup?.parallelH245Control);
     await lab.callee('fast tunnel');
@@ -369,6 +380,16 @@ describe('a bad peer', () => {
       'a reason alone',
       [said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { securityDenied: null } } })],
       'auth-rejected',
+    ],
+    [
+      'congestion as a lack of bandwidth',
+      [
+        {
+          ...said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { noBandwidth: null } } }),
+          cause: { value: 42, location: 0 },
+        },
+      ],
+      'unavailable',
     ],
     ['that it has no call', [{ type: Q931_TYPE.status, callState: 0 }], 'protocol'],
     ['a flood', Array.from({ length: 600 }, () => ({ type: Q931_TYPE.statusInquiry })), 'flood'],

@@ -77,6 +77,11 @@ export class H323Line implements Call {
     queueMicrotask(done);
   }
 
+  maybeKeyEarly(digits: string): boolean {
+    this.#call.sendInput(digits.toUpperCase());
+    return true;
+  }
+
   present(isPresenting: boolean, done: () => void): void {
     this.#awaited = { request: 'content', done };
     this.#call.setContent(isPresenting);

@@ -35,8 +35,8 @@ export class Receivers {
   /** Gives its session. */
   add({ number, format: { kind, codec, size }, payloadType, sessionId: wishedId }: Proposal, rtcp: Address): number {
     const ptimeMs = kind === 'audio' ? size : null;
-    const dtmfPayloadType =
-      kind === 'audio' && this.#link.init.media.hasTelephoneEvents && payloadType !== EVENTS_PAYLOAD_TYPE ? EVENTS_PAYLOAD_TYPE : null;
+    // Also where we have not offered to take events: gateways send keys as they are configured to.
+    const dtmfPayloadType = kind === 'audio' && payloadType !== EVENTS_PAYLOAD_TYPE ? EVENTS_PAYLOAD_TYPE : null;
     const channel: Channel = { kind, direction: 'receive', codec, payloadType, ptimeMs, dtmfPayloadType, rtp: rtpBeside(rtcp), rtcp };
     const sessionId = wishedId || SESSION_IDS[kind];
     this.#open = this.#open.filter((one) => one.number !== number).concat({ number, sessionId, channel });
