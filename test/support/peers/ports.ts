@@ -35,3 +35,7 @@ export const isUdpPortTaken = (port: number): boolean =>
   readFileSync('/proc/net/udp', 'latin1')
     .toUpperCase()
     .includes(`:${port.toString(16).toUpperCase().padStart(4, '0')} `);
+
+/** Without a connection to it. 0A is the state LISTEN. */
+export const isTcpPortListening = (port: number): boolean =>
+  new RegExp(`:${port.toString(16).padStart(4, '0')} 0+:0000 0A `, 'i').test(readFileSync('/proc/net/tcp', 'latin1'));

@@ -1,16 +1,7 @@
 #!/bin/sh
-# Makes the Debian that machines boot from: base.sh FOLDER SUITE MIRROR. Its packages are unpacked and not installed: of all
-# their scripts a boot needs the few lines below, and without the others it takes seconds of a core instead of minutes.
+# Makes an unpacked Debian one that machines boot from: base.sh FOLDER. Of all its packages' scripts a boot needs these lines.
 set -eu
-folder=$1 suite=$2 mirror=$3
-
-debootstrap --download-only --variant=minbase --include=systemd-sysv,dbus,udev,cloud-init,python3,curl,ca-certificates,iproute2 "$suite" "$folder" "$mirror"
-mkdir -p "$folder/usr/bin" "$folder/usr/sbin" "$folder/usr/lib" "$folder/usr/lib64"
-for name in bin sbin lib lib64; do ln -sfn "usr/$name" "$folder/$name"; done
-for package in "$folder"/var/cache/apt/archives/*.deb; do
-  dpkg-deb --fsys-tarfile "$package" | tar -x -C "$folder" --keep-directory-symlink
-done
-rm -rf "$folder/var/cache/apt" "$folder/var/lib/apt" "$folder/debootstrap" "$folder/usr/share/locale" "$folder/usr/share/doc"
+folder=$1
 
 cp "$folder/usr/share/base-passwd/passwd.master" "$folder/etc/passwd"
 cp "$folder/usr/share/base-passwd/group.master" "$folder/etc/group"

@@ -1,0 +1,110 @@
+// Asterisk with its H.323 channel (ooh323) on loopback, out of a Debian 11 in the cache folder. It runs by that Debian's
+// own loader and libraries, so only making the Debian needs root. It has G.711 and the numbers of `NUMBERS`.
+
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
+import { cachedDebian, debianFolder, type Recipe } from '../../../tools/lab/boot/debian.ts';
+import { type Need, needFor } from '../parts.ts';
+import { startDaemon, whenReady } from './daemon.ts';
+import { freePort } from './ports.ts';
+
+const DEBIAN: Recipe = { name: 'asterisk', suite: 'bullseye', packages: ['asterisk', 'asterisk-ooh323'] };
+const MODULES = [
+  'res_timing_timerfd res_sorcery_config res_pjproject res_rtp_asterisk res_clioriginate pbx_config chan_ooh323',
+  'codec_ulaw codec_alaw app_echo app_read app_senddtmf app_playtones app_verbose',
+].flatMap((line) => line.split(' '));
+
+export const NUMBERS = { echo: '100', pin: '101', earlyPin: '102', busy: '103', congestion: '104', pressing: '105' } as const;
+
+const READ_PIN = ['Read(PIN,,8,n,1,20)', 'Log(NOTICE,pin=${PIN}.)'];
+const DIAL_PLAN = {
+  [NUMBERS.echo]: ['Answer()', 'Echo()'],
+  [NUMBERS.pin]: ['Answer()', ...READ_PIN, 'Echo()'],
+  [NUMBERS.earlyPin]: ['Progress()', 'Playtones(440)', ...READ_PIN, 'StopPlaytones()', 'Answer()', 'Echo()'],
+  // Asterisk may lose the cause of a call that it ends at once.
+  [NUMBERS.busy]: ['Wait(0.3)', 'Busy()'],
+  [NUMBERS.congestion]: ['Wait(0.3)', 'Congestion()'],
+  [NUMBERS.pressing]: ['Answer()', 'Wait(1)', 'SendDTMF(42#)', 'Echo()'],
+};
+
+export interface AsteriskInit {
+  /** Lines of ooh323.conf. */
+  readonly settings?: readonly string[];
+  /** Of 127.0.0.1, that it may call. */
+  readonly peerPorts?: readonly number[];
+}
+
+export interface Asterisk {
+  readonly server: string;
+  /** Calls `alias` at that port, and connects who answers to one of its own numbers. */
+  readonly call: (port: number, alias: string, number: string) => Promise<unknown>;
+  /** Those that it has read so far, without the #. */
+  readonly pins: () => string[];
+  readonly stop: () => Promise<void>;
+}
+
+/** Makes the Debian when it is not there. */
+export function needsAsterisk(): Need {
+  if (process.platform !== 'linux' || process.arch !== 'x64') return needFor('Asterisk is run on Linux for x64 only');
+  if (existsSync(debianFolder(DEBIAN))) return needFor('');
+  if (process.getuid?.() !== 0) return needFor('making the Debian for Asterisk needs root');
+  if (findExecutable('debootstrap') === undefined) return needFor('debootstrap not found: apt-get install debootstrap');
+  try {
+    cachedDebian(DEBIAN);
+    return needFor('');
+  } catch (error) {
+    return needFor(`the Debian for Asterisk could not be made: ${String(error).trim().split('\n').at(-1)}`);
+  }
+}
+
+function filesOf(root: string, folder: string, port: number, { settings = [], peerPorts = [] }: AsteriskInit): Record<string, string[]> {
+  const ofAll = ['context=default', 'disallow=all', 'allow=ulaw,alaw', 'faxdetect=no', ...settings];
+  return {
+    asterisk: [
+      '[directories]',
+      `astmoddir => ${root}/usr/lib/asterisk/modules`,
+      `astdatadir => ${root}/usr/share/asterisk`,
+      ...['etc', 'varlib', 'db', 'key', 'spool', 'run', 'log'].map((name) => `ast${name}dir => ${folder}`),
+    ],
+    modules: ['[modules]', 'autoload=no', ...MODULES.map((name) => `load=${name}.so`)],
+    logger: ['[logfiles]', 'console => notice,warning,error,verbose'],
+    extensions: [
+      '[default]',
+      ...Object.entries(DIAL_PLAN).flatMap(([number, steps]) => steps.map((step, index) => `exten => ${number},${index + 1},${step}`)),
+    ],
+    ooh323: [
+      // Without a name of its own it dies when it calls a name.
+      ['[general]', 'h323id=asterisk', 'bindaddr=127.0.0.1', `port=${port}`, 'gatekeeper=DISABLE', `logfile=${folder}/h323`],
+      ['[callers]', 'type=user', 'ip=127.0.0.1'],
+      ...peerPorts.map((each) => [`[peer${each}]`, 'type=peer', 'ip=127.0.0.1', `port=${each}`]),
+    ].flatMap((section) => [...section, ...ofAll]),
+  };
+}
+
+export async function startAsterisk(init: AsteriskInit = {}): Promise<Asterisk> {
+  const root = debianFolder(DEBIAN);
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-asterisk-'));
+  const port = await freePort();
+  for (const [name, lines] of Object.entries(filesOf(root, folder, port, init)))
+    writeFileSync(join(folder, `${name}.conf`), `${lines.join('\n')}\n`);
+  const libraries = `${root}/usr/lib/x86_64-linux-gnu`;
+  const loader = [`${libraries}/ld-linux-x86-64.so.2`, '--library-path', `${libraries}:${root}/usr/lib`];
+  // It keeps a history in the home folder.
+  const words = [`HOME=${folder}`, ...loader, `${root}/usr/sbin/asterisk`, '-C', join(folder, 'asterisk.conf')];
+  const daemon = startDaemon('env', [...words, '-fnv']);
+  const stop = (): Promise<void> => daemon.stop().then(() => rmSync(folder, { recursive: true, force: true }));
+  await whenReady(daemon, () => daemon.output().includes('Asterisk Ready'), 30_000).catch((error) =>
+    stop().then(() => Promise.reject(error)),
+  );
+  return {
+    server: `h323:127.0.0.1:${port}`,
+    call: (to, alias, number) =>
+      promisify(execFile)('env', [...words, '-rx', `channel originate OOH323/${alias}@peer${to} extension ${number}@default`]),
+    pins: () => daemon.output().match(/(?<=pin=)[\d*]*(?=\.)/g) ?? [],
+    stop,
+  };
+}

@@ -1,0 +1,13 @@
+#!/bin/sh
+# Makes a small Debian: debian.sh FOLDER SUITE MIRROR PACKAGE,PACKAGE. Its packages are unpacked and not installed: without
+# their scripts it takes seconds of a core instead of minutes.
+set -eu
+folder=$1 suite=$2 mirror=$3 packages=$4
+
+debootstrap --download-only --variant=minbase --include="$packages" "$suite" "$folder" "$mirror"
+mkdir -p "$folder/usr/bin" "$folder/usr/sbin" "$folder/usr/lib" "$folder/usr/lib64"
+for name in bin sbin lib lib64; do ln -sfn "usr/$name" "$folder/$name"; done
+for package in "$folder"/var/cache/apt/archives/*.deb; do
+  dpkg-deb --fsys-tarfile "$package" | tar -x -C "$folder" --keep-directory-symlink
+done
+rm -rf "$folder/var/cache/apt" "$folder/var/lib/apt" "$folder/debootstrap" "$folder/usr/share/locale" "$folder/usr/share/doc"
