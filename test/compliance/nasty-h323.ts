@@ -59,7 +59,7 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
     write: (bytes) => void socket.write(bytes),
     destroy: () => void socket.destroy(),
   };
-  const reader = accept?.(pipe);
+  const reader = accept?.(pipe, { host, port: socket.remotePort ?? 0 });
   socket.on('close', close);
   socket.on('data', (bytes: Buffer) => reader?.onBytes(bytes)).resume();
 }

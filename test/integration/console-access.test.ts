@@ -58,7 +58,7 @@ const tooSmall = (page: Page): Promise<string[]> =>
 describe.skipIf(need.isMissing)(need.title("access to the console's page"), () => {
   usePageKit((made) => (kit = made));
 
-  it('has no faults that axe-core knows', { timeout: ALL_VIEWS_MS_MAX }, async () => {
+  it.skipIf(long.isMissing)(long.title('has no faults that axe-core knows'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
     const { demo, page } = await kit.open({}, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);
