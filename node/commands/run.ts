@@ -17,7 +17,7 @@ import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
 import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
-import { composeSeed, type Seed, saveTicket } from './parts/compose-seed.ts';
+import { composeSeedIn, type Seed, saveTicket } from './parts/compose-seed.ts';
 import { type ConductInit, conductRun, type MadeNodes } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
@@ -26,7 +26,6 @@ import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
 import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
-import { makeSwarm } from './parts/operator.ts';
 import { localOutputWords, openOutputs, sharedPortProblem } from './parts/outputs.ts';
 import { tooSmallProblem } from './parts/placed-plan.ts';
 import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
@@ -115,15 +114,10 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words, ...started });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
-  const seed = await composeSeed({
-    swarm: makeSwarm(),
-    folder,
-    dataFolder: join(folder, RUN_FILES.nodes, 'seed'),
-    runFolder: folder,
+  const seed = await composeSeedIn(folder, {
     listen: [LISTEN],
     announce: [],
     expectNodes: flags.nodes,
-    witnesses: 1,
     isLedBySeed: !losesCoordinator(prepared),
     formMsMax: DEFAULT_TIMING.formMsMax,
     ticketMs: (flags.maxWall ?? scenario.deadlineMs) + TICKET_SLACK_MS,
@@ -131,10 +125,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
     artifacts: artifacts.value,
     outputs: outputs.value,
   });
-  if (!seed.ok) {
-    dropRunFolder(folder);
-    return finishWithProblems(seed.problems);
-  }
+  if (!seed.ok) return finishWithProblems(seed.problems);
   const scouts = startScouts(seed.value, folder, flags, hosts);
   const ended = await untilJoined(scouts, seed.value.node, clock);
   if (isInterrupted()) {

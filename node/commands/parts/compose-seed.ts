@@ -5,9 +5,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
-import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { type ComposedNode, type ComposeInit, composeNode } from './compose-node.ts';
-import { makeTicket, type SwarmSecrets, saveOperatorKey } from './operator.ts';
+import { makeSwarm, makeTicket, type SwarmSecrets, saveOperatorKey } from './operator.ts';
 import { programVersion } from './program-version.ts';
 
 type Places = Pick<ComposeInit, 'dataFolder' | 'runFolder' | 'listen' | 'announce'>;
@@ -58,3 +58,14 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
 /** For a console or a status from another computer. It holds the swarm's key: only its owner reads it. */
 export const saveTicket = (folder: string, { ticket }: Seed): void =>
   writeFileSync(join(folder, RUN_FILES.ticket), `${ticket}\n`, { mode: 0o600 });
+
+/** The only seed of a new swarm, which lives in a fresh run folder. If it cannot start, that folder goes. */
+export async function composeSeedIn(
+  folder: string,
+  init: Omit<SeedInit, 'swarm' | 'folder' | 'dataFolder' | 'runFolder' | 'witnesses'>,
+): Promise<Result<Seed>> {
+  const dataFolder = join(folder, RUN_FILES.nodes, 'seed');
+  const seed = await composeSeed({ ...init, swarm: makeSwarm(), folder, dataFolder, runFolder: folder, witnesses: 1 });
+  if (!seed.ok) dropRunFolder(folder);
+  return seed;
+}

@@ -1,16 +1,14 @@
 // A swarm for a search whose load nodes are started by hand: this process is its seed, prints the ticket as `seed`
 // does, and waits for them. The seed alone votes, since the search lives in it and needs every window.
 
-import { join } from 'node:path';
 import { err, out } from '../../adapters/terminal.ts';
 import type { ExitName } from '../../base/errors.ts';
 import { plural } from '../../report/units.ts';
-import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
-import { composeSeed, saveTicket } from './compose-seed.ts';
+import { dropRunFolder } from '../../runtime/run-folder.ts';
+import { composeSeedIn, saveTicket } from './compose-seed.ts';
 import type { ConductInit } from './conduct-run.ts';
 import type { Extras } from './extras.ts';
 import { finish, finishWithProblems } from './finish.ts';
-import { makeSwarm } from './operator.ts';
 import type { PreparedRun } from './prepare-run.ts';
 import type { RunFlags } from './run-flags.ts';
 import { holdSignals, leaveEarly } from './signals.ts';
@@ -42,24 +40,16 @@ export async function runJoined(
   const opened = startRunFolder(flags.runFolder, name, { verb: 'run', ...started });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
-  const seed = await composeSeed({
-    swarm: makeSwarm(),
-    folder,
-    dataFolder: join(folder, RUN_FILES.nodes, 'seed'),
-    runFolder: folder,
+  const seed = await composeSeedIn(folder, {
     listen: [flags.listen],
     announce: flags.announce === undefined ? [] : [flags.announce],
     expectNodes,
-    witnesses: 1,
     isLedBySeed: true,
     formMsMax: flags.joinWithin,
     ticketMs: flags.joinWithin + deadlineMs,
     extrasFolder: extras.folder,
   });
-  if (!seed.ok) {
-    dropRunFolder(folder);
-    return finishWithProblems(seed.problems);
-  }
+  if (!seed.ok) return finishWithProblems(seed.problems);
   if (isInterrupted()) {
     await leaveEarly(seed.value, flags);
     return dropRunFolder(folder);
