@@ -74,7 +74,10 @@ export function createLoop(init: LoopInit): Loop {
   };
 
   const noteClockJump = (): void => {
-    const stepNow = clock.wallMs() - clock.nowMs();
+    const beforeMs = clock.nowMs();
+    const stepNow = clock.wallMs() - beforeMs;
+    // A process that was stopped between the two readings would take its pause for a jump.
+    if (clock.nowMs() - beforeMs > JUMP_MS_MIN / 2) return;
     const byMs = Math.round(stepNow - wallStepMs);
     if (Math.abs(byMs) < JUMP_MS_MIN) return;
     wallStepMs = stepNow;

@@ -1,7 +1,7 @@
 // The loop and the performer: one event at a time, ticks also under a flood, bounded inbox, nothing published before it
 // is stored, a fault ends it.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type Effects, type NodeEvent, noEffects } from '../../node/core/events.ts';
 import type { Entry } from '../../node/core/messages.ts';
 import { createLoop, type EventDraft } from '../../node/runtime/loop.ts';
@@ -75,6 +75,18 @@ describe('the loop', () => {
     clock.stepWall(-60_000);
     await clock.advance(200);
     expect(events.filter(({ type }) => type === 'clock-jumped')).toMatchObject([{ byMs: -60_000 }]);
+  });
+
+  it('takes no pause between its readings of the two clocks for that', async () => {
+    const { clock, typesSeen } = lab();
+    const { wallMs } = clock;
+    vi.spyOn(clock, 'wallMs').mockImplementationOnce(() => {
+      const readMs = wallMs();
+      clock.jump(20_000);
+      return readMs;
+    });
+    await clock.advance(21_000);
+    expect(typesSeen()).not.toContain('clock-jumped');
   });
 
   it('stops for good at an exception', async () => {
