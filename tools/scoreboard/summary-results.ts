@@ -71,7 +71,7 @@ function plainCells(name: Cell, values: Exclude<MetricValues, { kind: 'trend' }>
       return [
         name,
         { text: formatValue(values.value, metric.unit) },
-        { text: `peak ${formatValue(values.max, metric.unit)}`, paint: style.dim },
+        { text: `peak ${formatValue(values.max, metric.unit)} in one group on one node`, paint: style.dim },
       ];
   }
 }

@@ -23,7 +23,7 @@ export function metricTables(metrics: readonly MetricSummary[]): Content {
       const { pass, total } = values;
       others.push([name, total === 0 ? '–' : formatPercent(pass / total), `${formatCount(pass)} of ${formatCount(total)}`]);
     } else if (values.kind === 'counter') others.push([name, text(values.sum), `${text(values.ratePerS)} a second`]);
-    else others.push([name, text(values.value), `${text(values.min)} to ${text(values.max)}`]);
+    else others.push([name, text(values.value), `${text(values.min)} to ${text(values.max)} in one group on one node`]);
   }
   return [
     table(['metric (more is better)', '>samples', '>mean', '>p50', '>p10', '>p5', '>p1', '>min'], scores),
