@@ -4,6 +4,7 @@
 
 import { MACHINE_ROW } from '../report/machine-rows.ts';
 import type { MetricUnit, Window } from '../report/stats-types.ts';
+import { BYTES_PER_MB } from '../report/units.ts';
 import { addSample, createExtremes, type Extremes, narrowed, peakOf, pointsOf } from './kit/extremes.ts';
 import { READING_BOUNDS } from './kit/reading.ts';
 import type { WindowSource } from './metric.ts';
@@ -20,7 +21,7 @@ function rowOf({ series, durationMs }: Window, row: string): number {
 
 const FIGURES: readonly { name: string; unit: MetricUnit; of: (window: Window) => number }[] = [
   { name: 'node_cpu_cores', unit: 'count', of: ({ health }) => health.cpuCores },
-  { name: 'node_memory', unit: 'bytes', of: ({ health }) => health.memoryMb * 2 ** 20 },
+  { name: 'node_memory', unit: 'bytes', of: ({ health }) => health.memoryMb * BYTES_PER_MB },
   { name: 'node_loop_delay', unit: 'ms', of: ({ health }) => health.loopDelayMsMax },
   { name: 'machine_cpu', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.busy) },
   { name: 'machine_cpu_steal', unit: 'percent', of: (window) => rowOf(window, MACHINE_ROW.steal) },

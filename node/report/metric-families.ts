@@ -11,6 +11,7 @@ import { isPair } from './pairs.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import { isSessionRow } from './session-rows.ts';
 import type { MetricDeclaration, MetricKind, Series, Tags, Window } from './stats-types.ts';
+import { BYTES_PER_MB } from './units.ts';
 
 export const FAMILY_BOUNDS = {
   /** A histogram is 23 lines of a scrape: the worst page is some megabytes. */
@@ -91,8 +92,6 @@ const OWN_BY_NAME: ReadonlyMap<string, MetricDeclaration> = new Map(OWN_METRICS.
 
 /** Every output says it of its node, whatever was counted: no metric of a run may be called so. */
 export const NODE_INFO = 'quilt_node_info';
-
-const BYTES_PER_MB = 1024 * 1024;
 
 export function createFamilies({ declarations, seriesMax = FAMILY_BOUNDS.seriesMax }: FamiliesInit): MetricFamilies {
   const all: MetricFamilies = { families: new Map(), declarations, seriesMax, seriesCount: 0 };

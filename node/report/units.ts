@@ -66,6 +66,9 @@ export function formatPercent(share: number): string {
   return `${percent.toFixed(digits)} %`;
 }
 
+/** Of `memoryMb` in a generator's health. */
+export const BYTES_PER_MB = 1e6;
+
 export function formatBytes(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB'];
   let value = bytes;

@@ -5,6 +5,7 @@
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { GeneratorHealth } from '../report/stats-types.ts';
+import { BYTES_PER_MB } from '../report/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
 
 export const HEALTH_LIMITS = {
@@ -18,7 +19,6 @@ export const HEALTH_LIMITS = {
 
 const NS_PER_MS = 1e6;
 const US_PER_MS = 1e3;
-const BYTES_PER_MB = 1024 * 1024;
 /** Sampling period of the delay monitor: its timer's own period is subtracted. */
 const RESOLUTION_MS = 20;
 

@@ -2,6 +2,7 @@
 // started. Read once a second with each delta. The node adds its own figures and decides what taints a window.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { BYTES_PER_MB } from '../report/units.ts';
 import type { WorkerHealth } from './protocol.ts';
 
 export interface HealthMeter {
@@ -89,7 +90,7 @@ function percentile(buckets: Uint32Array, share: number): number {
 /** Null when no descriptor is left to read it with: just then the delta must go out, which says so. */
 function residentMb(): number | null {
   try {
-    return process.memoryUsage.rss() / 1e6;
+    return process.memoryUsage.rss() / BYTES_PER_MB;
   } catch {
     return null;
   }

@@ -6,6 +6,7 @@ import type { Aggregate } from '../aggregate.ts';
 import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../session-rows.ts';
 import type { GeneratorHealth, MetricUnit, Series, Window } from '../stats-types.ts';
 import type { Summary } from '../summary-types.ts';
+import { BYTES_PER_MB } from '../units.ts';
 import type { FailureRow, Failures, OutsideSeries, TaintedStretch } from './types.ts';
 
 export interface Details {
@@ -24,7 +25,7 @@ export interface Details {
 
 const HEALTH: readonly { name: string; unit: MetricUnit; read: (health: GeneratorHealth) => number }[] = [
   { name: 'cores in use', unit: 'count', read: ({ cpuCores }) => cpuCores },
-  { name: 'memory', unit: 'bytes', read: ({ memoryMb }) => memoryMb * 1e6 },
+  { name: 'memory', unit: 'bytes', read: ({ memoryMb }) => memoryMb * BYTES_PER_MB },
   { name: 'event-loop delay', unit: 'ms', read: ({ loopDelayMsMax }) => loopDelayMsMax },
   { name: 'lateness p99', unit: 'ms', read: ({ latenessMsP99 }) => latenessMsP99 },
 ];

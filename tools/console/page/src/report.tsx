@@ -5,7 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { exitWords } from '../../../../node/base/errors.ts';
 import { firstReason } from '../../../../node/report/first-reason.ts';
 import type { MetricSummary, NodeSummary, Summary, WebrtcSummary } from '../../../../node/report/summary-types.ts';
-import { formatDuration } from '../../../../node/report/units.ts';
+import { BYTES_PER_MB, formatDuration } from '../../../../node/report/units.ts';
 import { isCutShort, outcomeOf } from '../../../scoreboard/outcome.ts';
 import type { RunRow } from '../../protocol.ts';
 import { Grid } from './grid.tsx';
@@ -201,7 +201,7 @@ function Webrtc({ besideBrowsers, worstPairs }: WebrtcSummary) {
 function measuredOf(node: NodeSummary): string[] {
   if (node.windows === 0) return new Array<string>(6).fill(NONE);
   return [
-    ...[`${node.cpuCoresMean.toFixed(2)} cores`, `${node.cpuCoresMax.toFixed(2)} cores`, formatBytes(node.memoryMbMax * 1e6)],
+    ...[`${node.cpuCoresMean.toFixed(2)} cores`, `${node.cpuCoresMax.toFixed(2)} cores`, formatBytes(node.memoryMbMax * BYTES_PER_MB)],
     ...[formatMs(node.loopDelayMsMax), formatMs(node.latenessMsP99Max), `${node.windowsTainted} of ${node.windows}`],
   ];
 }
