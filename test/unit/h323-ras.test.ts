@@ -67,6 +67,18 @@ describe('a registration', () => {
     expect([second.gauges().registrations, ...lab.counts]).toEqual([2, 'registration-lost', 'registration-lost']);
   });
 
+  it('is made again at once when the gatekeeper asks for that, but not in a loop', async () => {
+    const { client, hear } = await lab.terminal('ann');
+    const again = { unregistrationRequest: { requestSeqNum: 1, callSignalAddress: [], reason: { reregistrationRequired: null } } };
+    await hear(confirm());
+    await lab.clock.turn(5_000);
+    await hear(again);
+    await hear(confirm());
+    expect([client.state(), lab.counts]).toEqual(['registered', ['registration-lost']]);
+    await hear(again);
+    expect([client.state(), lab.all('registrationRequest').length]).toEqual(['failed', 2]);
+  });
+
   it('is asked for three times, fails with the call that waited, and can be tried again', async () => {
     const { client, events, call } = await lab.terminal('ann');
     const { told } = await call('room');

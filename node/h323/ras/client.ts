@@ -20,6 +20,8 @@ const RENEW_SHARE_MIN = 0.7;
 const RENEW_SHARE_SPREAD = 0.1;
 /** In one IRR; more would not fit a packet. */
 const REPORTED_CALLS_MAX = 16;
+/** A gatekeeper that ends a registration sooner than this would end the next one too: it is not asked again at once. */
+const REGISTERED_MS_MIN = 1_000;
 const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
 
 export class RasClient implements Ras, AdmissionOwner, LinkListener {
@@ -35,6 +37,8 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   #isDiscovering: boolean;
   /** When the attempt under way was due. */
   #dueMs: number;
+  /** The same of the last full registration. */
+  #startedMs = 0;
   /** Counts up whenever what is under way is given up, for the one step that cannot be cancelled: opening the socket. */
   #attempt = 0;
   /** The number of the GRQ, RRQ or URQ under way; 0 for none. */
@@ -156,6 +160,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     this.#enter('registering');
     this.#identify(this.#init.gatekeeperId ?? undefined, null);
     this.#dueMs = dueMs;
+    this.#startedMs = dueMs;
     const attempt = this.#attempt;
     const onOpened = (failure: RasFailure | null): void => {
       if (attempt !== this.#attempt) return;
@@ -277,10 +282,13 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   #onUnregistrationRequest({ requestSeqNum, endpointIdentifier, reason }: RasBody<'unregistrationRequest'>): void {
     this.link.send({ unregistrationConfirm: { requestSeqNum } });
     const isForEarlier = endpointIdentifier !== undefined && endpointIdentifier !== this.#binding?.endpointId;
-    if (this.#state !== 'registered' || isForEarlier) return;
+    if (this.#state !== 'registered' || this.#binding === null || isForEarlier) return;
     const detail = `the gatekeeper ended the registration: ${reason === undefined ? 'no reason given' : reasonName(reason)}`;
-    this.#dueMs = this.components.clock.nowMs();
-    this.#fail(targetFailure('unavailable', detail));
+    const nowMs = this.components.clock.nowMs();
+    const isInvited = reason?.reregistrationRequired === null;
+    this.#dueMs = nowMs;
+    if (isInvited && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.lose(this.#binding);
+    else this.#fail(targetFailure('unavailable', detail));
     for (const call of this.admissions) if (call.isAdmitted) call.drop(detail);
   }
 }
