@@ -5,7 +5,7 @@
 import { uriHost } from '../base/host-port.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey } from '../media/engine-types.ts';
-import { scriptBitsPerSecond } from '../media/packet-script.ts';
+import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import type { KindMedia, MediaGroup, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
 import type { CallMedia } from './types.ts';
@@ -179,7 +179,8 @@ export class CallStreams implements CallMedia {
       const open = this.#streams.get(each.kind);
       if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), agreed: each });
       else {
-        if (each.isSending) open.stream.retarget(each.remote);
+        // Who holds by SDP may name no address; a direction that is agreed on by itself always has one.
+        if (each.isSending || each.incoming !== undefined) open.stream.retarget(each.remote);
         if (!isReceivedAs(each, open.agreed)) open.stream.recode(this.#receiveOf(each), each.dtmfPayloadType);
         // The silence of a peer that held is no gap.
         if (this.#isHeldByPeer(open.agreed) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
@@ -198,6 +199,7 @@ export class CallStreams implements CallMedia {
       codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
       // What a peer makes of opus is its own choice.
       expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
+      expectedPacketsPerSecond: script !== null && kind === 'audio' ? scriptPacketsPerSecond(script) : undefined,
     };
   }
 

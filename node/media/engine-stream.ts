@@ -148,8 +148,9 @@ export class EngineStream implements MediaStream {
   #newMeter(): QualityMeter | null {
     const { receive, series, onMos } = this.init;
     if (receive === null) return null;
-    const { codec, expectedBitsPerSecond } = receive;
-    return new QualityMeter({ table: this.#parts.table, row: this.id, series, codec, expectedBitsPerSecond, onMos });
+    const { codec, expectedBitsPerSecond, expectedPacketsPerSecond } = receive;
+    const { table } = this.#parts;
+    return new QualityMeter({ table, row: this.id, series, codec, expectedBitsPerSecond, expectedPacketsPerSecond, onMos });
   }
 
   #start(compiled: CompiledScript<PayloadStore> | null, countsIndex: number): void {

@@ -62,6 +62,8 @@ export interface MediaStreamInit {
     readonly codec: string | null;
     /** What should come in, bit/s on the wire, to compare with; null when unknown. */
     readonly expectedBitsPerSecond: number | null;
+    /** In so many packets, where the peer may pack the same sound into more or fewer: then headers are left out of it. */
+    readonly expectedPacketsPerSecond?: number | undefined;
   } | null;
   /** Payload type of telephone-event (RFC 4733), null when not negotiated. */
   readonly dtmfPayloadType: number | null;

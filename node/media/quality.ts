@@ -9,6 +9,7 @@
 
 import { mosOf, outageMos } from './emodel.ts';
 import type { MediaSeries } from './engine-types.ts';
+import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 
 /** A shorter rest has too few packets for a share. */
@@ -22,6 +23,7 @@ export interface QualityInit {
   readonly series: MediaSeries;
   readonly codec: string | null;
   readonly expectedBitsPerSecond: number | null;
+  readonly expectedPacketsPerSecond?: number | undefined;
   readonly onMos: ((mos: number) => void) | undefined;
 }
 
@@ -90,13 +92,12 @@ export class QualityMeter {
   }
 
   #record({ atMs, bytes, socketDrops, roundTripMs, peerGoneMs }: IntervalFacts): void {
-    const { table, row, series, codec, expectedBitsPerSecond } = this.#init;
+    const { table, row, series, codec } = this.#init;
     const elapsedMs = atMs - this.#startMs;
     if (elapsedMs <= 0) return;
-    if (expectedBitsPerSecond !== null)
-      series.bitrateShare.record((((bytes - this.#bytes) >>> 0) * 8000) / elapsedMs / expectedBitsPerSecond);
     const expected = table.expected(row) - this.#expected;
     const received = table.received(row) - this.#received;
+    this.#recordBitrate((bytes - this.#bytes) >>> 0, received, elapsedMs);
     const hasDropped = socketDrops !== this.#socketDrops;
     if (received === 0) {
       if (hasDropped) return;
@@ -119,6 +120,14 @@ export class QualityMeter {
     series.lossShare.record(lost / expected);
     if (codec === null) return;
     this.#score(mosOf({ codec, lossShare: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
+  }
+
+  #recordBitrate(bytes: number, packets: number, elapsedMs: number): void {
+    const { series, expectedBitsPerSecond, expectedPacketsPerSecond = 0 } = this.#init;
+    if (expectedBitsPerSecond === null) return;
+    const headerBytes = expectedPacketsPerSecond === 0 ? 0 : WIRE_OVERHEAD_BYTES;
+    const promisedBytes = ((expectedBitsPerSecond / 8 - expectedPacketsPerSecond * headerBytes) * elapsedMs) / 1000;
+    if (promisedBytes > 0) series.bitrateShare.record(Math.max(0, bytes - packets * headerBytes) / promisedBytes);
   }
 
   #limitSilence(ms: number): void {

@@ -80,6 +80,15 @@ it('open when the call does, move and close as agreements change', () => {
   expect(told()).toEqual(['audio says goodbye', 'audio closes']);
 });
 
+it('that do not send move only where what comes in is agreed on by itself', () => {
+  const { streams, told } = createLab();
+  streams.agree([agreed('audio', 1)]);
+  streams.start(0, () => {});
+  streams.agree([agreed('audio', 2, { isSending: false })]);
+  streams.agree([agreed('audio', 3, { isSending: false, incoming: { codec: { name: 'PCMU', clockRateHz: 8000 }, scoredAs: 'PCMU' } })]);
+  expect(told().filter((line) => line.includes('moves'))).toEqual(['audio moves to 3']);
+});
+
 it('that came early count for the answer, and another codec makes them others', () => {
   const { streams, told } = createLab();
   const heard: string[] = [];

@@ -90,6 +90,15 @@ it('a stream follows its two channels, and only content ends with them', () => {
   expect(agreedOf([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: false }]);
 });
 
+it('a stream that only receives follows a sender who moves, and no guess at its port', () => {
+  const options = optionsOf();
+  const at = (port: number) => ({ host: '127.0.0.1', port });
+  const theirs = channel('audio', 'receive', 'PCMA', 8);
+  const both = agreedOf([{ ...theirs, direction: 'send', rtp: at(3000) }, theirs], [], options);
+  expect(agreedOf([theirs], both, options)).toMatchObject([{ remote: { port: 3000, rtcpPort: 4001 } }]);
+  expect(agreedOf([{ ...theirs, rtp: at(5000), rtcp: at(5001) }], both, options)).toMatchObject([{ remote: { port: 5000 } }]);
+});
+
 it('G.722.1 and H.263 have packets of their rate', () => {
   const noFile = () => new Uint8Array();
   const audio = scriptChoice({ codec: 'G7221', packetTime: 20 }, noFile)('G7221', null)!;

@@ -50,6 +50,26 @@ it.each<[string, Step[], number[], string?]>([
 });
 
 it.each([
+  { packetMs: 10, packets: 600, share: 1 },
+  { packetMs: 20, packets: 300, share: 1 },
+  { packetMs: 60, packets: 100, share: 1 },
+  { packetMs: 60, packets: 50, share: 0.5 },
+])('$packets packets of $packetMs ms are $share of six seconds of G.711', ({ packetMs, packets, share }) => {
+  const shares: number[] = [];
+  const meter = new QualityMeter({
+    table: { expected: () => packets, received: () => packets, jitterMs: () => 0 } as unknown as ReceiveTable,
+    row: 0,
+    series: { ...createMediaSeries(createStatistics(), 'sip', 'audio'), bitrateShare: { record: (value) => void shares.push(value) } },
+    codec: 'PCMU',
+    expectedBitsPerSecond: 80_000,
+    expectedPacketsPerSecond: 50,
+    onMos: undefined,
+  });
+  meter.end({ atMs: 6000, bytes: packets * (packetMs * 8 + 40), socketDrops: 0, roundTripMs: null, peerGoneMs: 0 });
+  expect(shares).toEqual([share]);
+});
+
+it.each([
   { everyS: 5, untilS: 0, outages: 0 },
   { everyS: 5, untilS: 120, outages: 0 },
   { everyS: 10, untilS: 120, outages: 0 },

@@ -82,10 +82,12 @@ function streamOf(
   const outgoing = (send === undefined ? earlier : undefined) ?? {
     codec: either.codec,
     sendPayloadType: either.payloadType,
-    remote: { host: either.rtp.host, port: either.rtp.port, rtcpPort: either.rtcp.port, ssrc: null },
     // The peer says how long packets may be, not how long it wants them.
     ptimeMs: either.ptimeMs !== null && either.ptimeMs < packetMsOf(options) ? either.ptimeMs : null,
   };
+  const named = { host: either.rtp.host, port: either.rtp.port, rtcpPort: either.rtcp.port, ssrc: null };
+  // A channel towards us names only its RTCP port: while that stays, the RTP port that we knew beats a guess.
+  const isInPlace = send === undefined && earlier?.remote.host === named.host && earlier.remote.rtcpPort === named.rtcpPort;
   const { audio, dtmf } = options.media;
   return {
     kind,
@@ -94,7 +96,7 @@ function streamOf(
     isReceiving: receive !== undefined || kind === (audio === false ? 'video' : 'audio'),
     codec: outgoing.codec,
     sendPayloadType: outgoing.sendPayloadType,
-    remote: outgoing.remote,
+    remote: isInPlace ? earlier.remote : named,
     ptimeMs: outgoing.ptimeMs,
     incoming: { codec, scoredAs: SCORED_AS[codec.name] ?? codec.name },
     receivePayloadTypes: [payloadType].concat(receive?.dtmfPayloadType ?? []),
