@@ -27,7 +27,7 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallWo
       name: `${prefix}_calls_unanswered`,
       kind: 'counter',
       unit: 'count',
-      help: 'calls that had no answer yet when their endpoint left; they are neither failed nor good',
+      help: 'calls that had no answer or no open media yet when they were left; they are neither failed nor good',
     },
     { name: `${prefix}_ringing`, kind: 'trend', unit: 'ms', help: `post-dial delay: from when a call was due until ${ringing}` },
     {

@@ -182,6 +182,14 @@ describe('media', () => {
     ]);
   });
 
+  it('that are not open when the endpoint leaves make the call neither good nor failed', async () => {
+    const lab = await startCallLab();
+    lab.call().told.answered(lab.nowMs(), 0);
+    await lab.advance(3000);
+    await lab.leave('now');
+    expect([lab.samples.get('made_calls_unanswered'), lab.samples.get('made_call_failed out')]).toEqual([[1], undefined]);
+  });
+
   it('that stop are missed, unless nothing is expected', async () => {
     const lab = await inCall({ behavior: { media: { firstPacketWithin: '1s', silenceMax: '2s' } } });
     const call = lab.call();
@@ -231,6 +239,12 @@ describe('a call that fails', () => {
       '16000 failed busy: Busy Here',
       '16000 gone',
     ]);
+  });
+
+  it("by the generator's fault is not held against the target", async () => {
+    const lab = await startCallLab();
+    lab.call().told.failed({ side: 'generator', cause: 'sockets-exhausted', detail: 'EMFILE', retryAfterMs: null });
+    expect([lab.samples.get('made_failures sockets-exhausted'), lab.samples.get('made_call_failed out')]).toEqual([[1], undefined]);
   });
 
   it('is told as a session that was lost, and one that is hung up as over', async () => {
