@@ -15,7 +15,7 @@ export const tell = (line: string): void => void process.stdout.write(`${line}\n
 const nothing = (): void => {};
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const logged: RuntimeLog['info'] = (fields, message) => tell(`  coordinator: ${message} ${JSON.stringify(fields)}`);
-const log: RuntimeLog = { info: logged, warn: logged, error: logged, flush: nothing, tail: () => [] };
+const log: RuntimeLog = { info: nothing, warn: logged, error: logged, flush: nothing, tail: () => [] };
 
 /** Processor time, so that other work on the machine does not count. */
 function workedMs(): number {
@@ -94,6 +94,6 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     await turn();
     stallMs = Math.max(stallMs, workedMs() - beganMs);
   }
-  tell(`  coordinator: ${JSON.stringify(told)}; its longest stall meanwhile ${Math.round(stallMs)} ms`);
+  tell(`  coordinator: its longest stall while it judged ${Math.round(stallMs)} ms`);
   runFolder.close();
 }
