@@ -16,8 +16,8 @@ export const WORKERS_MAX = 256;
 /** Of a worker's open files, for its programs, logs and the calls around connections. */
 const FILES_KEPT = 400;
 
-/** What one worker can hold. */
-export const connectionsPerWorker = (openFilesMax: number): number => Math.max(1, openFilesMax - FILES_KEPT);
+/** What one worker can hold; under a very low limit a quarter of it, or every few endpoints would get a process. */
+export const connectionsPerWorker = (openFilesMax: number): number => Math.max(Math.ceil(openFilesMax / 4), openFilesMax - FILES_KEPT);
 
 /** Held at the peak by a shard's endpoints. */
 export const connectionsOf = (scenario: ValidScenario, { groupIndex, activeMax }: Shard): number =>

@@ -113,7 +113,9 @@ class Pool implements WorkerPool {
   prepare(claims: readonly Claim[]): void {
     const { shardOf, connectionsOf, connectionsMax } = this.#init;
     const connections = claims.map(({ shard }) => connectionsOf(shardOf(shard)));
-    this.#startUpTo(workersToHold(connections, connectionsMax));
+    // A shard is not divided: one that is too large for any worker is not helped by more of them.
+    const held = connections.map((count) => Math.min(count, connectionsMax));
+    this.#startUpTo(Math.min(workersToHold(held, connectionsMax), claims.length));
     this.#preparing.push(claims);
     this.#answerPrepared();
   }
@@ -217,7 +219,7 @@ class Pool implements WorkerPool {
   /** Of those that can hold the shard's connections too, or a new one: what a lost node left comes unforeseen. */
   #roomiest(shard: Shard): WorkerSlot {
     const { connectionsOf, connectionsMax } = this.#init;
-    const wanted = connectionsOf(shard);
+    const wanted = Math.min(connectionsOf(shard), connectionsMax);
     if (wanted === 0) return this.#lightest();
     const heldBy = (slot: WorkerSlot): number =>
       [...slot.loads.values()].reduce((sum, { message }) => sum + connectionsOf(message.shard), 0);

@@ -54,6 +54,14 @@ function lab(count: number, connectionsEach = 0) {
 }
 
 describe('the worker pool', () => {
+  it('starts one worker for each shard that is too large for any, and no more', () => {
+    const { pool, workers, load, loadsOf } = lab(1, 500);
+    pool.prepare([0, 1].map((shard) => ({ shard, epoch: 1 })));
+    for (const worker of workers) worker.say({ type: 'ready' });
+    for (const shard of [0, 1]) load(shard);
+    expect(workers.map((worker) => loadsOf(worker).length)).toEqual([1, 1]);
+  });
+
   it('answers prepared when all workers are ready, or one cannot be', () => {
     const good = lab(2);
     good.pool.prepare([{ shard: 0, epoch: 1 }]);
