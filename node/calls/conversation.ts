@@ -24,7 +24,7 @@ export type ConversationEnd =
   /** As planned, or by the peer where that is normal. */
   | { readonly kind: 'left' | 'hung-up' }
   | { readonly kind: 'rejoin'; readonly waitMs: number }
-  | { readonly kind: 'failed'; readonly side: CallFailure['side']; readonly retryAfterMs: number | null };
+  | { readonly kind: 'failed'; readonly retryAfterMs: number | null };
 
 /**
  * A step's request ends when the peer answers it, or the signalling gives up on it; this is only the bound for peers
@@ -303,7 +303,7 @@ export class Conversation<C extends Call> implements CallListener {
   /** The one failure of this call; what follows from it is not told again. */
   #fail(cause: string, detail: string, { side, retryAfterMs }: Pick<CallFailure, 'side' | 'retryAfterMs'> = OF_THE_CALL): void {
     if (this.#end !== null) return;
-    this.#end = { kind: 'failed', side, retryAfterMs };
+    this.#end = { kind: 'failed', retryAfterMs };
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
     tell({ cause, detail, side }, this.#group.series, this.#context);
   }
@@ -326,20 +326,13 @@ export class Conversation<C extends Call> implements CallListener {
       this.#fail(UNANSWERED, `no answer of any kind within ${Math.round(waitedMs)} ms`);
     }
     const end = this.#end ?? { kind: 'left' };
-    this.#judge(end, isUnanswered);
+    // Who leaves while it rings, or before its media are open, does not know how the call would have gone.
+    const isUndecided = isUnanswered || (this.#call.direction === 'out' && !this.#isOpened);
+    if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
+    else series.callFailed[this.#call.direction].add(end.kind === 'failed');
     // Who was called does not call back.
     if (end.kind !== 'failed' || this.#call.direction === 'in') this.#context.session?.('over');
     this.#onEnd(end);
-  }
-
-  /** Who leaves while it rings or its media are being opened does not know how the call would have gone; nor who could not make it. */
-  #judge(end: ConversationEnd, isUnanswered: boolean): void {
-    const { callFailed, unanswered } = this.#group.series;
-    const { direction } = this.#call;
-    if (end.kind === 'failed') {
-      if (end.side === 'target') callFailed[direction].add(true);
-    } else if (isUnanswered || (direction === 'out' && !this.#isOpened)) unanswered.add(1);
-    else callFailed[direction].add(false);
   }
 
   #after(ms: number, then: () => void): void {

@@ -96,7 +96,7 @@ export class Registering implements CallRegistration {
   failed(failure: CallFailure, isPassing: boolean, { atMs, responseMs }: Answer): void {
     const { series, clock } = this.#group;
     const context = this.#context;
-    if (failure.side === 'target') series.registerFailed.add(true);
+    series.registerFailed.add(true);
     tell({ ...failure, cause: `register-${failure.cause}` }, series, context);
     if (!isPassing || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
     if (this.#failures === 0) this.#failedMs = atMs - responseMs;

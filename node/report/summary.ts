@@ -192,12 +192,14 @@ function groupVerdictFacts(
   const errors = [...aggregate.errors.values()].filter((error) => error.group === group.group);
   const worst = keptOutBy(errors);
   const total = errors.reduce((sum, { count }) => sum + count, 0);
+  const targetErrors = errors.reduce((sum, { side, count }) => sum + (side === 'target' ? count : 0), 0);
   return {
     group: group.group,
     livesDue: group.livesDue,
     livesStarted: Math.min(group.started, group.livesDue - livesUnseen),
     livesFinished: group.finished,
     livesFailed: group.failed,
+    ...(targetErrors < total ? { targetErrors } : {}),
     activePeakPlanned: group.activePeakPlanned,
     missing,
     lostOnPurposeShare: missingShare - (missing?.share ?? 0),

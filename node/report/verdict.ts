@@ -35,6 +35,8 @@ export interface GroupVerdictFacts {
   readonly livesFinished: number;
   /** Those that never got in. */
   readonly livesFailed: number;
+  /** Where the generator had errors too: the target's, of which each can have ended one life. */
+  readonly targetErrors?: number;
   readonly activePeakPlanned: number;
   /** Null: nothing was missing. */
   readonly missing: MissingLoad | null;
@@ -132,7 +134,10 @@ function missingText(groups: readonly GroupVerdictFacts[]): string {
 
 /** Groups whose load the target kept out. */
 const refusedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =>
-  groups.filter(({ livesStarted, livesFailed }) => livesFailed > livesStarted * VERDICT_LIMITS.failedShareMax);
+  groups.filter(
+    ({ livesStarted, livesFailed, targetErrors = livesFailed }) =>
+      Math.min(livesFailed, targetErrors) > livesStarted * VERDICT_LIMITS.failedShareMax,
+  );
 
 const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
 

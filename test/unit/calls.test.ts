@@ -241,12 +241,6 @@ describe('a call that fails', () => {
     ]);
   });
 
-  it("by the generator's fault is not held against the target", async () => {
-    const lab = await startCallLab();
-    lab.call().told.failed({ side: 'generator', cause: 'sockets-exhausted', detail: 'EMFILE', retryAfterMs: null });
-    expect([lab.samples.get('made_failures sockets-exhausted'), lab.samples.get('made_call_failed out')]).toEqual([[1], undefined]);
-  });
-
   it('is told as a session that was lost, and one that is hung up as over', async () => {
     const lab = await startCallLab({ behavior: { joinedWhen: 'answered', redial: { wait: '1s' } } });
     const answer = (): void => {

@@ -88,6 +88,13 @@ const cases: readonly Case[] = [
   ['nobody got in', groups({ livesFinished: 0, livesFailed: 1000 }), 'fail', 'thresholdFailed'],
   ['a tenth did not get in', groups({ livesFinished: 900, livesFailed: 100 }), 'pass', 'pass'],
   ['more did not get in', groups({ livesFinished: 899, livesFailed: 101 }), 'fail', 'thresholdFailed'],
+  [
+    'the generator kept them out',
+    { ...groups({ livesFailed: 600, targetErrors: 3 }), generatorErrors: 597 },
+    'tainted',
+    'generatorOverloaded',
+  ],
+  ['both kept many out', { ...groups({ livesFailed: 600, targetErrors: 300 }), generatorErrors: 300 }, 'fail', 'thresholdFailed'],
   ['a target that stopped answering', groups({ unanswered: 501 }), 'fail', 'thresholdFailed'],
   ['some left without an answer', groups({ unanswered: 500 }), 'pass', 'pass'],
   ['a target that died before the end', groups({ outages: [{ fromMs: 5000, toMs: null, failures: 9 }] }), 'fail', 'thresholdFailed'],
