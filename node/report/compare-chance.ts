@@ -3,6 +3,7 @@
 // the ranks beside it are between the percentiles that are known. Samples of one run are taken as independent. That two
 // machines, or two hours of one, are never alike is more than this can know: it is what budgets leave room for.
 
+import { type Histogram, valueAtPercentile } from './histogram.ts';
 import type { MetricValues } from './summary-types.ts';
 
 /** A figure, and how far from it the truth may be on either side. */
@@ -67,11 +68,18 @@ export function shareFigure(part: number, whole: number): Figure {
   return { value: share, below: share - Math.max(0, middle - half), above: Math.min(1, middle + half) - share };
 }
 
-export const pointsOf = ({ min, p50, p90, p95, p99, max }: Extract<MetricValues, { kind: 'trend' }>): Points => [
+export const pointsOf = ({ min, p50, p90, p95, p99, max, low }: Extract<MetricValues, { kind: 'trend' }>): Points => [
   [0, min],
+  ...(low === undefined ? [] : ([1, 5, 10] as const).map((rank) => [rank, low[`p${rank}`]] as const)),
   [50, p50],
   [90, p90],
   [95, p95],
   [99, p99],
   [100, max],
 ];
+
+const RANKS = [0, 1, 3, 5, 7, 10, 25, 45, 50, 55, 75, 88, 90, 92, 94, 95, 96, 98, 98.7, 99, 99.3, 99.7, 99.9, 100];
+
+/** Close together around the usual percentiles, and at those that are `asked` for. */
+export const histogramPoints = (histogram: Histogram, ...asked: readonly number[]): Points =>
+  [...RANKS, ...asked].sort((left, right) => left - right).map((rank) => [rank, valueAtPercentile(histogram, rank)]);

@@ -28,7 +28,7 @@ export interface Confidence {
   readonly normal: number;
 }
 
-/** For a gate: so many times the first run's unrest may be chance. More is the second run's own doing. */
+/** For gates and shares: so many times one run's unrest may be chance. More is the other run's own doing. */
 const UNREST_MAX = 4;
 /** Fewer blocks do not say what is usual. */
 const USUAL_BLOCKS_MIN = 10;
@@ -78,7 +78,9 @@ export function intervalOf(first: BlockFigure, second: BlockFigure, { waves, stu
   const expected = first.pulls.map((pull) => (isFactor ? (pull * second.value) / first.value : pull));
   const unexpected = second.pulls.map((pull, block) => pull - expected[block]!);
   const error = standardError(unexpected, waves);
-  const up = student * (isGate ? Math.min(error, UNREST_MAX * unrestOf(expected)) : error);
+  // An outage that only one run has is what the runs differ by, and no noise: shares go by the quieter run.
+  const measures = isGate ? [expected] : isShare ? [expected, second.pulls] : [];
+  const up = student * Math.min(error, ...measures.map((pulls) => UNREST_MAX * unrestOf(pulls)));
   // What may be twice as much may be half as much, not nothing.
   const down = isFactor ? up / (1 + up / second.value) : up;
   const [low, high] = [change - Math.max(below, down), change + Math.max(above, up)];

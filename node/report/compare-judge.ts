@@ -4,16 +4,14 @@
 // stopped, tainted, or not answered.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../base/errors.ts';
-import { suggestion } from '../base/suggest.ts';
+import type { Aggregate } from './aggregate.ts';
 import type { Budget } from './compare-budget.ts';
-import { countFigure, exactly, type Figure, meanFigure, type Points, percentileFigure, pointsOf, shareFigure } from './compare-chance.ts';
+import { exactly, type Figure } from './compare-chance.ts';
+import { answers, budgetFigures, failures } from './compare-figures.ts';
 import type { Interval } from './compare-interval.ts';
 import { figureKey, requestSubject } from './compare-profile.ts';
-import { requestRules } from './request-tally.ts';
-import { seriesLabel } from './series.ts';
 import type { MetricUnit, TypeMetrics } from './stats-types.ts';
-import type { MetricSummary, MetricValues, RequestSummary, Summary } from './summary-types.ts';
-import { type Aggregation, checkExpression } from './threshold-syntax.ts';
+import type { RequestSummary, Summary } from './summary-types.ts';
 import { formatCount, formatPercent } from './units.ts';
 
 export interface BudgetResult {
@@ -52,6 +50,8 @@ export interface BudgetsInit {
   readonly types: readonly TypeMetrics[];
   /** From the windows, by `figureKey`; null = they do not tell. */
   readonly intervals?: (key: string) => Interval | null;
+  /** Of the first and the second run, where its windows are at hand. */
+  readonly aggregates?: readonly (Aggregate | undefined)[];
 }
 
 /** Such a difference is the machine's, whatever share of a quick answer it is. */
@@ -113,26 +113,6 @@ function judge({ what, budget, unit, isMost, limitOf, interval }: Compared, firs
   return { ...told, limit, state: over > Math.hypot(ofFirst, ofSecond) ? 'fail' : 'chance' };
 }
 
-const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): Points | null =>
-  p50 === null || p95 === null || p99 === null || max === null
-    ? null
-    : [
-        [0, 0],
-        [50, p50],
-        [95, p95],
-        [99, p99],
-        [100, max],
-      ];
-
-export function failures({ failed, count, judged = count }: RequestSummary): Figure | null {
-  return judged === 0 ? null : shareFigure(Math.min(failed, judged), judged);
-}
-
-export const answers = (row: RequestSummary, percentile: number): Figure | null => {
-  const points = REQUEST_POINTS(row);
-  return points === null ? null : percentileFigure(points, row.count, percentile);
-};
-
 /** So many are not missing by chance, where users choose what they do. */
 const GONE_MIN = 10;
 
@@ -169,110 +149,13 @@ function judgeRequests({ pairs, first: before, second: after, intervals }: Budge
   });
 }
 
-/** What a summary has for a selector: a metric's values, or those of one request. */
-type Found =
-  | { readonly values: MetricValues; readonly subject: string }
-  | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
-
-function foundIn(summary: Summary, { metric, tags }: Budget, types: readonly TypeMetrics[]): Found | null {
-  const names = Object.keys(tags);
-  const isSame = (one: MetricSummary): boolean =>
-    one.metric === metric && Object.keys(one.tags).length === names.length && names.every((name) => one.tags[name] === tags[name]);
-  for (const { category, metrics } of summary.categories) {
-    const exact = metrics.find(isSame);
-    if (exact !== undefined) return { values: exact.values, subject: seriesLabel(metric, tags) };
-    const whole = metrics.find((one) => one.metric === metric && Object.keys(one.tags).length === 0);
-    if (whole === undefined || names.length !== 1 || tags.group === undefined) continue;
-    const group = whole.groups.find((each) => each.group === tags.group);
-    if (group !== undefined) return { values: group.values, subject: seriesLabel(metric, tags) };
-    // One group alone is not listed: it is the whole.
-    const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
-    if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
-      return { values: whole.values, subject: metric };
-  }
-  return requestIn(summary, { metric, tags }, types);
-}
-
-function requestIn({ requests }: Summary, { metric, tags }: Pick<Budget, 'metric' | 'tags'>, types: readonly TypeMetrics[]): Found | null {
-  const { group = null, ...others } = tags;
-  const [[by, name] = [], ...more] = Object.entries(others);
-  if (by === undefined || more.length > 0) return null;
-  for (const { type, rows, part } of requestRules(types).get(metric) ?? []) {
-    const row =
-      rows.by === by ? requests?.rows.find((each) => each.type === type && each.name === name && each.group === group) : undefined;
-    if (row !== undefined) return { row, part: part === 'latency' || part === 'count' ? part : 'share' };
-  }
-  return null;
-}
-
-/** Undefined: the summary does not hold this. */
-function figureOf(found: Found, aggregation: Aggregation, seconds: number): Figure | null | undefined {
-  const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
-  if ('row' in found) {
-    const { row, part } = found;
-    if (part === 'share') return aggregation.name === 'rate' ? failures(row) : undefined;
-    if (part === 'count') return countOf(row.count, aggregation, seconds);
-    return percentile === 50 || percentile === 95 || percentile === 99 ? answers(row, percentile) : undefined;
-  }
-  const { values } = found;
-  switch (values.kind) {
-    case 'trend': {
-      const points = pointsOf(values);
-      if (percentile !== null)
-        return points.some(([known]) => known === percentile) ? percentileFigure(points, values.count, percentile) : undefined;
-      if (aggregation.name === 'avg') return meanFigure(points, values.count, values.avg);
-      return aggregation.name === 'count' ? countFigure(values.count) : undefined;
-    }
-    case 'counter':
-      return countOf(values.sum, aggregation, seconds);
-    case 'rate':
-      return values.total === 0 ? null : shareFigure(values.pass, values.total);
-    case 'gauge':
-      return aggregation.name === 'value' || aggregation.name === 'min' || aggregation.name === 'max'
-        ? exactly(values[aggregation.name])
-        : undefined;
-  }
-}
-
-const countOf = (sum: number, { name }: Aggregation, seconds: number): Figure | undefined =>
-  name === 'count' ? countFigure(sum) : name === 'rate' ? countFigure(sum, 1 / Math.max(seconds, 0.001)) : undefined;
-
-/** Under which a profile would have it; null for one group's part of a request. */
-function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
-  if (found === null || ('row' in found && found.row.group !== null)) return null;
-  const subject = 'row' in found ? requestSubject(found.row) : found.subject;
-  if (aggregation.name === 'p') return figureKey(subject, `p${aggregation.percentile}`);
-  if (aggregation.name === 'rate') return figureKey(subject, isShare ? 'share' : 'per s');
-  return figureKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
-}
-
-const HELD = 'avg, p(50), p(90), p(95), p(99) or count; of one request p(50), p(95) or p(99)';
-
-function judgeBudget(budget: Budget, { first, second, types, intervals }: BudgetsInit): Result<BudgetResult> {
-  const { metric, selectorText, expressionText, aggregation, isMost, change, isPercent } = budget;
-  const recorded = [...second.categories, ...first.categories].flatMap(({ metrics }) => metrics);
-  const declared = types.flatMap(({ metrics }) => metrics);
-  const known = recorded.find((one) => one.metric === metric) ?? declared.find(({ name }) => name === metric);
-  if (known === undefined) {
-    const names = [...new Set([...recorded.map((one) => one.metric), ...declared.map(({ name }) => name)])];
-    return fail({ code: 'QUILT_BUDGET', message: `neither run knows a metric '${metric}'`, hint: suggestion(metric, names) });
-  }
-  const { kind, unit } = known;
-  const problem = checkExpression({ name: metric, kind, unit }, { aggregation, operator: '<', limit: 0 });
-  if (problem !== null) return fail(problem);
-  const figures = [first, second].map((summary) => {
-    const found = foundIn(summary, budget, types);
-    return found === null ? null : figureOf(found, aggregation, summary.run.durationMs / 1000);
-  });
-  if (figures.includes(undefined))
-    return fail({
-      code: 'QUILT_BUDGET',
-      message: `a summary has no ${expressionText.replace(/\s*[<>].*/, '')} of ${selectorText}`,
-      hint: HELD,
-    });
-  const [before = null, after = null] = figures;
-  const [key = null, other] = [first, second].map((summary) => keyOf(foundIn(summary, budget, types), aggregation, kind === 'rate'));
-  const interval = key === null || key !== other ? null : (intervals?.(key) ?? null);
+function judgeBudget(budget: Budget, { first, second, types, intervals, aggregates = [] }: BudgetsInit): Result<BudgetResult> {
+  const { selectorText, expressionText, isMost, change, isPercent } = budget;
+  const runs = [first, second].map((summary, index) => ({ summary, aggregate: aggregates[index] }));
+  const read = budgetFigures(budget, runs, types);
+  if (!read.ok) return read;
+  const { kind, unit, key, before, after } = read.value;
+  const interval = key === null ? null : (intervals?.(key) ?? null);
   const isOfFirst = isPercent && kind !== 'rate';
   const limitOf = (value: number): number => (isOfFirst ? value * (1 + change) : value + change);
   return ok(
@@ -310,7 +193,7 @@ const ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance',
 /** By how much of what was allowed; null where nothing was measured. */
 const excess = ({ second, limit }: BudgetResult): number => Math.abs(((second ?? 0) - (limit ?? 0)) / Math.max(Math.abs(limit ?? 0), 1e-9));
 
-/** Problems: budgets that no two summaries could answer. */
+/** Problems: budgets that these runs cannot answer. */
 export function judgeBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   const judged = init.budgets.map((budget) => judgeBudget(budget, init));
   const problems: readonly Problem[] = judged.flatMap((each) => (each.ok ? [] : each.problems));

@@ -3,7 +3,7 @@
 // (the block jackknife: Künsch, Annals of Statistics 17, 1989); for means, rates and shares it is arithmetic.
 // A gauge's figure is its level, summed over nodes, on average over the time of the load.
 
-import { countFigure, exactly, type Figure, meanFigure, type Points, percentileFigure, shareFigure } from './compare-chance.ts';
+import { countFigure, exactly, type Figure, histogramPoints, meanFigure, percentileFigure, shareFigure } from './compare-chance.ts';
 import type { BlockFigure } from './compare-interval.ts';
 import { createHistogram, forEachCount, type Histogram, merge, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { sum } from './numbers.ts';
@@ -21,7 +21,13 @@ const BOUNDS = { pointsMax: 10 * BLOCKS, rollupsMax: 1000 };
 const LINE_TAGS = ['group', 'check', 'media'];
 const PARTS = ['latency', 'count', 'failed', 'passed'] as const;
 const PART_OF_KIND = { trend: 'latency', counter: 'count', rate: 'failed', gauge: 'level' } as const;
-const RANKS = [0, 1, 3, 5, 7, 10, 25, 45, 50, 55, 75, 88, 90, 92, 94, 95, 96, 98, 98.7, 99, 99.3, 99.7, 99.9, 100];
+/** One moment may lie across the border of two points. */
+const MOMENT_POINTS = 2;
+
+/** The key of how late the generator did what was due: the p99 of a window, on average. */
+export const LATENESS = 'generator lateness';
+/** The statistic that a subject has when all its times are of one moment: their number. */
+export const AT_ONCE = 'at once';
 
 /** By `figureKey`. */
 export type Profile = Readonly<Record<string, BlockFigure>>;
@@ -30,6 +36,7 @@ export type Profile = Readonly<Record<string, BlockFigure>>;
 export const figureKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
+type Blocks = readonly (readonly Pick<Point, 'cells'>[])[];
 type Named = readonly [statistic: string, figure: BlockFigure];
 
 const short = (value: number): number => Number(value.toPrecision(4));
@@ -70,7 +77,7 @@ function trendFigures(tallies: readonly RequestTally[], percentiles: readonly nu
   if (blocks.filter(({ count }) => count > 0).length < 2) return [];
   const whole = createHistogram();
   for (const block of blocks) merge(whole, block);
-  const points: Points = RANKS.map((rank) => [rank, valueAtPercentile(whole, rank)]);
+  const points = histogramPoints(whole);
   const all = countsOf(whole);
   const [full, ...others] = [createHistogram(), ...blocks].map((block) => percentilesWithout(all, whole.count, block, percentiles));
   const sums = blocks.map(({ sumUnits }) => sumUnits / UNITS_PER_VALUE);
@@ -89,7 +96,7 @@ function shareFigures(tallies: readonly RequestTally[], wholes: readonly number[
   return whole === 0 ? [] : [['share', ratioFigure(shareFigure(Math.min(sum(parts), whole), whole), parts, wholes)]];
 }
 
-function tallyOf(points: readonly Point[], subject: string): RequestTally {
+function tallyOf(points: Blocks[number], subject: string): RequestTally {
   const tally = createTally();
   for (const part of PARTS) {
     for (const { cells } of points) {
@@ -101,11 +108,32 @@ function tallyOf(points: readonly Point[], subject: string): RequestTally {
   return tally;
 }
 
-function profileOf({ run, categories, requests }: Summary, blocks: readonly Point[][], stepS: number): Profile {
+/**
+ * The points within the load, also empty ones. Nodes report before it and after it, too; and since windows begin anywhere
+ * in a second, the outermost points may hold half of one or two.
+ */
+function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs: number): Blocks {
+  const first = Math.ceil(t0SwarmMs / 1000 / stepS) + 1;
+  const count = Math.floor((t0SwarmMs + durationMs) / 1000 / stepS) - 1 - first;
+  const blocks = Array.from({ length: BLOCKS }, (): Pick<Point, 'cells'>[] => []);
+  for (let index = 0; index < count; index++)
+    blocks[Math.floor(((index + 0.5) * BLOCKS) / count)]!.push(points.get(first + index) ?? { cells: new Map() });
+  return blocks;
+}
+
+function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loaded: Blocks, stepS: number): Profile {
   const profile: Record<string, BlockFigure> = {};
-  const seconds = blocks.map(({ length }) => length * stepS);
-  const rateFigures = (counts: readonly number[]): Named[] =>
-    sum(counts) > 0 ? [['per s', ratioFigure(countFigure(sum(counts), 1000 / run.durationMs), counts, seconds)]] : [];
+  const seconds = loaded.map(({ length }) => length * stepS);
+  const rateFigures = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): Named[] => {
+    const total = sum(tallies.map(countOf));
+    const counts = total === 0 ? [] : loaded.map((points) => countOf(tallyOf(points, subject)));
+    return sum(counts) > 0 ? [['per s', ratioFigure(countFigure(total, 1000 / run.durationMs), counts, seconds)]] : [];
+  };
+  const momentFigures = (subject: string, tallies: readonly RequestTally[]): Named[] => {
+    const { length } = blocks.flat().filter(({ cells }) => cells.has(rollupKey(subject, 'latency')));
+    const curve = tallies.map(({ latency }) => latency.count);
+    return length > 0 && length <= MOMENT_POINTS ? [[AT_ONCE, { ...exactly(sum(curve)), pulls: curve, curve }]] : [];
+  };
   const keep = (subject: string, figures: readonly Named[]): void => {
     for (const [statistic, figure] of figures) profile[figureKey(subject, statistic)] = figure;
   };
@@ -114,41 +142,41 @@ function profileOf({ run, categories, requests }: Summary, blocks: readonly Poin
       const tallies = blocks.map((points) => tallyOf(points, subject));
       const judged = tallies.map((tally) => tally.judged);
       keep(subject, trendFigures(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
-      keep(subject, [...rateFigures(tallies.map(({ counted }) => counted)), ...shareFigures(tallies, judged)]);
+      keep(subject, [
+        ...momentFigures(subject, tallies),
+        ...rateFigures(subject, tallies, ({ counted }) => counted),
+        ...shareFigures(tallies, judged),
+      ]);
     }
   }
   for (const row of requests?.rows.filter(({ group }) => group === null) ?? []) {
     const subject = requestSubject(row);
     const tallies = blocks.map((points) => tallyOf(points, subject));
-    const counts = tallies.map((tally) => requestCount(tally.latency.count, tally));
-    const judged = row.judged === undefined ? counts : tallies.map((tally) => tally.judged);
-    keep(subject, [...trendFigures(tallies, [50, 95, 99]), ...rateFigures(counts)]);
+    const countOf = (tally: RequestTally): number => requestCount(tally.latency.count, tally);
+    const judged = row.judged === undefined ? tallies.map(countOf) : tallies.map((tally) => tally.judged);
+    keep(subject, [...trendFigures(tallies, [50, 95, 99]), ...momentFigures(subject, tallies), ...rateFigures(subject, tallies, countOf)]);
     // Failures that began after the bound on rollups was reached are in the summary alone.
     if (sum(tallies.map(({ failed }) => failed)) === row.failed) keep(subject, shareFigures(tallies, judged));
   }
   return profile;
 }
 
-function levelsOf({ run, categories }: Summary, { points, stepS }: Timeline, t0SwarmMs: number): Profile {
-  // Gauges are also reported before the load and after it: only points that lie wholly within it count.
-  const first = Math.ceil(t0SwarmMs / 1000 / stepS);
-  const count = Math.floor((t0SwarmMs + run.durationMs) / 1000 / stepS) - first;
+function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): Profile {
   const profile: Record<string, BlockFigure> = {};
+  const sumsOf = (subject: string, part: string): number[][] =>
+    loaded.map((points) =>
+      points.map(({ cells }) => cells.get(rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
+    );
+  const keep = (key: string, subject: string, wholes: readonly number[]): void => {
+    const areas = sumsOf(subject, PART_OF_KIND.gauge);
+    if (areas.flat().length > 0) profile[key] = ratioFigure(exactly(sum(areas.flat()) / sum(wholes)), areas.map(sum), wholes);
+  };
+  const seconds = loaded.map(({ length }) => length * stepS);
   for (const { metric, tags } of categories.flatMap(({ metrics }) => metrics).filter(({ kind }) => kind === 'gauge')) {
     const subject = seriesLabel(metric, tags);
-    const areas: number[] = Array(BLOCKS).fill(0);
-    const seconds: number[] = Array(BLOCKS).fill(0);
-    let isReported = false;
-    for (let index = 0; index < count; index++) {
-      const block = Math.floor(((index + 0.5) * BLOCKS) / count);
-      const cell = points.get(first + index)?.cells.get(rollupKey(subject, PART_OF_KIND.gauge));
-      seconds[block]! += stepS;
-      if (cell?.kind !== 'counter') continue;
-      areas[block]! += cell.sum;
-      isReported = true;
-    }
-    if (isReported) profile[figureKey(subject, 'avg')] = ratioFigure(exactly(sum(areas) / sum(seconds)), areas, seconds);
+    keep(figureKey(subject, 'avg'), subject, seconds);
   }
+  keep(LATENESS, LATENESS, sumsOf(LATENESS, PART_OF_KIND.counter).map(sum));
   return profile;
 }
 
@@ -156,7 +184,7 @@ export interface Profiler {
   /** What was added: another profiler can go on from it. */
   readonly state: Timeline;
   /** Each counted window once, in any order. */
-  add(window: Pick<Window, 'startMs' | 'durationMs' | 'series'>): void;
+  add(window: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>): void;
   /** Null for a run that never began. */
   finish(summary: Summary, t0SwarmMs: number): Profile | null;
 }
@@ -176,7 +204,12 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
   };
   return {
     state: timeline,
-    add({ startMs, durationMs, series }) {
+    add({ startMs, durationMs, series, health }) {
+      // Where nothing was due, as on a witness, nothing was late.
+      if (health.latenessMsP99 > 0) {
+        addToTimeline(timeline, startMs, LATENESS, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
+        addToTimeline(timeline, startMs, LATENESS, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });
+      }
       for (const one of series) addSeries(startMs, durationMs, one);
     },
     finish(summary, t0SwarmMs) {
@@ -186,7 +219,8 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
         const share = ((key + 0.5) * timeline.stepS * 1000 - t0SwarmMs) / summary.run.durationMs;
         blocks[Math.min(BLOCKS - 1, Math.max(0, Math.floor(share * BLOCKS)))]!.push(point);
       }
-      return { ...profileOf(summary, blocks, timeline.stepS), ...levelsOf(summary, timeline, t0SwarmMs) };
+      const loaded = loadedBlocks(timeline, t0SwarmMs, summary.run.durationMs);
+      return { ...profileOf(summary, blocks, loaded, timeline.stepS), ...levelsOf(summary, loaded, timeline.stepS) };
     },
   };
 }

@@ -2,12 +2,16 @@
 // verdict. The risk of 1 in 20 is that of all figures together (Bonferroni), so that a run with many requests is not
 // called different more often than one with few. Without windows the intervals are those of compare-chance.ts.
 
+import type { Aggregate } from './aggregate.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { countFigure, exactly, type Figure, percentileFigure, pointsOf, shareFigure } from './compare-chance.ts';
+import { doubtNotes, doubtOf } from './compare-doubts.ts';
+import { answers, failures } from './compare-figures.ts';
 import { confidenceOf, type Interval, intervalOf } from './compare-interval.ts';
-import { answers, type BudgetsInit, FREE_MS, FREE_SHARE, failures, flawOf } from './compare-judge.ts';
+import { type BudgetsInit, FREE_MS, FREE_SHARE, flawOf } from './compare-judge.ts';
 import { figureKey, type Profile, requestSubject } from './compare-profile.ts';
 import { type Better, betterOf } from './direction.ts';
+import { sum } from './numbers.ts';
 import { seriesLabel } from './series.ts';
 import type { MetricUnit } from './stats-types.ts';
 import type { MetricSummary, RequestSummary, Summary } from './summary-types.ts';
@@ -18,6 +22,8 @@ export interface ComparedRun {
   readonly summary: Summary;
   /** Null = its windows are not at hand. */
   readonly profile: Profile | null;
+  /** For budgets on what no summary holds. A baseline has none. */
+  readonly aggregate?: Aggregate;
 }
 
 /** In the order in which they are shown. changed: it differs, and neither way is the good one. */
@@ -45,7 +51,7 @@ export interface Difference extends Subject {
 export interface Comparison {
   /** What to know before believing it. */
   readonly notes: readonly string[];
-  /** The worse ones first. */
+  /** The worse ones first, and of those the failures. */
   readonly differences: readonly Difference[];
 }
 
@@ -66,24 +72,18 @@ interface Measured extends Subject {
   readonly better: Better;
   readonly figure: Figure;
   readonly isFew: boolean;
+  readonly subject: string;
+  readonly failedShare: number;
 }
 
+const failedShareOf = (rows: readonly RequestSummary[]): number =>
+  sum(rows.map(({ failed }) => failed)) / Math.max(1, sum(rows.map(({ count }) => count)));
+
 function ofRequest(row: RequestSummary, name: string, seconds: number): Measured[] {
+  const subject = requestSubject(row);
+  const all = { of: 'request', name, subject, isFew: row.count < SAMPLES_MIN, failedShare: failedShareOf([row]) } as const;
   const one = (statistic: string, unit: MetricUnit, better: Better, figure: Figure | null): Measured[] =>
-    figure === null
-      ? []
-      : [
-          {
-            key: figureKey(requestSubject(row), statistic),
-            of: 'request',
-            name,
-            statistic,
-            unit,
-            better,
-            figure,
-            isFew: row.count < SAMPLES_MIN,
-          },
-        ];
+    figure === null ? [] : [{ key: figureKey(subject, statistic), ...all, statistic, unit, better, figure }];
   return [
     ...[50, 95, 99].flatMap((percentile) => one(`p${percentile}`, 'ms', 'less', answers(row, percentile))),
     ...one('share', 'percent', 'less', failures(row)),
@@ -94,12 +94,13 @@ function ofRequest(row: RequestSummary, name: string, seconds: number): Measured
 /** A gauge on average, by its name; undefined = the windows of one of the runs do not tell. */
 type LevelOf = (name: string) => Figure | undefined;
 
-function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number, levelOf: LevelOf): Measured[] {
+function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number, levelOf: LevelOf, failedShare: number): Measured[] {
   const name = seriesLabel(metric, tags);
-  const all = { of: 'metric', name, unit: kind === 'rate' ? 'percent' : unit, better: betterOf(metric, { kind, unit }) } as const;
+  const better = betterOf(metric, { kind, unit });
+  const all = { of: 'metric', name, subject: name, failedShare, unit: kind === 'rate' ? 'percent' : unit, better } as const;
   const isFew = values.kind === 'trend' && values.count < SAMPLES_MIN;
   const one = (statistic: string, figure: Figure): Measured => ({ key: figureKey(name, statistic), ...all, statistic, figure, isFew });
-  if (GENERATORS.includes(metric)) return [];
+  if (GENERATORS.includes(metric) || metric.endsWith('_send_lateness')) return [];
   if (values.kind === 'gauge') {
     const level = levelOf(name);
     return [level === undefined ? { ...one('max', exactly(values.max)), isFew: true } : one('avg', level)];
@@ -107,7 +108,7 @@ function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: 
   if (values.kind === 'counter') return [one('per s', countFigure(values.sum, 1 / seconds))];
   if (values.kind === 'rate') return [one('share', shareFigure(values.pass, values.total))];
   const { low, count } = values;
-  const points = low === undefined ? pointsOf(values) : pointsOf(values).toSpliced(1, 0, [1, low.p1], [5, low.p5], [10, low.p10]);
+  const points = pointsOf(values);
   return [50, low === undefined ? 95 : 5].map((percentile) => one(`p${percentile}`, percentileFigure(points, count, percentile)));
 }
 
@@ -120,10 +121,12 @@ function measuredIn(own: ComparedRun, other: ComparedRun): Map<string, Measured>
   const seconds = Math.max(run.durationMs, 1) / 1000;
   const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
   const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
-  const metrics = categories.flatMap((category) => category.metrics);
   const all = [
     ...rows.flatMap((row) => ofRequest(row, nameOf(row), seconds)),
-    ...metrics.flatMap((metric) => ofMetric(metric, seconds, levelOf)),
+    ...categories.flatMap(({ category, metrics }) => {
+      const failedShare = failedShareOf(rows.filter(({ type }) => type === category || category === 'endpoints'));
+      return metrics.flatMap((metric) => ofMetric(metric, seconds, levelOf, failedShare));
+    }),
   ];
   return new Map(all.map((one) => [one.key, one]));
 }
@@ -190,6 +193,7 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
   const leading = all.filter(isLeading).length;
   const [ofLeading, ofOthers] = [rulesFor(leading), rulesFor(all.length - leading)];
   const isTainted = [first, second].some(({ summary }) => summary.verdict.verdict === 'tainted');
+  const doubted: { name: string; doubt: string }[] = [];
   const differences = all.map(({ key, of, name, statistic, unit }): Difference => {
     const [left, right] = [before.get(key), after.get(key)];
     const told = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
@@ -202,10 +206,15 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     const { low, high } = ofWindows ?? intervalOf(left.figure, right.figure, byCounts);
     // Only a gauge's level can be below zero.
     const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
-    const interval = statistic === 'share' ? { low: Math.max(low, -1), high: Math.min(high, 1) } : { low: Math.max(low, lowMin), high };
+    const interval = { low: Math.max(low, lowMin), high: statistic === 'share' ? Math.min(high, 1 - left.figure.value) : high };
     const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
-    return { ...told, interval, method: ofWindows === null ? 'counts' : 'windows', verdict };
+    const isOtherTime = unit === 'ms' && (verdict === 'worse' || verdict === 'better');
+    const doubt = isOtherTime ? doubtOf(right.subject, { ...first, ...left }, { ...second, ...right }, interval) : null;
+    if (doubt !== null) doubted.push({ name, doubt });
+    return { ...told, interval, method: ofWindows === null ? 'counts' : 'windows', verdict: doubt === null ? verdict : 'cannot tell' };
   });
-  differences.sort((left, right) => VERDICTS.indexOf(left.verdict) - VERDICTS.indexOf(right.verdict));
-  return { notes: notesOf(first, second), differences };
+  const rankOf = ({ verdict, statistic }: Difference): number =>
+    verdict === 'worse' && statistic === 'share' ? -1 : VERDICTS.indexOf(verdict);
+  differences.sort((left, right) => rankOf(left) - rankOf(right));
+  return { notes: [...notesOf(first, second), ...doubtNotes(doubted)], differences };
 }

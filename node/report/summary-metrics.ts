@@ -13,7 +13,7 @@ import type { CategorySummary, MetricSummary, MetricValues } from './summary-typ
 
 const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];
 /** Shown under load, errors, integrity or spending instead. */
-const HIDDEN: readonly string[] = [
+export const HIDDEN: readonly string[] = [
   METRIC.active,
   METRIC.planned,
   METRIC.started,

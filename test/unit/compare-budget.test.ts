@@ -85,6 +85,27 @@ describe('a budget', () => {
     expect(judged(['http_req_duration: rate<+1%'])).toMatchObject({ ok: false, problems: [{ code: 'QUILT_THRESHOLD_AGGREGATION' }] });
   });
 
+  it('counts errors and failed endpoints, and takes what nobody counted for zero', () => {
+    const second = { ...run, errors: { ...run.errors, targetTotal: run.errors.targetTotal + 1000 } };
+    expect(states(['errors: count<+10', 'errors{side:generator}: count<+1', 'ep_failed: count<+1'], { second })).toEqual([
+      'fail',
+      'pass',
+      'pass',
+    ]);
+    const first = { ...run, categories: [] };
+    expect(states(['http_reqs: count<+5'], { first, second: first })).toEqual(['pass']);
+    expect(states(['http_reqs: count<+5', 'http_reqs: rate>-5%'], { first })).toEqual(['fail', 'no-samples']);
+  });
+
+  it.each([
+    ['http_req_duration{status:200}: p95<+50%', 'run folders'],
+    ['errors{caus:timeout}: count<+1', 'cause'],
+    ['http_req_duration: max<+1%', 'percentile'],
+    ['fault_recovery: p95<+1%', 'threshold'],
+  ])('%s is refused, and no regression', (text, hint) => {
+    expect(judged([text])).toMatchObject({ ok: false, problems: [{ hint: expect.stringContaining(hint) }] });
+  });
+
   it('is not kept by what was never measured', () => {
     const verdict = value(judged(['http_req_duration{group:nobody}: p95<+10%']));
     expect(verdict).toMatchObject({ exit: 'thresholdFailed', results: [{ state: 'no-samples' }] });

@@ -6,12 +6,15 @@ import { baselineText, parseRun } from '../../node/commands/parts/compared-run.t
 import { parseBudget } from '../../node/report/compare-budget.ts';
 import { confidenceOf, intervalOf } from '../../node/report/compare-interval.ts';
 import { judgeBudgets } from '../../node/report/compare-judge.ts';
+import { createProfiler } from '../../node/report/compare-profile.ts';
 import { type ComparedRun, compareRuns, gateIntervals } from '../../node/report/compare-runs.ts';
 import { isDifferent } from '../../node/report/compare-words.ts';
+import { createHistogram, encode, extremesOf, record } from '../../node/report/histogram.ts';
 import { comparePage } from '../../node/report/page/compare-page.ts';
+import type { Series } from '../../node/report/stats-types.ts';
 import { studentT } from '../../node/report/student.ts';
 import { coverageOf } from '../../tools/bench/regression-power/coverage.ts';
-import { madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
+import { HEALTH, madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
 
 const base = madeRun({ seed: 1, seconds: 48, wander: 0 });
 const slower = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 1.3 });
@@ -21,7 +24,14 @@ const found = (first: ComparedRun, second: ComparedRun, key: string) =>
 function gate(first: ComparedRun, second: ComparedRun, text: string) {
   const budget = parseBudget(text);
   const runs = { first: first.summary, second: second.summary, intervals: gateIntervals(first, second) };
-  const judged = judgeBudgets({ ...runs, budgets: budget.ok ? [budget.value] : [], worseMax: null, pairs: [], types: TYPES });
+  const judged = judgeBudgets({
+    ...runs,
+    aggregates: [first.aggregate, second.aggregate],
+    budgets: budget.ok ? [budget.value] : [],
+    worseMax: null,
+    pairs: [],
+    types: TYPES,
+  });
   return judged.ok ? judged.value.results[0] : undefined;
 }
 
@@ -114,4 +124,61 @@ it('judges a gauge by its level over time, also below zero, and not by a baselin
   const { 'queue avg': _, ...profile } = short.profile!;
   const old = parseRun(Buffer.from(baselineText({ ...short, profile })), 'old');
   expect(old.ok && found(old.value, long, 'queue max')).toMatchObject({ first: 51, second: 81, interval: null, verdict: 'cannot tell' });
+});
+
+function trend(metric: string, value: number, tags = {}): Series {
+  const histogram = createHistogram();
+  while (histogram.count < 20) record(histogram, value);
+  return { metric, tags, data: { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) } };
+}
+
+it.each([
+  ['call_mos: p(5)>-5%', 2, 'fail'],
+  ['call_mos{codec:opus}: p(99.9)>-5%', 4, 'pass'],
+])('judges %s by the windows, and refuses it without them', (budget, value, state) => {
+  const calls = (mos: number) =>
+    madeRun({ seed: 1, seconds: 2, seriesAt: () => [trend('sip_mos', 4, { codec: 'opus' }), trend('h323_mos', mos)] });
+  expect(gate(calls(4), calls(2), budget)).toMatchObject({ second: expect.closeTo(value), state });
+  const { aggregate: _, ...baseline } = calls(4);
+  expect(gate(baseline, calls(2), budget)).toBeUndefined();
+});
+
+it('takes neither idle seconds nor the last, short window for unsteady throughput', () => {
+  const profiler = createProfiler(TYPES);
+  const add = (startMs: number, series: Series) => profiler.add({ startMs, durationMs: 1000, series: [series], health: HEALTH });
+  const bought = trend('http_req_duration', 5, { name: 'buy' });
+  for (let second = -8; second < 52; second++) add(second * 1000, second >= 0 && second < 48 ? bought : trend('idle', 1));
+  add(47_900, bought);
+  expect(new Set(profiler.finish(base.summary, 0)?.['http:buy per s']?.curve)).toEqual(new Set([20]));
+});
+
+it('calls an outage worse before all else, and its end better', () => {
+  const down = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 2, isDownAt: (second) => second >= 20 && second < 29 });
+  expect(compareRuns(base, down).differences[0]).toMatchObject({ key: 'http:buy share', verdict: 'worse' });
+  expect(found(down, base, 'http:buy share')?.verdict).toBe('better');
+  const { first, interval } = found(base, down, 'http:list share')!;
+  expect(first! + interval!.low).toBeGreaterThanOrEqual(0);
+});
+
+it('does not praise quick failures', () => {
+  const failing = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 0.1, isDownAt: () => true });
+  const { differences, notes } = compareRuns(base, failing);
+  expect(differences.filter(({ verdict }) => verdict === 'better')).toEqual([]);
+  expect(notes.join()).toContain('more requests failed');
+});
+
+it("does not charge the generator's lateness to the target, nor excuse more than it explains", () => {
+  const late = (latenessMs: number, factor: number) => madeRun({ seed: 1, seconds: 12, latenessMs, slowerAt: () => factor });
+  const [first, second] = [late(5, 1), late(80, 1.3)];
+  expect([second, late(80, 3)].map((run) => found(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
+  expect(compareRuns(first, second).notes.join()).toContain('p99 80.0 ms against 5.00 ms');
+});
+
+it.each([
+  [2, 'cannot tell'],
+  [8, 'worse'],
+])('says of slower joins within %i s: %s', (seconds, verdict) => {
+  const joining = (ms: number) =>
+    madeRun({ seed: 1, seconds: 12, seriesAt: (at) => (at < seconds ? [trend('ep_join_duration', ms)] : []) });
+  expect(found(joining(60), joining(130), 'ep_join_duration p50')?.verdict).toBe(verdict);
 });

@@ -76,9 +76,9 @@ async function fromWindows(where: string, flags: OpenFlags): Promise<Result<Comp
   };
   const opened = await openRun(where, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
-  const { summary, t0SwarmMs, watched } = opened.value;
+  const { summary, aggregate, t0SwarmMs, watched } = opened.value;
   const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
-  return ok({ label: where, summary, profile: profiler.finish(summary, t0SwarmMs) });
+  return ok({ label: where, summary, aggregate, profile: profiler.finish(summary, t0SwarmMs) });
 }
 
 export async function readRun(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
@@ -99,7 +99,7 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
   // Windows that were cut, or are another run's, would give intervals of other figures than those shown.
   const madeOf = ({ run, integrity }: Summary): string => `${run.runId} ${run.durationMs} ${integrity?.windows}`;
   const isSame = rebuilt.ok && madeOf(rebuilt.value.summary) === madeOf(summary);
-  return ok({ label: where, summary, profile: isSame ? rebuilt.value.profile : null });
+  return ok(isSame ? { ...rebuilt.value, summary } : { label: where, summary, profile: null });
 }
 
 export async function readBaseline(shelf: Shelf, name: string): Promise<Result<ComparedRun>> {

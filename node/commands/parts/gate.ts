@@ -56,7 +56,8 @@ export async function judgeRuns(
     const allowed = hiddenIn(allowance, hiderOf(recorded.summary, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
-    const budget = isGate ? judgeBudgets({ ...allowed, first, second, pairs, types, intervals: gateIntervals(base, other) }) : ok(null);
+    const ofWindows = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
+    const budget = isGate ? judgeBudgets({ ...allowed, first, second, pairs, types, ...ofWindows }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
     judged.push({

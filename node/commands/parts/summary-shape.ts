@@ -19,6 +19,7 @@ const values = z.discriminatedUnion('kind', [
     p95: number,
     p99: number,
     max: number,
+    low: z.object({ p1: number, p5: number, p10: number }).optional(),
   }),
   z.object({ kind: z.literal('counter'), sum: number }),
   z.object({ kind: z.literal('rate'), pass: number, total: number }),

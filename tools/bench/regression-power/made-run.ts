@@ -24,7 +24,7 @@ export const TYPES: readonly TypeMetrics[] = [
 const MEDIANS_MS = { list: 40, buy: 120 };
 const RATE_PER_S = 100;
 const MEMORY = 0.8;
-const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+export const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
 export interface MadeRunInit {
   readonly seed: number;
@@ -32,6 +32,11 @@ export interface MadeRunInit {
   /** How many times as long `buy` takes in this second. */
   readonly slowerAt?: (second: number) => number;
   readonly wander?: number;
+  /** Whether all of `buy` fails in this second. */
+  readonly isDownAt?: (second: number) => boolean;
+  /** Further series of this second. */
+  readonly seriesAt?: (second: number) => readonly Series[];
+  readonly latenessMs?: number;
   /** The level of a gauge `queue` in this second. */
   readonly queueAt?: (second: number) => number;
 }
@@ -81,7 +86,7 @@ export function madeRun(init: MadeRunInit): ComparedRun {
       let failed = 0;
       while (histogram.count < RATE_PER_S * load) {
         record(histogram, nowMs * Math.exp(0.3 * normal()));
-        if (rng.below(500) === 0) failed += 1;
+        if (rng.below(500) === 0 || (name === 'buy' && init.isDownAt?.(second))) failed += 1;
       }
       return [
         { metric: 'http_req_duration', tags: { name }, data: { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) } },
@@ -90,10 +95,12 @@ export function madeRun(init: MadeRunInit): ComparedRun {
     });
     const last = init.queueAt?.(second);
     if (last !== undefined) series.push({ metric: 'queue', tags: {}, data: { kind: 'gauge', last, min: last, max: last } });
-    const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health: HEALTH, load: [] };
+    series.push(...(init.seriesAt?.(second) ?? []));
+    const health = { ...HEALTH, latenessMsP99: init.latenessMs ?? 0 };
+    const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health, load: [] };
     absorb(aggregate, 'node', window);
     profiler.add(window);
   }
   const summary = summarize(aggregate, factsOf(init));
-  return { label: `run ${seed}`, summary, profile: profiler.finish(summary, 0) };
+  return { label: `run ${seed}`, summary, aggregate, profile: profiler.finish(summary, 0) };
 }

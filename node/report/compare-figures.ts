@@ -1,0 +1,229 @@
+// The figures that a budget is about. The summary is asked first, since a baseline has nothing else; what it does not hold
+// is selected from the run's windows, as a threshold would. Throughout, null means that there were no samples, which fails
+// a budget, and undefined that nobody can know, which is a problem of the command line and no regression.
+
+import { fail, ok, type Result } from '../base/errors.ts';
+import { suggestion } from '../base/suggest.ts';
+import type { Aggregate } from './aggregate.ts';
+import { select } from './aggregate-read.ts';
+import { BUILTIN_METRICS, DERIVED_METRICS, METRIC } from './builtin-metrics.ts';
+import { metricsNamed, recordedNames } from './call-names.ts';
+import type { Budget } from './compare-budget.ts';
+import {
+  countFigure,
+  exactly,
+  type Figure,
+  histogramPoints,
+  meanFigure,
+  type Points,
+  percentileFigure,
+  pointsOf,
+  shareFigure,
+} from './compare-chance.ts';
+import { figureKey, requestSubject } from './compare-profile.ts';
+import { FAULT_METRICS } from './fault-metrics.ts';
+import { HOST_METRICS } from './host-metrics.ts';
+import { requestRules } from './request-tally.ts';
+import { matchesTags, seriesLabel } from './series.ts';
+import type { MetricDeclaration, TypeMetrics } from './stats-types.ts';
+import { HIDDEN, valuesOf } from './summary-metrics.ts';
+import type { MetricValues, RequestSummary, Summary } from './summary-types.ts';
+import { type Aggregation, checkExpression, type MetricSelector } from './threshold-syntax.ts';
+
+const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): Points | null =>
+  p50 === null || p95 === null || p99 === null || max === null
+    ? null
+    : [
+        [0, 0],
+        [50, p50],
+        [95, p95],
+        [99, p99],
+        [100, max],
+      ];
+
+export function failures({ failed, count, judged = count }: RequestSummary): Figure | null {
+  return judged === 0 ? null : shareFigure(Math.min(failed, judged), judged);
+}
+
+export const answers = (row: RequestSummary, percentile: number): Figure | null => {
+  const points = REQUEST_POINTS(row);
+  return points === null ? null : percentileFigure(points, row.count, percentile);
+};
+
+/** What a summary has for a selector: a metric's values, or those of one request. */
+type Found =
+  | { readonly values: MetricValues; readonly subject: string }
+  | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
+
+const LIVES = new Map<string, 'started' | 'finished' | 'failed'>([
+  [METRIC.started, 'started'],
+  [METRIC.finished, 'finished'],
+  [METRIC.failed, 'failed'],
+]);
+
+/** Counters that stand in the tables of load and errors. */
+function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector): number | null | undefined {
+  const group = tags.group === undefined ? load.total : load.groups.find((each) => each.group === tags.group);
+  if (group === undefined) return null;
+  const lives = LIVES.get(metric);
+  if (lives !== undefined) return group[lives];
+  // Causes are listed up to a bound, and in a baseline not at all.
+  if (metric !== METRIC.errors || Object.keys(tags).some((tag) => tag !== 'side')) return undefined;
+  const ofSide = (side: string, count: number): number => (matchesTags({ side }, tags) ? count : 0);
+  return ofSide('target', errors.targetTotal) + ofSide('generator', errors.generatorTotal);
+}
+
+function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
+  const subject = seriesLabel(metric, tags);
+  if (HIDDEN.includes(metric)) {
+    const sum = tableCount(summary, { metric, tags });
+    return typeof sum === 'number' ? { values: valuesOf({ kind: 'counter', sum }, summary.run.durationMs)!, subject } : sum;
+  }
+  const names = Object.keys(tags);
+  for (const { category, metrics } of summary.categories) {
+    const exact = metrics.find((one) => seriesLabel(one.metric, one.tags) === subject);
+    if (exact !== undefined) return { values: exact.values, subject };
+    const whole = metrics.find((one) => one.metric === metric && Object.keys(one.tags).length === 0);
+    if (whole === undefined || names.length !== 1 || tags.group === undefined) continue;
+    const group = whole.groups.find((each) => each.group === tags.group);
+    if (group !== undefined) return { values: group.values, subject };
+    // One group alone is not listed: it is the whole.
+    const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
+    if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
+      return { values: whole.values, subject: metric };
+  }
+  const isRecorded = summary.categories.some(({ metrics }) => metrics.some((one) => one.metric === metric));
+  const isListed = names.length === 1 && (names[0] === 'group' || names[0] === 'check');
+  return !isRecorded || isListed ? null : requestIn(summary, { metric, tags }, types);
+}
+
+function requestIn({ requests }: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
+  const { group = null, ...others } = tags;
+  const [[by, name] = [], ...more] = Object.entries(others);
+  const rules =
+    requestRules(types)
+      .get(metric)
+      ?.filter(({ rows }) => rows.by === by) ?? [];
+  if (rules.length === 0 || more.length > 0) return undefined;
+  const named = requests?.rows.filter((each) => each.name === name) ?? [];
+  for (const { type, part } of rules) {
+    const row = named.find((each) => each.type === type && each.group === group);
+    if (row !== undefined) return { row, part: part === 'latency' || part === 'count' ? part : 'share' };
+  }
+  return named.length === 0 && requests?.leftOut === 0 ? null : undefined;
+}
+
+function figureOf(found: Found, aggregation: Aggregation, seconds: number): Figure | null | undefined {
+  const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
+  if ('row' in found) {
+    const { row, part } = found;
+    if (part === 'share') return aggregation.name === 'rate' ? failures(row) : undefined;
+    if (part === 'count') return countOf(row.count, aggregation, seconds);
+    return percentile === 50 || percentile === 95 || percentile === 99 ? answers(row, percentile) : undefined;
+  }
+  const { values } = found;
+  switch (values.kind) {
+    case 'trend': {
+      const points = pointsOf(values);
+      if (percentile !== null)
+        return points.some(([known]) => known === percentile) ? percentileFigure(points, values.count, percentile) : undefined;
+      if (aggregation.name === 'avg') return meanFigure(points, values.count, values.avg);
+      return aggregation.name === 'count' ? countFigure(values.count) : undefined;
+    }
+    case 'counter':
+      return countOf(values.sum, aggregation, seconds);
+    case 'rate':
+      return values.total === 0 ? null : shareFigure(values.pass, values.total);
+    case 'gauge':
+      return aggregation.name === 'value' || aggregation.name === 'min' || aggregation.name === 'max'
+        ? exactly(values[aggregation.name])
+        : undefined;
+  }
+}
+
+const countOf = (sum: number, { name }: Aggregation, seconds: number): Figure | undefined =>
+  name === 'count' ? countFigure(sum) : name === 'rate' ? countFigure(sum, 1 / Math.max(seconds, 0.001)) : undefined;
+
+/** Under which a profile would have it; null for one group's part of a request. */
+function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
+  if (found === null || ('row' in found && found.row.group !== null)) return null;
+  const subject = 'row' in found ? requestSubject(found.row) : found.subject;
+  if (aggregation.name === 'p') return figureKey(subject, `p${aggregation.percentile}`);
+  if (aggregation.name === 'rate') return figureKey(subject, isShare ? 'share' : 'per s');
+  return figureKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
+}
+
+function fromWindows(
+  aggregate: Aggregate,
+  { metric, tags, aggregation }: Budget,
+  names: readonly string[],
+  seconds: number,
+): Figure | null | undefined {
+  const selected = select(aggregate, metric, tags, names);
+  const values = valuesOf(selected, seconds * 1000);
+  // The budget has lost its secrets (secrets.ts), and the windows have not.
+  if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
+  if (selected?.kind !== 'trend' || aggregation.name !== 'p') return figureOf({ values, subject: metric }, aggregation, seconds);
+  return percentileFigure(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);
+}
+
+const refused = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
+
+function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly MetricDeclaration[]): Result<MetricDeclaration> {
+  const [known] = metricsNamed(metric, declared);
+  if (known === undefined)
+    return [...FAULT_METRICS, ...HOST_METRICS].some(({ name }) => name === metric)
+      ? refused(`${metric}: faults and hosts take no budgets`, 'give it a threshold in the scenario')
+      : refused(`neither run knows a metric '${metric}'`, suggestion(metric, [...new Set(declared.map(({ name }) => name))]));
+  const problem = checkExpression({ ...known, name: metric }, { aggregation, operator: '<', limit: 0 });
+  if (problem !== null) return fail(problem);
+  if (known.kind === 'trend' && (aggregation.name === 'min' || aggregation.name === 'max'))
+    return refused(`the ${aggregation.name} of ${metric} is one sample, which cannot be told from chance`, 'take a percentile');
+  const itsTags = ['group', ...(known.tags ?? [])];
+  const alien = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !itsTags.includes(tag));
+  return alien === undefined ? ok(known) : refused(`${metric} has no tag '${alien}'`, suggestion(alien, itsTags));
+}
+
+interface BudgetFigures extends Pick<MetricDeclaration, 'kind' | 'unit'> {
+  readonly before: Figure | null;
+  readonly after: Figure | null;
+  /** Under which the profiles of both runs would have it. */
+  readonly key: string | null;
+}
+
+export function budgetFigures(
+  budget: Budget,
+  runs: readonly { readonly summary: Summary; readonly aggregate: Aggregate | undefined }[],
+  types: readonly TypeMetrics[],
+): Result<BudgetFigures> {
+  const { metric, tags, aggregation, selectorText, expressionText, isMost } = budget;
+  const recorded = runs
+    .flatMap(({ summary }) => summary.categories.flatMap(({ metrics }) => metrics))
+    .map(({ metric: name, kind, unit, help }) => ({ name, kind, unit, help }));
+  const declaredBy = (some: readonly TypeMetrics[]) => [...recorded, ...BUILTIN_METRICS, ...some.flatMap(({ metrics }) => metrics)];
+  const known = declarationOf(budget, declaredBy(types));
+  if (!known.ok) return known;
+  const { kind, unit } = known.value;
+  const names = [...new Set(recordedNames(metric, declaredBy(types)))];
+  const read = runs.map(({ summary, aggregate }, index) => {
+    const seconds = summary.run.durationMs / 1000;
+    // Summaries of two metrics, as of sip_mos and h323_mos, cannot be merged.
+    const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
+    const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
+    const held = found && figureOf(found, aggregation, seconds);
+    const figure = held ?? (aggregate === undefined ? held : fromWindows(aggregate, budget, names, seconds));
+    // What a group could have counted and did not is zero. But nothing falls from zero: such a budget would always pass.
+    const used = types.filter(({ type }) =>
+      summary.load.groups.some((each) => each.type === type && each.group === (tags.group ?? each.group)),
+    );
+    const isZero = kind === 'counter' && used.length > 0 && metricsNamed(metric, declaredBy(used)).length > 0 && (isMost || index > 0);
+    return { figure: figure === null && isZero ? exactly(0) : figure, key: keyOf(found ?? null, aggregation, kind === 'rate') };
+  });
+  const [before, after] = read;
+  if (before?.figure === undefined || after?.figure === undefined)
+    return refused(
+      `the ${before?.figure === undefined ? 'first' : 'second'} run's summary has no ${expressionText.replace(/\s*[<>].*/, '')} of ${selectorText}`,
+      'compare run folders, which have their windows; a summary or baseline has p(50), p(95) and p(99), counts and rates of one metric, group or request',
+    );
+  return ok({ kind, unit, before: before.figure, after: after.figure, key: before.key === after.key ? before.key : null });
+}
