@@ -79,6 +79,31 @@ describe('a registration', () => {
     expect([client.state(), lab.all('registrationRequest').length]).toEqual(['failed', 2]);
   });
 
+  it.each([
+    ['resourceUnavailable', 1],
+    ['securityDenial', 2],
+  ])('that was good fails for now, not for good, when its renewal gets %s', async (reason, times) => {
+    const { client, events, hear } = await lab.terminal('ann');
+    await hear(confirm());
+    client.refresh();
+    for (let count = 0; count < times; count++) await hear({ registrationReject: { ...opening(), rejectReason: { [reason]: null } } });
+    expect(events.at(-1)).toMatchObject({ kind: 'failed', isPassing: true, ...saying(reason) });
+  });
+
+  it('ends after the answers to its last call, and tells of one that stays away', async () => {
+    await lab.gatekeeper();
+    const { client, events, call } = await lab.terminal('ann');
+    const { admission } = await call('room');
+    lab.isLost = (message) => message.disengageRequest !== undefined;
+    admission.requestBandwidth(64_000);
+    admission.disengage();
+    client.unregister();
+    await lab.clock.turn(1_500);
+    expect(client.state()).toBe('unregistering');
+    client.close();
+    expect(events.slice(-3)).toMatchObject([{ request: 'BRQ' }, { request: 'URQ' }, { request: 'DRQ', responseMs: null }]);
+  });
+
   it('is asked for three times, fails with the call that waited, and can be tried again', async () => {
     const { client, events, call } = await lab.terminal('ann');
     const { told } = await call('room');

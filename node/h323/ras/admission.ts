@@ -128,7 +128,7 @@ export class CallAdmission implements Admission {
     link.abandon(this.#bandwidthRequest);
     this.#bandwidthRequest = link.request('BRQ', request, (outcome) => {
       this.#bandwidthRequest = 0;
-      this.allow(outcome.ok ? Math.min(bitsPerSecond, bitsEachWay(outcome.confirm.bandWidth)) : this.#bitsPerSecond);
+      if (this.isAdmitted) this.allow(outcome.ok ? Math.min(bitsPerSecond, bitsEachWay(outcome.confirm.bandWidth)) : this.#bitsPerSecond);
     });
   }
 
@@ -152,13 +152,11 @@ export class CallAdmission implements Admission {
 
   /** Without a word to gatekeeper or call. */
   forget(): void {
-    const { admissions, link, components } = this.#owner;
+    const { admissions, components } = this.#owner;
     admissions.delete(this);
-    link.abandon(this.#bandwidthRequest);
     if (this.#reportTimer !== null) components.clock.cancel(this.#reportTimer);
     this.#state = 'over';
     this.#booking = null;
-    this.#bandwidthRequest = 0;
     this.#reportTimer = null;
   }
 

@@ -22,6 +22,8 @@ const RENEW_SHARE_SPREAD = 0.1;
 const REPORTED_CALLS_MAX = 16;
 /** A gatekeeper that ends a registration sooner than this would end the next one too: it is not asked again at once. */
 const REGISTERED_MS_MIN = 1_000;
+/** Who leaves cannot wait for all retransmissions: what is older than this by then counts as not answered. */
+const GOODBYE_MS_MAX = 1_000;
 const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
 
 export class RasClient implements Ras, AdmissionOwner, LinkListener {
@@ -35,6 +37,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   #binding: Binding | null = null;
   #gatekeeperId: string | undefined;
   #isDiscovering: boolean;
+  #wasRegistered = false;
   /** When the attempt under way was due. */
   #dueMs: number;
   /** The same of the last full registration. */
@@ -72,8 +75,10 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     // An RRQ that is not answered yet may have arrived.
     const mayBeKnown = this.#state !== 'failed' && this.link.port !== 0;
     const { clock } = this.components;
+    // The last call's DRQ may still be under way.
+    const onAnswer = (): void => this.link.whenIdle(() => this.#onUnregistered());
     this.#enter('unregistering');
-    if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#self()), () => this.#onUnregistered());
+    if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#self()), onAnswer);
     else this.#timer = clock.at(clock.nowMs(), () => this.#onUnregistered());
     this.#placeWaiting();
   }
@@ -93,9 +98,11 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   }
 
   close(): void {
+    const overdue = this.#state === 'unregistering' ? this.link.waitingFor(GOODBYE_MS_MAX) : [];
     this.#enter('unregistered');
     for (const admission of this.admissions) admission.forget();
     this.link.close();
+    for (const request of overdue) this.onResponse(request, null);
   }
 
   place(admission: CallAdmission, failure = NOT_REGISTERED): void {
@@ -197,7 +204,8 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     this.#request = this.link.request('RRQ', request, (outcome) => {
       if (outcome.ok) return this.#onRegistered(outcome.confirm, outcome.atMs);
       const { reason } = outcome.failure;
-      if (reason !== undefined && this.#binding !== null) this.lose(this.#binding, this.#dueMs);
+      // Gatekeepers that have forgotten us say so in many ways; one that is full has not.
+      if (reason !== undefined && reason !== 'resourceUnavailable' && this.#binding !== null) this.lose(this.#binding, this.#dueMs);
       else if (reason === 'discoveryRequired' && !this.#isDiscovering) this.#discover();
       else this.#fail(outcome.failure);
     });
@@ -206,6 +214,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   #onRegistered(confirm: ConfirmOf<'RRQ'>, atMs: number): void {
     const { clock, random } = this.components;
     this.#enter('registered');
+    this.#wasRegistered = true;
     // The answer to a lightweight RRQ need not repeat the terms.
     if (this.#binding?.endpointId !== confirm.endpointIdentifier) {
       const gatekeeperId = confirm.gatekeeperIdentifier ?? this.#gatekeeperId;
@@ -237,7 +246,9 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     this.#enter('failed');
     this.#binding = null;
     this.#placeWaiting(failure);
-    this.#init.onEvent({ kind: 'failed', side, cause, detail, isPassing: isPassing(failure), atMs, responseMs: atMs - this.#dueMs });
+    // Names and password that were good once are not what is wrong.
+    const mayPass = this.#wasRegistered || isPassing(failure);
+    this.#init.onEvent({ kind: 'failed', side, cause, detail, isPassing: mayPass, atMs, responseMs: atMs - this.#dueMs });
   }
 
   #placeWaiting(failure?: RasFailure): void {

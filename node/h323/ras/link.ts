@@ -64,6 +64,7 @@ export class RasLink {
   #gatekeeper: NetAddress | null = null;
   #number: number;
   #isClosed = false;
+  #onIdle: (() => void) | null = null;
 
   constructor(components: RasComponents, signer: Signer | null, listener: LinkListener) {
     this.#components = components;
@@ -135,6 +136,18 @@ export class RasLink {
     if (to !== null) this.#socket?.send(encodeRas(message, signer), to);
   }
 
+  /** Once, as soon as no request waits for its answer. */
+  whenIdle(then: () => void): void {
+    this.#onIdle = this.#pending.size === 0 ? null : then;
+    if (this.#onIdle === null) then();
+  }
+
+  /** The requests that have waited for so long, or longer. */
+  waitingFor(ms: number): RequestName[] {
+    const sinceMs = this.#components.clock.nowMs() - ms;
+    return [...this.#pending.values()].filter(({ startedMs }) => startedMs <= sinceMs).map(({ name }) => name);
+  }
+
   abandon(number: number): void {
     const timer = this.#pending.get(number)?.timer;
     if (timer != null) this.#components.clock.cancel(timer);
@@ -178,6 +191,7 @@ export class RasLink {
     if (!this.#pending.has(pending.number)) return;
     this.abandon(pending.number);
     pending.onOutcome(outcome);
+    if (this.#onIdle !== null) this.whenIdle(this.#onIdle);
   }
 
   #receive(bytes: Uint8Array, from: NetAddress, atMs: number): void {

@@ -23,7 +23,7 @@ export interface Ras extends Registration {
   readonly signer: Signer | null;
   /** Forgets its admissions without a word, and registers anew. */
   cut(): void;
-  /** Nothing is sent or told any more. */
+  /** Tells of goodbyes that are overdue; after that nothing is sent or told. */
   close(): void;
 }
 
