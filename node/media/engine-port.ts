@@ -16,8 +16,8 @@ export interface EnginePort extends MediaPort {
   readonly rtcpSocket: PacketSocket;
   /** Of the last stream opened on it: where packets that belong to nobody are counted. */
   counts: SeriesCounts | null;
-  /** Index of the last address that sent RTP and was no stream's; -1: there was none. */
-  strangeFrom: number;
+  /** Index of the last address that sent RTP and was no stream's; -1: one that has no index; null: there was none. */
+  strangeFrom: number | null;
   isOpen: boolean;
 }
 
@@ -41,9 +41,10 @@ export async function openEnginePort(
     rtp: rtpSocket.local,
     rtcp: rtcpSocket.local,
     counts: null,
-    strangeFrom: -1,
+    strangeFrom: null,
     stranger() {
-      if (opened.strangeFrom < 0) return null;
+      if (opened.strangeFrom === null) return null;
+      if (opened.strangeFrom < 0) return 'RTP came from an address or port that nobody told us of';
       const { host, port: from } = network.addressAt(opened.strangeFrom);
       return `RTP came from ${host}:${from}, which nobody told us of`;
     },
