@@ -196,12 +196,14 @@ export class Conversation<C extends Call> implements CallListener {
   #watchMedia(withinMs: number, cause: string): void {
     const { clock, behavior } = this.#group;
     const { media } = this.#call;
+    // A hold may end a moment before the next look.
+    const wasExpecting = media.expectsPackets();
     this.#watch = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
-      if (media.expectsPackets() && received === this.#received) {
+      if (wasExpecting && media.expectsPackets() && received === this.#received) {
         // Before the last look but one the call was alive: sound that was silent then had paused.
         media.markLost(2 * withinMs);
-        this.#fail(cause, silenceOf(withinMs, this.#isOpened ? media.stranger() : 'answered, but signalling has not opened the media'));
+        this.#fail(cause, silenceOf(withinMs, this.#isOpened ? media.silenceClue() : 'answered, but signalling has not opened the media'));
         return this.#hangUp();
       }
       this.#received = received;

@@ -84,10 +84,15 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     while (!signal.aborted) {
       const end = await this.#callOnce(dueMs);
       if ((end.kind !== 'rejoin' && end.kind !== 'failed') || signal.aborted) return;
+      if (end.kind === 'rejoin') failures = 0;
       const waitMs = end.kind === 'rejoin' ? end.waitMs : this.#redialMs(end, failures++);
       if (waitMs === null) return;
       dueMs = clock.nowMs() + Math.max(REDIAL_MS_MIN, waitMs);
       if ((await clock.until(dueMs, signal)) === 'aborted') return;
+      const blocked = this.#signalling.blocked?.() ?? null;
+      if (blocked === null) continue;
+      if (!(await blocked)) return;
+      dueMs = clock.nowMs();
     }
   }
 

@@ -53,16 +53,28 @@ export class Registering implements CallRegistration {
   }
 
   register(): Promise<boolean> {
+    const settled = this.#settled();
+    this.#binding = this.#binder.bind(this);
+    if (this.#binding === null) this.#settle(false);
+    return settled;
+  }
+
+  /** Null unless the last attempt has failed, and another follows. Resolves like `register`. */
+  recovery(): Promise<boolean> | null {
+    return this.#failures === 0 || this.#context.signal.aborted ? null : this.#settled();
+  }
+
+  #settled(): Promise<boolean> {
     return new Promise((resolve) => {
       this.#onSettled = resolve;
       this.#context.signal.addEventListener('abort', this, { once: true });
-      this.#binding = this.#binder.bind(this);
-      if (this.#binding === null) this.#settle(false);
     });
   }
 
   unregister(): Promise<void> {
     const binding = this.#binding;
+    // A request that is not answered yet may have arrived, and would keep the name from the next who wants it.
+    if (binding?.state() === 'registering') binding.unregister();
     if (binding?.state() !== 'registered') return Promise.resolve();
     return new Promise((resolve) => {
       this.#onGone = resolve;
@@ -70,7 +82,7 @@ export class Registering implements CallRegistration {
     });
   }
 
-  /** As a listener of the context's signal, until the first attempt is settled. */
+  /** As a listener of the context's signal, while somebody waits for an attempt. */
   handleEvent(): void {
     const { series, clock } = this.#group;
     const context = this.#context;

@@ -87,7 +87,7 @@ export class CallStreams implements CallMedia {
   start(atMs: number, onFirstPacket: (atMs: number) => void): void {
     this.#onFirstPacket = onFirstPacket;
     if (this.#isStarted) {
-      if (this.packetsReceived() > 0) this.#heard(atMs);
+      if (this.#receivedOf('audio') + this.#receivedOf('video') > 0) this.#heard(atMs);
       return;
     }
     this.#isStarted = true;
@@ -126,28 +126,36 @@ export class CallStreams implements CallMedia {
     this.#streams.get(kind)?.stream.sendKeyframe();
   }
 
-  /** Content is never missed, and does not make up for what is. */
+  /** Content is never missed. */
   expectsPackets(): boolean {
-    if (this.#isHeld) return false;
-    return this.#agreed?.some((each) => each.kind !== 'content' && each.isReceiving && !this.#isHeldByPeer(each)) ?? true;
+    return !this.#isHeld && (this.#agreed === null || this.#expects('audio') || this.#expects('video'));
   }
 
-  #isHeldByPeer({ kind, isSending }: AgreedStream): boolean {
-    return !isSending && this.#wasTwoWay.has(kind);
+  #expects(kind: MediaKind): boolean {
+    return this.#agreed?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
   }
 
+  /** Where each direction is agreed on by itself, the end of ours says nothing of the other. */
+  #isHeldByPeer({ kind, isSending, incoming }: AgreedStream): boolean {
+    return !isSending && incoming === undefined && this.#wasTwoWay.has(kind);
+  }
+
+  /** Pictures do not make up for sound: an overloaded bridge may forward them while its mixer is dead. */
   packetsReceived(): number {
-    let sum = 0;
-    for (const [kind, { stream }] of this.#streams) if (kind !== 'content') sum += stream.totals().packetsReceived;
-    return sum;
+    return this.#receivedOf(this.#expects('audio') ? 'audio' : 'video');
+  }
+
+  #receivedOf(kind: MediaKind): number {
+    return this.#streams.get(kind)?.stream.totals().packetsReceived ?? 0;
   }
 
   markLost(forMsMax: number): void {
     for (const { stream } of this.#streams.values()) stream.markLost(forMsMax);
   }
 
-  stranger(): string | null {
-    return this.#ports.audio?.stranger() ?? this.#ports.video?.stranger() ?? null;
+  silenceClue(): string | null {
+    const stranger = this.#ports.audio?.stranger() ?? this.#ports.video?.stranger() ?? null;
+    return stranger ?? (this.#expects('audio') && this.#receivedOf('video') > 0 ? 'it is the audio that is missed' : null);
   }
 
   leave(): void {

@@ -15,6 +15,8 @@ export interface Signalling<C extends Call = Call> {
   open(taker: CallTaker<C> | null): Promise<boolean>;
   /** A new call; its times count from `dueMs`. Null: there is none to make, and that has been told. */
   dial(dueMs: number): C | null;
+  /** Null: a call can be made now. Else it resolves when one can, or with false when none will. */
+  blocked?(): Promise<boolean> | null;
   /** The network is gone for a moment: calls end without a word to the peer. */
   cut?(): void;
   /** Drops all without a word to anybody; also when `open` has failed half way. */
@@ -24,7 +26,7 @@ export interface Signalling<C extends Call = Call> {
 export interface CallRegistration {
   /** False: it did not come about, and that has been told, or the life is over. */
   register(): Promise<boolean>;
-  /** Resolves when the answer is there; at once when nothing was registered. */
+  /** Resolves when the answer is there; at once when nothing was confirmed. */
   unregister(): Promise<void>;
 }
 
@@ -68,11 +70,12 @@ export interface CallMedia {
   press(digits: string): number | null;
   /** Whether something should be coming in now; true as well while that is still being agreed on. */
   expectsPackets(): boolean;
+  /** Of the stream by which the call is alive: its audio, or else its video. */
   packetsReceived(): number;
   /** Nothing has come for too long: that silence is an outage, and is scored as one. */
   markLost(forMsMax: number): void;
-  /** Who sent us media that was not agreed on, in words; null: nobody did. */
-  stranger(): string | null;
+  /** What may explain a silence, in words, such as who sent us media that was not agreed on. */
+  silenceClue(): string | null;
   /** Nothing more is sent; what the peer sends until it knows is still measured. */
   leave(): void;
   close(): void;

@@ -59,6 +59,10 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
     return this.leg?.control?.channels() ?? [];
   }
 
+  isPaused(): boolean {
+    return this.leg?.control?.isPaused() ?? false;
+  }
+
   sendInput(digits: string): void {
     this.touch();
     this.leg?.sendInput(digits);

@@ -188,6 +188,8 @@ export interface H323Call {
   readonly direction: 'out' | 'in';
   /** Those that are open now. */
   channels(): readonly Channel[];
+  /** The peer holds us, by an empty capability set. */
+  isPaused(): boolean;
   /** By userInputIndication. */
   sendInput(digits: string): void;
   /** H.239: takes the token and opens the channel, or gives both up; a 'response' follows. */

@@ -10,9 +10,21 @@ import { redirectRemarks, valuesOf } from './redirect-remarks.ts';
 import type { TypeMetrics } from './stats-types.ts';
 import type { GroupFacts } from './summary-facts.ts';
 import type { Threshold } from './threshold-syntax.ts';
-import { formatPercent } from './units.ts';
+import { formatCount, formatPercent } from './units.ts';
 
 const SHARE_MIN = 0.01;
+
+/** Of `h323`, these also say what its calls went without, such as their video; the summary has only their sum. */
+function unexpectedRemarks(aggregate: Aggregate, group: string): string[] {
+  const metric = 'h323_unexpected';
+  const kinds = valuesOf(aggregate, metric, 'kind', { group })
+    .sort()
+    .flatMap((kind) => {
+      const found = select(aggregate, metric, { group, kind });
+      return found?.kind === 'counter' ? `${kind} ${formatCount(found.sum)}` : [];
+    });
+  return kinds.length === 0 ? [] : [`${metric}: ${kinds.join(', ')} (${group})`];
+}
 
 export function remarksOf(
   aggregate: Aggregate,
@@ -37,6 +49,12 @@ export function remarksOf(
       return share > SHARE_MIN ? [`${formatPercent(share)} of the ${text} (${group})`] : [];
     });
     const ofChecks = `${formatPercent(unheld)} of the checks did not hold, and no threshold is on them (${group})`;
-    return [...redirectRemarks(aggregate, group), ...audienceRemarks(aggregate, group), ...(unheld > 0 ? [ofChecks] : []), ...ofType];
+    return [
+      ...redirectRemarks(aggregate, group),
+      ...audienceRemarks(aggregate, group),
+      ...(unheld > 0 ? [ofChecks] : []),
+      ...ofType,
+      ...unexpectedRemarks(aggregate, group),
+    ];
   });
 }

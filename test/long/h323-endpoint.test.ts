@@ -25,6 +25,7 @@ async function run(groups: object) {
   return {
     causes: [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))],
     samples: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)).count,
+    trend: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)),
     sum: (name: string, tags = {}) => counterOf(lab.metric(`h323_${name}`, tags)),
   };
 }
@@ -42,7 +43,9 @@ it.each([
   expect(causes).toEqual([]);
   expect(samples('rtp_first_packet', { media: 'video' })).toBe(1);
   expect(samples('mos')).toBeGreaterThanOrEqual(1);
-  expect(['round-trip', 'content', 'hold'].map((method) => samples('request_duration', { method }))).toEqual([1, 2, 2]);
+  expect(['round-trip', 'content', 'content-end', 'hold', 'resume'].map((method) => samples('request_duration', { method }))).toEqual([
+    1, 1, 1, 1, 1,
+  ]);
   expect(sum('rtp_packets_sent', { media: 'content' })).toBeGreaterThan(0);
   expect(target.stats().h323?.digits).toEqual(dtmf === 'h245' ? { event: 0, input: 2 } : { event: 2, input: 0 });
 });
@@ -61,6 +64,20 @@ it.each(['direct', 'routed'] as const)('rooms call each other by a gatekeeper, %
   });
   expect(causes).toEqual([]);
   expect([samples('register_duration'), samples('mos'), samples('rtp_first_packet', { media: 'content' })]).toEqual([4, 4, 4]);
+});
+
+it('who is held by an empty capability set misses nothing', async () => {
+  const { server, register } = await serve();
+  const both = { server, register, media: { video: 'video-150k' } };
+  const { causes, trend } = await run({
+    answering: group({ ...both, from: '7${endpoint.index}' }, [{ step: 2, for: '8s' }]),
+    calling: group({ ...both, call: '7${endpoint.index}', do: [{ talk: '1500ms' }, { hold: '3s' }, { talk: '500ms' }, LEAVE] }, [
+      { step: 0, for: '1s' },
+      { step: 2, for: '7s' },
+    ]),
+  });
+  expect(causes).toEqual([]);
+  expect(trend('rtp_bitrate', { media: 'audio' }).min).toBeGreaterThan(0.7);
 });
 
 it.each([

@@ -142,7 +142,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
         markLost: () => {},
         expectsPackets: () => call.isExpecting,
         packetsReceived: () => call.received,
-        stranger: () => null,
+        silenceClue: () => null,
         leave: () => say('media leave'),
         close: () => say('media close'),
       },

@@ -71,7 +71,8 @@ it('open when the call does, move and close as agreements change', () => {
   expect(told()).toEqual([]);
   streams.start(0, () => {});
   expect(told()).toEqual(['audio to 1', 'video to 2', 'audio sends', 'audio hears', 'video sends', 'video hears']);
-  expect(streams.packetsReceived()).toBe(6);
+  // Those of the audio alone.
+  expect(streams.packetsReceived()).toBe(3);
   streams.agree([agreed('audio', 3, { isReceiving: false })]);
   expect(told()).toEqual(['video closes', 'audio moves to 3', 'audio sends', 'audio is deaf']);
   expect(streams.expectsPackets()).toBe(false);
@@ -80,13 +81,14 @@ it('open when the call does, move and close as agreements change', () => {
   expect(told()).toEqual(['audio says goodbye', 'audio closes']);
 });
 
-it('that do not send move only where what comes in is agreed on by itself', () => {
+it('that do not send move, and are missed, only where what comes in is agreed on by itself', () => {
   const { streams, told } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(0, () => {});
   streams.agree([agreed('audio', 2, { isSending: false })]);
   streams.agree([agreed('audio', 3, { isSending: false, incoming: { codec: { name: 'PCMU', clockRateHz: 8000 }, scoredAs: 'PCMU' } })]);
   expect(told().filter((line) => line.includes('moves'))).toEqual(['audio moves to 3']);
+  expect(streams.expectsPackets()).toBe(true);
 });
 
 it('that came early count for the answer, and another codec makes them others', () => {

@@ -197,10 +197,13 @@ describe('media', () => {
     await lab.advance(1000);
     call.isExpecting = false;
     await lab.advance(2000);
+    // A moment before the next look: that is no silence of two seconds.
+    await lab.advance(1990);
     call.isExpecting = true;
+    await lab.advance(10);
     expect(lab.story.join()).not.toContain('failed');
     await lab.advance(2000);
-    expect(lab.story).toContain('5200 failed media-lost: no packet within 2000 ms');
+    expect(lab.story).toContain('7200 failed media-lost: no packet within 2000 ms');
   });
 
   it('that cannot be agreed on end the call, with one cause', async () => {
@@ -239,6 +242,18 @@ describe('a call that fails', () => {
       '16000 failed busy: Busy Here',
       '16000 gone',
     ]);
+  });
+
+  it('has all its attempts again after a call that went as planned', async () => {
+    const lab = await startCallLab({ behavior: { redial: { attempts: 1, wait: '1s' }, do: [{ rejoin: '1s' }] } });
+    for (let round = 0; round < 2; round++) {
+      lab.call().told.failed({ ...refusal, retryAfterMs: null });
+      await lab.advance(1000);
+      answer(lab);
+      lab.call().told.ended('local', '');
+      await lab.advance(1000);
+    }
+    expect(lab.calls).toHaveLength(5);
   });
 
   it('is told as a session that was lost, and one that is hung up as over', async () => {

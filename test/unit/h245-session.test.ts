@@ -218,6 +218,7 @@ describe('a scripted peer', () => {
   it('gets no more than it offered, and as master chooses codec and payload type', () => {
     const video = lastOpened(new Side(room).begin().hear(setOf(bridge), setAck(), slave));
     expect(video?.dataType.videoData).toEqual(h264(64, 43));
+    expect(inCall().counts).toEqual(['rate-above-capability']);
     expect(inCall().control.channels()).toMatchObject([
       { codec: { name: 'PCMA' }, ptimeMs: 10, dtmfPayloadType: null, rtcp: { port: 6001 } },
       { payloadType: 109, bitsPerSecondMax: 128_000 },
@@ -259,6 +260,15 @@ describe('a scripted peer', () => {
     const said = side.hear(setOf(bridge, 1, 9));
     expect([said[0], ...namesOf(said.slice(1))]).toEqual([setAck(9), 'terminalCapabilitySet', 'masterSlaveDetermination']);
     expect(namesOf(side.hear(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
+  });
+
+  it('ends the call when it takes none of our channels after a pause', () => {
+    const side = inCall();
+    side.hear(setOf([]));
+    expect(side.control.isPaused()).toBe(true);
+    side.hear(setOf(bridge, 1, 9), setAck(2), slave);
+    side.wait();
+    expect([side.control.isPaused(), side.ends]).toEqual([false, ['olc-timeout']]);
   });
 
   it('withdraws one capability, but cannot add them without end', () => {
@@ -333,6 +343,6 @@ describe('a scripted peer', () => {
     expect(side.hear(Uint8Array.of(0x6d))).toEqual([]);
     expect(side.hear(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });
     for (let count = 0; count < 20; count++) side.hear(Uint8Array.of(0x03));
-    expect([side.ends, side.counts.length]).toEqual([['protocol'], 16]);
+    expect([side.ends, side.counts.filter((kind) => kind === 'h245-malformed').length]).toEqual([['protocol'], 16]);
   });
 });

@@ -87,7 +87,7 @@ it('a stream follows its two channels, and only content ends with them', () => {
     { kind: 'content', isSending: true, isReceiving: false },
   ]);
   expect(agreedOf([theirs], all, options)).toMatchObject([{ sendPayloadType: 8, isSending: false, isReceiving: true }]);
-  expect(agreedOf([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: false }]);
+  expect(agreedOf([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: true }]);
 });
 
 it('a stream that only receives follows a sender who moves, and no guess at its port', () => {

@@ -58,12 +58,17 @@ export function createOffers(options: H323Options, streams: Required<Streams>): 
   };
 }
 
+/** A peer that has no channel open for its voice is a silent one. */
+const isOwed = (kind: MediaKind, { media }: H323Options): boolean => kind === (media.audio === false ? 'video' : 'audio');
+
 /** The streams of the channels that are open now. `before`: what this gave last time. */
 export function agreedOf(channels: readonly Channel[], before: readonly AgreedStream[], options: H323Options): AgreedStream[] {
   return MEDIA_KINDS.flatMap((kind) => {
     const earlier = before.find((stream) => stream.kind === kind);
     const stream = streamOf(kind, channels, earlier, options);
-    return stream ?? (earlier === undefined || kind === 'content' ? [] : { ...earlier, isSending: false, isReceiving: false });
+    return (
+      stream ?? (earlier === undefined || kind === 'content' ? [] : { ...earlier, isSending: false, isReceiving: isOwed(kind, options) })
+    );
   });
 }
 
@@ -88,19 +93,17 @@ function streamOf(
   const named = { host: either.rtp.host, port: either.rtp.port, rtcpPort: either.rtcp.port, ssrc: null };
   // A channel towards us names only its RTCP port: while that stays, the RTP port that we knew beats a guess.
   const isInPlace = send === undefined && earlier?.remote.host === named.host && earlier.remote.rtcpPort === named.rtcpPort;
-  const { audio, dtmf } = options.media;
   return {
     kind,
     isSending: send !== undefined && send.bitsPerSecondMax !== 0,
-    // A peer that takes our voice and never opens a channel for its own is a silent one.
-    isReceiving: receive !== undefined || kind === (audio === false ? 'video' : 'audio'),
+    isReceiving: receive !== undefined || isOwed(kind, options),
     codec: outgoing.codec,
     sendPayloadType: outgoing.sendPayloadType,
     remote: isInPlace ? earlier.remote : named,
     ptimeMs: outgoing.ptimeMs,
     incoming: { codec, scoredAs: SCORED_AS[codec.name] ?? codec.name },
     receivePayloadTypes: [payloadType].concat(receive?.dtmfPayloadType ?? []),
-    dtmfPayloadType: dtmf === 'rfc4733' ? (send?.dtmfPayloadType ?? null) : null,
+    dtmfPayloadType: options.media.dtmf === 'rfc4733' ? (send?.dtmfPayloadType ?? null) : null,
     srtp: null,
   };
 }

@@ -41,9 +41,12 @@ export class H323Line implements Call {
   readonly #called: string | null;
   #listener: CallListener | null = null;
   #agreed: readonly AgreedStream[] = [];
-  #stage: 'calling' | 'early' | 'connected' | 'leaving' = 'calling';
-  /** The request of the current step. */
-  #awaited: { readonly request: ControlRequest; readonly done: () => void } | null = null;
+  #stage: 'calling' | 'early' | 'connected' | 'open' | 'leaving' = 'calling';
+  /** By when a peer that has taken our video should have opened a channel for its own. */
+  #videoDueMs = Infinity;
+  #hasPeerVideo = false;
+  /** The request of the current step, and the name that it is measured under. */
+  #awaited: { readonly request: ControlRequest; readonly method: string; readonly done: () => void } | null = null;
 
   /** `connect`: makes the call, or takes it, with this listener. */
   constructor(
@@ -66,7 +69,7 @@ export class H323Line implements Call {
   }
 
   hold(isHeld: boolean, done: () => void): void {
-    this.#awaited = { request: 'hold', done };
+    this.#awaited = { request: 'hold', method: isHeld ? 'hold' : 'resume', done };
     this.media.setHeld(isHeld);
     this.#call.setHeld(isHeld);
   }
@@ -83,12 +86,12 @@ export class H323Line implements Call {
   }
 
   present(isPresenting: boolean, done: () => void): void {
-    this.#awaited = { request: 'content', done };
+    this.#awaited = { request: 'content', method: isPresenting ? 'content' : 'content-end', done };
     this.#call.setContent(isPresenting);
   }
 
   roundTrip(done: () => void): void {
-    this.#awaited = { request: 'round-trip', done };
+    this.#awaited = { request: 'round-trip', method: 'round-trip', done };
     this.#call.roundTrip();
   }
 
@@ -107,11 +110,14 @@ export class H323Line implements Call {
         return listener.ringing(atMs - this.#dueMs);
       case 'connected':
         if (this.#stage !== 'leaving') this.#stage = 'connected';
-        return listener.answered(atMs, atMs - this.#dueMs);
+        listener.answered(atMs, atMs - this.#dueMs);
+        return this.#startWhatIsOpen(atMs);
       case 'channels':
         return this.#followChannels(atMs, listener);
       case 'opened':
         for (const kind of event.declined) this.#group.series.unexpected(`${kind}-declined`, 1);
+        if (this.#stage === 'connected') this.#stage = 'open';
+        if (this.#agreed.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketWithin;
         return listener.opened(atMs);
       case 'fast-update':
         return this.media.sendKeyframe(event.of);
@@ -123,22 +129,31 @@ export class H323Line implements Call {
         if (this.direction === 'in' && event.cause === 'cancelled') return listener.withdrawn();
         return listener.failed(failureOf(this.#called === null ? event : { ...event, detail: `${event.detail}; called ${this.#called}` }));
       case 'ended':
+        if (!this.#hasPeerVideo && atMs >= this.#videoDueMs) this.#group.series.unexpected('video-not-returned', 1);
         return listener.ended(event.by, event.detail);
     }
   }
 
   #followChannels(atMs: number, listener: CallListener): void {
     if (this.#stage === 'leaving') return;
-    this.#agreed = agreedOf(this.#call.channels(), this.#agreed, this.#group.options);
+    const agreed = agreedOf(this.#call.channels(), this.#agreed, this.#group.options);
+    this.#hasPeerVideo ||= agreed.some(({ kind, isReceiving }) => kind === 'video' && isReceiving);
+    this.#agreed = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;
     if (this.#agreed.length === 0) return;
     const refusal = this.#rtcpRefusal() ?? this.media.agree(this.#agreed, atMs);
     if (refusal !== null) return listener.useless('media-target-refused', `a channel leads elsewhere: ${refusal}`);
+    this.#startWhatIsOpen(atMs);
     if (this.direction === 'in' || this.#stage !== 'calling') return;
     this.#stage = 'early';
     // Channels that come with the Connect are told just before it, and are no early media.
     queueMicrotask(() => {
       if (this.#stage === 'early') listener.early(atMs, atMs - this.#dueMs);
     });
+  }
+
+  /** Sound does not wait for the answer about video. */
+  #startWhatIsOpen(atMs: number): void {
+    if (this.#stage === 'connected' && this.#agreed.some(({ isSending }) => isSending)) this.media.start(atMs, () => {});
   }
 
   /** Reports go to the sender of a channel that we only receive, too. */
@@ -153,11 +168,11 @@ export class H323Line implements Call {
   }
 
   #onResponse({ request, responseMs, refusal }: Extract<CallEvent, { kind: 'response' }>, listener: CallListener): void {
-    recordResponse(this.#group.series, request, refusal === null ? responseMs : null);
-    const awaited = this.#awaited;
-    if (awaited?.request !== request) return;
+    const awaited = this.#awaited?.request === request ? this.#awaited : null;
+    recordResponse(this.#group.series, awaited?.method ?? request, refusal === null ? responseMs : null);
+    if (awaited === null) return;
     this.#awaited = null;
-    if (refusal !== null) listener.refused(`${request}-${refusal}`, `${request} within the call`);
+    if (refusal !== null) listener.refused(`${request}-${refusal}`, `${awaited.method} within the call`);
     awaited.done();
   }
 }

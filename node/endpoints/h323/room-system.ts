@@ -6,7 +6,7 @@ import type { MediaPorts } from '../../calls/media-group.ts';
 import { type Binder, Registering } from '../../calls/registering.ts';
 import { CallStreams } from '../../calls/streams.ts';
 import { tell, textOf } from '../../calls/telling.ts';
-import type { CallRegistration, CallTaker, Signalling } from '../../calls/types.ts';
+import type { CallTaker, Signalling } from '../../calls/types.ts';
 import type { Address, Alias, H323Stack, IncomingCall, Procedures, Registration, Terminal } from '../../h323/types.ts';
 import type { Template } from '../../plan/template.ts';
 import type { EndpointContext } from '../endpoint.ts';
@@ -32,7 +32,7 @@ export interface H323Group extends CompiledH323, LineGroup {
 }
 
 export class RoomSystem implements Signalling<H323Line>, Binder {
-  readonly registration: CallRegistration | null;
+  readonly registration: Registering | null;
   readonly #group: H323Group;
   readonly #context: EndpointContext;
   #ports: MediaPorts | null = null;
@@ -104,6 +104,11 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
         else registering.unregistered();
       },
     });
+  }
+
+  /** Without a registration there is no admission. */
+  blocked(): Promise<boolean> | null {
+    return this.registration?.recovery() ?? null;
   }
 
   dial(dueMs: number): H323Line | null {

@@ -10,9 +10,10 @@ export class Exchange {
   peer: PeerCapabilities | null = null;
   /** We keep the peer paused. */
   isHolding = false;
+  /** The peer keeps us paused. */
+  isPaused = false;
   readonly #link: Link;
   #sequenceNumber = 0;
-  #isPaused = false;
 
   constructor(link: Link) {
     this.#link = link;
@@ -60,10 +61,11 @@ export class Exchange {
       return 'refused';
     }
     this.#link.send({ response: { terminalCapabilitySetAck: { sequenceNumber } } });
-    const wasPaused = this.#isPaused;
-    this.#isPaused = isEmptySet(peer);
-    this.peer = this.#isPaused ? null : peer;
-    if (this.#isPaused) return 'changed';
+    const wasPaused = this.isPaused;
+    this.isPaused = isEmptySet(peer);
+    if (this.isPaused !== wasPaused) this.#link.tellChannels();
+    this.peer = this.isPaused ? null : peer;
+    if (this.isPaused) return 'changed';
     this.#link.forget('peer-TCS');
     return wasPaused ? 'resumed' : 'changed';
   }

@@ -51,7 +51,8 @@ class Session implements Control {
   readonly #presentation: Presentation | null;
   /** 'answering': the peer spoke first, and `start` is still to come. */
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
-  #opening: 'not-yet' | 'wanted' | 'told' = 'not-yet';
+  /** 'again': after a pause. */
+  #opening: 'not-yet' | 'wanted' | 'told' | 'again' = 'not-yet';
   #label = NO_LABEL;
   #roundTripNumber = 0;
   #malformedCount = 0;
@@ -132,6 +133,10 @@ class Session implements Control {
     return channels;
   }
 
+  isPaused(): boolean {
+    return this.#exchange.isPaused;
+  }
+
   sendInput(digits: string): void {
     if (this.#phase === 'new') {
       this.#waitingKeys = (this.#waitingKeys + digits).slice(0, KEYS_MAX);
@@ -196,7 +201,7 @@ class Session implements Control {
     const isMaster = this.#masterSlave.isMaster === true;
     for (const sender of this.#senders) if (peer && sender.kind !== 'content') sender.open(peer, isMaster, this.#receivers);
     this.#presentation?.advance(peer, isMaster, this.#receivers);
-    if (this.#opening === 'wanted') this.#judgeOpening();
+    if (this.#opening === 'wanted' || this.#opening === 'again') this.#judgeOpening();
     this.#link.flush();
   }
 
@@ -206,13 +211,13 @@ class Session implements Control {
     const hasSome = missing.length < wanted.length;
     // After fast connect, H.245 may never come.
     if (missing.some(({ failure }) => failure === null) && !(hasSome && this.#phase === 'new')) return;
+    const isFirst = this.#opening === 'wanted';
     this.#opening = 'told';
     const refusal = hasSome ? undefined : missing[0]?.failure?.refusal;
-    if (refusal === undefined) return this.#link.tell({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
-    this.#link.endWith(
-      refusal === 'no-common-codec' ? refusal : `olc-${refusal}`,
-      missing.map(({ failure }) => failure?.detail).join('; '),
-    );
+    if (refusal !== undefined) {
+      const detail = missing.map(({ failure }) => failure?.detail).join('; ');
+      this.#link.endWith(refusal === 'no-common-codec' ? refusal : `olc-${refusal}`, detail);
+    } else if (isFirst) this.#link.tell({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
   }
 
   #onTimeout(wait: Wait): void {
@@ -268,6 +273,7 @@ class Session implements Control {
     for (const sender of this.#senders) sender.onCapabilities(peer, isFirst);
     if (peer === null) this.#presentation?.release();
     if (outcome !== 'resumed') return;
+    if (this.#opening === 'told') this.#opening = 'again';
     // It may be somebody else now, who knows nothing of us.
     this.#exchange.send();
     this.#masterSlave.begin();

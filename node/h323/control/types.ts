@@ -41,7 +41,7 @@ export interface Channel {
 export type ControlRequest = 'TCS' | 'MSD' | 'OLC' | 'round-trip' | 'content' | 'hold';
 
 export type ControlEvent =
-  /** One was opened, changed or closed. */
+  /** One was opened, changed or closed; or a pause began or ended. */
   | { readonly kind: 'channels' }
   /** Once: our channels are answered, so media can flow. `declined`: what we wished to send and cannot. */
   | { readonly kind: 'opened'; readonly declined: readonly ChannelKind[] }
@@ -89,6 +89,7 @@ export interface Control {
   dueMs(): number;
   expire(): void;
   channels(): readonly Channel[];
+  isPaused(): boolean;
   sendInput(digits: string): void;
   setContent(isPresenting: boolean): void;
   setHeld(isHeld: boolean): void;

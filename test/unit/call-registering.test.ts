@@ -1,0 +1,44 @@
+// A participant's registration (node/calls/registering.ts) on a binding that only notes what it is asked.
+
+import { expect, it, vi } from 'vitest';
+import type { Clock } from '../../node/base/clock.ts';
+import { createRng } from '../../node/base/rng.ts';
+import { createCallSeries, createRequestSeries } from '../../node/calls/metrics.ts';
+import { Registering } from '../../node/calls/registering.ts';
+import type { EndpointContext } from '../../node/endpoints/endpoint.ts';
+import { createStatistics } from '../../node/report/stats.ts';
+
+const ANSWER = { atMs: 5, responseMs: 5 };
+const AWAY = { side: 'target', cause: 'timeout', detail: '', retryAfterMs: null } as const;
+
+function begin() {
+  const recorder = createStatistics();
+  const series = { ...createCallSeries(recorder, 'made'), ...createRequestSeries(recorder, 'made') };
+  const clock = { nowMs: () => 0, at: vi.fn() } as unknown as Clock;
+  const life = new AbortController();
+  const context = { signal: life.signal, dueMs: 0, rng: createRng(1), fail: vi.fn() } as unknown as EndpointContext;
+  const binding = { state: () => 'registering' as const, refresh: vi.fn(), unregister: vi.fn() };
+  const registering = new Registering({ series, clock }, context, { bind: () => binding });
+  return { registering, binding, life, first: registering.register() };
+}
+
+it('is taken back by who leaves before its answer', async () => {
+  const { registering, binding, life, first } = begin();
+  life.abort();
+  expect(await first).toBe(false);
+  await registering.unregister();
+  expect(binding.unregister).toHaveBeenCalledOnce();
+});
+
+it('can be waited for after a failure, until it is back or the life is over', async () => {
+  const { registering, life } = begin();
+  registering.registered(ANSWER);
+  expect(registering.recovery()).toBeNull();
+  registering.failed(AWAY, true, ANSWER);
+  const back = registering.recovery();
+  registering.registered(ANSWER);
+  registering.failed(AWAY, true, ANSWER);
+  const over = registering.recovery();
+  life.abort();
+  expect([await back, await over]).toEqual([true, false]);
+});
