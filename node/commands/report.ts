@@ -5,10 +5,12 @@
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
 import { analyze } from '../report/analysis/analyze.ts';
+import { watchRequests } from '../report/analysis/changes-requests.ts';
 import { flawsOf } from '../report/analysis/missing.ts';
 import { timelineReport } from '../report/timeline-report.ts';
 import { formatCount } from '../report/units.ts';
-import { RUN_FILES } from '../runtime/run-folder.ts';
+import { CHECKPOINT_WINDOWS_MIN } from '../runtime/checkpoint-file.ts';
+import { loadEndpointTypes } from '../runtime/registry.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { latestRun, localTarget } from './parts/control-client.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
@@ -54,14 +56,14 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   }
   const sources = await openSources(flags);
   if (!sources.ok) return finishWithProblems(sources.problems);
-  const rebuilt = await openRun(chosen, flags, { raw: flags.raw });
+  const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
+  const rebuilt = await openRun(chosen, flags, { raw: flags.raw, onWindow: watch.onWindow });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
-  const { summary, aggregate, isWhole, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
-  if (!isWhole && !flags.timeline && (await isGoing(chosen))) {
+  const { summary, aggregate, factsFlaw, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
+  if (factsFlaw !== null && !flags.timeline && (await isGoing(chosen))) {
     const hint = 'quilt-swarm status shows it; --timeline what it has measured so far';
     return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run of ${chosen} is still going`, hint }]);
   }
-  if (!isWhole) err(`${chosen} has no ${RUN_FILES.facts}: this report is made from its windows alone`);
   if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows are taken from a checkpoint: --raw reads them again`);
   for (const { text } of flawsOf(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
@@ -73,7 +75,8 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (!wantsUsualPage && files.length === 0 && !namesSources) return;
   const runFolder = isStoreAddress(chosen) ? null : chosen;
   const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
-  const analysis = analyze(rebuilt.value, details, readings, placeMarks(marks, summary.run));
+  const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
+  const analysis = analyze({ ...rebuilt.value, requests }, details, readings, placeMarks(marks, summary.run));
   if (wantsUsualPage) writeUsualPage(runFolder, analysis, rebuilt.value);
   const problems = files.flatMap((file) => writeReportFile(file, analysis, rebuilt.value) ?? []);
   if (problems.length > 0) finishWithProblems(problems);

@@ -4,6 +4,7 @@
 
 import { z } from 'zod';
 import { addressComplaints, timeOf } from './kit/ask.ts';
+import { NOTHING } from './kit/reading.ts';
 import { type PullContext, type PulledSource, type Query, queriesOf, type SourceContext } from './metric.ts';
 
 const REGIONS = new Map([
@@ -72,7 +73,7 @@ async function pullQuery(context: PullContext, { name, query, unit }: Query): Pr
     const atMs = (Math.max(fromMs, beginTimeSeconds * 1000) + Math.min(toMs, endTimeSeconds * 1000)) / 2;
     return numbersIn(columns).map(([column, value]) => ({ atMs, facet: [facet].flat().join(', '), column, value }));
   });
-  if (samples.length === 0) throw new Error('it has nothing for the time of the run');
+  if (samples.length === 0) throw new Error(NOTHING);
   if (new Set(samples.map(({ facet }) => facet)).size === FACETS_MAX) context.findings.lack(`${name}: only ${FACETS_MAX} facets were read`);
   const hasColumns = new Set(samples.map(({ column }) => column)).size > 1;
   for (const { atMs, facet, column, value } of samples)

@@ -1,8 +1,11 @@
 // Prometheus, and whatever has its HTTP API (`/api/v1/query_range`). By default it is asked what node exporters say of
 // their hosts, under the names that scouts use. Prometheus stamps samples itself, so only its own clock matters.
+// A rate tells of a time that is over, so ours are moved back to it. What the user's queries look back on is not known.
 
 import { z } from 'zod';
+import { median } from '../report/numbers.ts';
 import { addressComplaints, below } from './kit/ask.ts';
+import { NOTHING } from './kit/reading.ts';
 import { type PullContext, type PulledSource, type Query, queriesOf, type SourceContext } from './metric.ts';
 
 /** Some 35 bytes each: the answer for 400 hosts is within its bound. */
@@ -10,6 +13,8 @@ const POINTS_MAX = 1000;
 /** Holds two scrapes at Prometheus's default interval of a minute. */
 const LOOK_BACK_S = 150;
 const USUAL_SCRAPE_S = 15;
+/** Moments of a run at which the hosts' scrape intervals are asked. */
+const INTERVAL_PROBES = 10;
 
 const SAMPLE = z.tuple([z.number(), z.string()]);
 const VECTOR = z.object({ data: z.object({ result: z.tuple([z.object({ value: SAMPLE })]) }) });
@@ -18,11 +23,23 @@ const MATRIX = z.object({
   warnings: z.array(z.string()).default([]),
 });
 
+type Matrix = z.infer<typeof MATRIX>;
+
+/** How late the values of a query are, and up to when it is asked for that. */
+interface Lag {
+  readonly secondsOf: (instance: string | undefined) => number;
+  readonly endS: number;
+}
+
+const selector = (metric: string, ...matchers: (string | undefined)[]): string => `node_${metric}{${matchers.filter(Boolean).join(',')}}`;
+/** irate is as sharp as the scrapes are, but would skip those between wide steps. */
+const isSharp = (stepS: number): boolean => stepS <= USUAL_SCRAPE_S;
+const lookBackS = (stepS: number): number => Math.max(LOOK_BACK_S, stepS);
+
 function nodeExporterQueries(where: string | undefined, stepS: number): Query[] {
-  const of = (metric: string, matcher?: string): string => `node_${metric}{${[matcher, where].filter(Boolean).join(',')}}`;
-  // irate is as sharp as the scrapes are, but would skip those between wide steps.
+  const of = (metric: string, matcher?: string): string => selector(metric, matcher, where);
   const rate = (metric: string, matcher?: string): string =>
-    `${stepS > USUAL_SCRAPE_S ? 'rate' : 'irate'}(${of(metric, matcher)}[${Math.max(LOOK_BACK_S, stepS)}s])`;
+    `${isSharp(stepS) ? 'irate' : 'rate'}(${of(metric, matcher)}[${lookBackS(stepS)}s])`;
   const mode = (name: string): string => `avg by (instance) (${rate('cpu_seconds_total', `mode="${name}"`)})`;
   const bits = (way: string): string =>
     `8 * sum by (instance) (${rate(`network_${way}_bytes_total`, 'device!~"lo|veth.*|docker.*|br-.*"')})`;
@@ -55,20 +72,51 @@ async function call(context: SourceContext, route: string, form: Record<string, 
   return (await context.ask({ url, headers: headersOf(context), body: new URLSearchParams(form) })).json;
 }
 
-async function pullQuery(context: PullContext, { name, query, unit }: Query, stepS: number): Promise<void> {
-  const { span, findings } = context;
-  const form = { query, start: String(span.fromMs / 1000), end: String(span.toMs / 1000), step: String(stepS) };
-  const { data, warnings } = MATRIX.parse(await call(context, 'query_range', form));
+async function nowS(context: SourceContext): Promise<number> {
+  return VECTOR.parse(await call(context, 'query', { query: 'vector(1)' })).data.result[0].value[0];
+}
+
+async function range(context: PullContext, query: string, stepS: number, endS = context.span.toMs / 1000): Promise<Matrix> {
+  const form = { query, start: String(context.span.fromMs / 1000), end: String(endS), step: String(stepS) };
+  return MATRIX.parse(await call(context, 'query_range', form));
+}
+
+/** Seconds by instance: what a counter grew between two scrapes, over its rate. */
+async function scrapeIntervals(context: PullContext): Promise<Map<string | undefined, number>> {
+  const { span, settings } = context;
+  const counters = `${selector('cpu_seconds_total', 'cpu="0"', settings.where)}[${LOOK_BACK_S}s]`;
+  const query = `max by (instance) (idelta(${counters}) / irate(${counters}) > 0)`;
+  const { data } = await range(context, query, Math.ceil((span.toMs - span.fromMs) / 1000 / INTERVAL_PROBES));
+  return new Map(
+    data.result.map(({ metric, values = [] }) => [metric.instance, Math.round(median(values.map(([, each]) => Number(each))))]),
+  );
+}
+
+/** irate shows an interval between scrapes during the next one; rate is the mean of all that it looks back on. */
+async function lagOfRates(context: PullContext, stepS: number): Promise<Lag> {
+  const intervals = isSharp(stepS) ? await scrapeIntervals(context) : null;
+  const toS = context.span.toMs / 1000;
+  return {
+    secondsOf: (instance) => (intervals === null ? lookBackS(stepS) / 2 : (intervals.get(instance) ?? 0)),
+    // Asked for the future, Prometheus repeats the last rate.
+    endS: Math.max(toS, Math.min(toS + lookBackS(stepS), await nowS(context))),
+  };
+}
+
+async function pullQuery(context: PullContext, { name, query, unit }: Query, stepS: number, lag?: Lag): Promise<void> {
+  const { findings } = context;
+  const { data, warnings } = await range(context, query, stepS, lag?.endS);
   if (warnings.length > 0) findings.lack(`${name}: ${warnings.join('; ')}`);
   const hasOneName = new Set(data.result.map(({ metric }) => metric.__name__)).size === 1;
   for (const { metric, values } of data.result) {
     if (values === undefined) throw new Error('a histogram is no line: use histogram_quantile');
     const { __name__, ...labels } = metric;
     const add = findings.line({ name, unit, tags: hasOneName ? labels : metric });
-    for (const [atS, value] of values) add(Math.round(atS * 1000), Number(value));
+    const lagS = lag?.secondsOf(metric.instance) ?? 0;
+    for (const [atS, value] of values) add(Math.round((atS - lagS) * 1000), Number(value));
   }
   const hasNumbers = data.result.some(({ values }) => values?.some(([, value]) => Number.isFinite(Number(value))));
-  if (!hasNumbers) throw new Error('it has nothing for the time of the run');
+  if (!hasNumbers) throw new Error(NOTHING);
 }
 
 export const metricSource: PulledSource = {
@@ -79,15 +127,18 @@ export const metricSource: PulledSource = {
   secrets: ['PROMETHEUS_TOKEN', 'PROMETHEUS_BASIC_AUTH'],
   takes: ['queries', 'where'],
   complaints: ({ settings }) => addressComplaints(settings.from),
-  async check(context) {
-    const answer = await call(context, 'query', { query: 'vector(1)' });
-    const [atS] = VECTOR.parse(answer).data.result[0].value;
-    return atS * 1000;
-  },
+  check: async (context) => (await nowS(context)) * 1000,
   async pull(context) {
     const { span, settings, part } = context;
     const stepS = Math.max(1, Math.ceil((span.toMs - span.fromMs) / 1000 / POINTS_MAX));
-    for (const query of queriesOf(settings, nodeExporterQueries(settings.where, stepS)))
-      await part(query.name, () => pullQuery(context, query, stepS));
+    const usual = nodeExporterQueries(settings.where, stepS);
+    let lag: Lag | undefined;
+    for (const query of queriesOf(settings, usual)) {
+      const isOurRate = usual.includes(query) && query.query.includes('rate(');
+      await part(query.name, async () => {
+        if (isOurRate) lag ??= await lagOfRates(context, stepS);
+        await pullQuery(context, query, stepS, isOurRate ? lag : undefined);
+      });
+    }
   },
 };

@@ -5,8 +5,9 @@
 // little, so that there are gaps between them where the load had none.
 
 import type { Aggregate } from './aggregate.ts';
+import type { Gap } from './aggregate-read.ts';
 import type { Span } from './impact/departures.ts';
-import type { SummaryFacts } from './summary-facts.ts';
+import type { NodeFacts, SummaryFacts } from './summary-facts.ts';
 
 export interface MissingLoad {
   /** Of the group's planned endpoint time, 0 to 1. */
@@ -62,6 +63,12 @@ export function missingLoad(
     found.set(name, { share, seconds: gone.points * timeline.stepS, endpoints: Math.round(gone.endpoints) });
   }
   return found;
+}
+
+/** What dies takes its load with it. A node that lived on may well have run the load of which its windows are missing. */
+export function hasGapsOfLiving(gaps: readonly Gap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
+  const living = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
+  return gaps.some(({ node, isPart }) => !isPart && living.has(node));
 }
 
 /** Less than half an endpoint is the edge of a window. */

@@ -12,7 +12,7 @@ import { measurePlays } from './impact/measure.ts';
 import { attributed, faultReasons, lossesOf } from './impact/reasons.ts';
 import { faultsSummary } from './impact/summary-faults.ts';
 import { mishapEvents } from './mishaps.ts';
-import { missingLoad } from './missing-load.ts';
+import { hasGapsOfLiving, missingLoad } from './missing-load.ts';
 import { ordersText } from './order-words.ts';
 import { outagesOf } from './outages.ts';
 import { remarksOf } from './remarks.ts';
@@ -235,7 +235,24 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
   );
 }
 
-export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
+function runSummary(facts: SummaryFacts): Summary['run'] {
+  return {
+    runId: facts.runId,
+    scenario: facts.scenario,
+    version: facts.version,
+    planHash: facts.planHash,
+    tags: facts.tags,
+    startedWallMs: facts.startedWallMs,
+    durationMs: durationOf(facts),
+    plannedDurationMs: facts.plannedDurationMs,
+    end: facts.end,
+    endMessage: facts.endMessage,
+    ...(facts.madeAloneBy === undefined ? {} : { madeAloneBy: facts.madeAloneBy }),
+  };
+}
+
+/** `hasClockFlaws`: whoever read the windows found some at a wrong time. */
+export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFlaws = false): Summary {
   const durationMs = durationOf(facts);
   const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
   const measured = measurePlays(aggregate, facts);
@@ -258,6 +275,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
     end: facts.end,
     endMessage: facts.endMessage,
     madeAloneBy: facts.madeAloneBy,
+    piecedFrom: facts.piecedFrom,
     thresholds,
     groups: load.groups.map((group, index) =>
       groupVerdictFacts(aggregate, group, {
@@ -274,6 +292,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
     ...missingOf(gaps, lost),
+    isLoadUnknown: hasClockFlaws || hasGapsOfLiving(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
     generatorErrors: errors.generatorTotal,
     generatorTrouble: errors.causes
@@ -291,19 +310,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts): Summary {
   const requests = requestsOf(aggregate, facts.types, durationMs);
   return {
     summaryVersion: SUMMARY_VERSION,
-    run: {
-      runId: facts.runId,
-      scenario: facts.scenario,
-      version: facts.version,
-      planHash: facts.planHash,
-      tags: facts.tags,
-      startedWallMs: facts.startedWallMs,
-      durationMs,
-      plannedDurationMs: facts.plannedDurationMs,
-      end: facts.end,
-      endMessage: facts.endMessage,
-      ...(facts.madeAloneBy === undefined ? {} : { madeAloneBy: facts.madeAloneBy }),
-    },
+    run: runSummary(facts),
     verdict,
     thresholds,
     load,

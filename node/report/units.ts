@@ -113,6 +113,15 @@ const PLAIN_UNITS: Readonly<Record<MetricUnit, { readonly perUnit: number; reado
   usd: { perUnit: 1, word: ' USD' },
   count: { perUnit: 1, word: '' },
 };
+
+/** A value that `formatValue` would round away: 0.0015, 2e-6 ms. Null for any other. */
+export function formatTiny(value: number, unit: MetricUnit): string | null {
+  const { perUnit, word } = PLAIN_UNITS[unit];
+  const plain = Number((value * perUnit).toPrecision(3));
+  if (plain === 0 || Math.abs(plain) >= 0.01) return null;
+  return `${Math.abs(plain) < 1e-4 ? plain.toExponential() : plain}${word}`;
+}
+
 const DIGITS_MAX = 9;
 /** The same for 1 %, 1.0 % and 1.00 %. */
 const readingOf = (text: string): string => text.replace(/^-?[\d,.]+/, (number) => `${Number(number.replaceAll(',', ''))}`);

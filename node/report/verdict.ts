@@ -53,6 +53,7 @@ export interface VerdictFacts {
   readonly end: EndReason;
   readonly endMessage: string;
   readonly madeAloneBy?: string | undefined;
+  readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
   readonly groups: readonly GroupVerdictFacts[];
   readonly onNodeLoss: NodeLossPolicy;
@@ -66,6 +67,8 @@ export interface VerdictFacts {
   /** Windows that will not come from nodes that survived, and seconds of dead nodes that are gone (null = unknown). */
   readonly windowsMissing: number;
   readonly lostSeconds: number | null;
+  /** Load that no window shows may have run all the same. */
+  readonly isLoadUnknown?: boolean;
   readonly contractBreaks: number;
   /** Of the generator, whatever their cause. */
   readonly generatorErrors: number;
@@ -125,11 +128,17 @@ function missingGroups(facts: VerdictFacts, isTooMuch: boolean): readonly GroupV
   return facts.groups.filter(({ missing }) => missing !== null && missing.share > share === isTooMuch);
 }
 
-function missingText(groups: readonly GroupVerdictFacts[]): string {
-  return each(groups, ({ group, missing }) => {
+function missingText(facts: VerdictFacts, isTooMuch: boolean): string {
+  const load = each(missingGroups(facts, isTooMuch), ({ group, missing }) => {
     const { share, seconds, endpoints } = missing as MissingLoad;
     return `${formatPercent(share)} of the planned load of ${group} (up to ${plural(endpoints, 'endpoint')}, ${plural(seconds, 'second')})`;
   });
+  return facts.isLoadUnknown ? `it is unknown whether ${load} ran: there are no measurements for that time` : `no node ran ${load}`;
+}
+
+function originText({ madeAloneBy, piecedFrom }: VerdictFacts): string {
+  if (piecedFrom === undefined) return `what ${madeAloneBy} knew alone`;
+  return `the windows of ${firstFew(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
 }
 
 /** Groups whose load the target kept out. */
@@ -340,7 +349,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => missingGroups(facts, true).length > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `no node ran ${missingText(missingGroups(facts, true))}`,
+    message: (facts) => missingText(facts, true),
   },
   {
     code: 'generator-errors',
@@ -368,10 +377,10 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'one-node',
-    when: (facts) => facts.madeAloneBy !== undefined,
+    when: (facts) => facts.madeAloneBy !== undefined || facts.piecedFrom !== undefined,
     level: 'note',
     exit: 'pass',
-    message: ({ madeAloneBy }) => `no report of the whole run was written; this one is of what ${madeAloneBy} knew alone`,
+    message: (facts) => `no report of the whole run was written; this one is of ${originText(facts)}`,
   },
   faultRow('fault-unconfirmed'),
   faultRow('scouts-lost'),
@@ -412,7 +421,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => missingGroups(facts, false).length > 0,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `no node ran ${missingText(missingGroups(facts, false))}`,
+    message: (facts) => missingText(facts, false),
   },
   {
     code: 'some-load-short',

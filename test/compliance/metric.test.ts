@@ -172,3 +172,9 @@ it('New Relic gives deployments, percentiles and facets in at most 366 buckets, 
   expect(series).toMatchObject([{ values: [1] }, { tags: { facet: 'shop, eu', column: 'percentile.duration 99' }, values: [3] }]);
   expect(gapsOf(await lab.pull({ from: '43' }))).toBe('it refuses: Access denied');
 });
+
+it('names what Prometheus lacks, where it has the rest', async () => {
+  const lab = await openSourceLab('prometheus', { instead: (response, count) => count === 2 && response.end('{"data":{"result":[]}}') });
+  const reading = await lab.pull({ queries: [{ name: 'queue', query: 'queue', unit: 'count' }] });
+  expect(gapsOf(reading)).toBe('no samples of queue in the time of the run');
+});

@@ -40,19 +40,17 @@ export const sensuEvent = (host: string, history: unknown[], points: unknown[] |
 });
 
 export const APIS: Readonly<Record<string, Api>> = {
-  prometheus({ url, headers }, atS, nowS) {
+  prometheus({ url, headers, body }, atS, nowS) {
     if (headers.authorization !== `Bearer ${KEY}`) return null;
     if (url.pathname === '/api/v1/query')
       return { status: 'success', data: { resultType: 'vector', result: [{ metric: {}, value: [nowS, '1'] }] } };
-    const result = [
-      {
-        metric: { instance: 'web-1' },
-        values: [
-          [atS, '0.5'],
-          [atS + 1, 'NaN'],
-        ],
-      },
+    // It scrapes every 15 s, and so shows a rate that much later.
+    const shownS = body.includes('irate') ? atS + 15 : atS;
+    const samples = [
+      [shownS, '0.5'],
+      [shownS + 1, 'NaN'],
     ];
+    const result = [{ metric: { instance: 'web-1' }, values: body.includes('idelta') ? [[atS, '15.002']] : samples }];
     return url.pathname === '/api/v1/query_range' ? { status: 'success', data: { resultType: 'matrix', result } } : null;
   },
   sensu({ url, headers }, atS) {

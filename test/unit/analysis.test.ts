@@ -170,6 +170,7 @@ describe('files for other tools', () => {
 
 it.each([
   ['s.yaml -e A=secret -eB=secret --variable=C=secret --for=5s', 's.yaml -e A=... -e B=... --variable C=... --for 5s'],
+  ['s.yaml -e meetings=2 -e pin=12 -e room=4711 -e users=me:pw', 's.yaml -e meetings=2 -e pin=... -e room=... -e users=...'],
   ['https://me:secret@shop.example/secret?key=secret --users 3', 'https://shop.example/... --users 3'],
   ['s.yaml --out influx=http://me:secret@db --password --secret', 's.yaml --out influx=... --password ...'],
 ])('tells how to run %s again without its secrets', (given, shown) => {

@@ -56,3 +56,7 @@ it('finds throughput that breaks in under a rising load', () => {
 it('tells a leak once', () => {
   expect(told((second) => ({ ms: 40 + Math.max(0, second - 100) }))).toMatchObject([{ aspect: 'latency', isWorse: true }]);
 });
+
+it('takes the end of the plan for no step of the ramp', () => {
+  expect(told((second) => ({ planned: second < 299 ? 100 : 80, ms: second < 296 ? 40 : 400 }))).toMatchObject([{ nearest: null }]);
+});

@@ -69,6 +69,7 @@ describe('a chart', () => {
     [unitAxis('ms'), [0, 1400], '0 ms|500 ms|1 s|1.5 s'],
     [{ ...unitAxis('ms'), mayBeLogarithmic: true }, [0, 2, 3, 900], '1 ms|10 ms|100 ms|1 s'],
     [unitAxis('percent'), [0, 0.003], '0 %|0.1 %|0.2 %|0.3 %'],
+    [unitAxis('count'), [0, 6e-6], '0|2e-6|4e-6|6e-6'],
     [unitAxis('count'), [-900, null, 2000], '-1,000|0|1,000|2,000'],
   ])('has round ticks (%#)', (axis, values, ticks) => {
     expect(scaleOf(axis, values).ticks.map(({ text }) => text)).toEqual(ticks.split('|'));

@@ -59,7 +59,7 @@ describe('report', () => {
     const path = join(folder, 'partial');
     writeRun(path, false);
     const rebuilt = await rebuildReport(path);
-    expect(rebuilt.ok && rebuilt.value.isWhole).toBe(false);
+    expect(rebuilt.ok && rebuilt.value.factsFlaw).toContain('from its windows alone');
     expect(rebuilt.ok && rebuilt.value.summary.verdict.exit).toBe('quorumLost');
     expect(rebuilt.ok && rebuilt.value.summary.load.total.started).toBe(3);
   });

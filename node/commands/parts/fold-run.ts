@@ -9,7 +9,7 @@ import { ok, type Result } from '../../base/errors.ts';
 import { createAggregate } from '../../report/aggregate.ts';
 import { brokenPremise, type FoldTerms } from '../../report/fold-premises.ts';
 import { regionScope } from '../../report/impact/traces.ts';
-import { createRunFold, type KeptFold, keptOf, type RunFold, startWatchers, type Watcher } from '../../report/run-fold.ts';
+import { createRunFold, type KeptFold, keptOf, type OnWindow, type RunFold, startWatchers, type Watcher } from '../../report/run-fold.ts';
 import { rollupKey } from '../../report/timeline.ts';
 import { formatBytes, formatDuration } from '../../report/units.ts';
 import { CHECKPOINT_WINDOWS_MIN, fingerprintOf, readCheckpoint, unusable, writeCheckpoint } from '../../runtime/checkpoint-file.ts';
@@ -21,6 +21,8 @@ import { programVersion } from './program-version.ts';
 export interface FoldOptions {
   /** Beside the metric sources that read windows. */
   readonly watchers?: readonly Watcher[];
+  /** Is told the windows that are read now, and not those of a checkpoint. */
+  readonly onWindow?: OnWindow;
   /** No checkpoint is read. */
   readonly raw?: boolean | undefined;
   /** Folding so many leaves a checkpoint. */
@@ -101,21 +103,27 @@ function progressTeller(bytes: number): (doneBytes: number) => void {
   };
 }
 
-export async function foldRun(folder: string, terms: FoldTerms, options: FoldOptions): Promise<RunFold> {
+/** `copies`: further files of windows. No checkpoint holds them. */
+export async function foldRun(folder: string, terms: FoldTerms, options: FoldOptions, copies: readonly string[] = []): Promise<RunFold> {
   const { raw, before, windowsMin = CHECKPOINT_WINDOWS_MIN } = options;
   const watchers = await watchersOf(options);
   const path = join(folder, RUN_FILES.windows);
   const toByte = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   const start = raw ? undefined : startIn(folder, toByte, terms, watchers);
   const { fold, fromByte } = start ?? { fold: before ?? createRunFold(createAggregate(terms.rules)), fromByte: 0 };
-  const onWindow = startWatchers(fold, watchers);
-  if (fromByte === toByte) return fold;
+  const tellWatchers = startWatchers(fold, watchers);
+  const onWindow: OnWindow = (node, window) => {
+    tellWatchers(node, window);
+    options.onWindow?.(node, window);
+  };
   const windowsBefore = fold.windows;
-  foldWindows(fold, { path, fromByte, toByte, terms, onWindow, onProgress: progressTeller(toByte - fromByte) });
-  if (fold.windows - windowsBefore < windowsMin) return fold;
-  const checkpoint = { fold: keptOf(fold), coveredBytes: toByte, fingerprint: fingerprintOf(path, toByte) };
-  await writeCheckpoint(join(folder, RUN_FILES.localCheckpoint), programVersion(), checkpoint).catch((error: Error) =>
-    err(`no checkpoint is left for the next time: ${error.message}`),
-  );
+  if (fromByte < toByte) foldWindows(fold, { path, fromByte, toByte, terms, onWindow, onProgress: progressTeller(toByte - fromByte) });
+  if (fold.windows - windowsBefore >= windowsMin) {
+    const checkpoint = { fold: keptOf(fold), coveredBytes: toByte, fingerprint: fingerprintOf(path, toByte) };
+    await writeCheckpoint(join(folder, RUN_FILES.localCheckpoint), programVersion(), checkpoint).catch((error: Error) =>
+      err(`no checkpoint is left for the next time: ${error.message}`),
+    );
+  }
+  for (const copy of copies) foldWindows(fold, { path: copy, terms, onWindow, isCopy: true });
   return fold;
 }

@@ -15,17 +15,19 @@ export interface FoldInit extends Omit<ReadOptions, 'onDamage'> {
   readonly path: string;
   readonly terms: FoldTerms;
   readonly onWindow: OnWindow;
+  /** Most of its windows are folded already, and are no repeats. */
+  readonly isCopy?: boolean;
 }
 
 /** Seconds written to before the timeline is packed: a file in another order than that of time would open all of it. */
 const OPEN_SECONDS_MAX = 64;
 
-function* decoded(init: FoldInit, flaws: Flaws, isWanted: (node: string) => boolean): Generator<[string, Window]> {
+function* decoded(init: FoldInit, flaws: Flaws, isWanted: (node: string, number: number) => boolean): Generator<[string, Window]> {
   const onDamage = (bytes: number): void => {
-    flaws.damagedBytes = bytes;
+    flaws.damagedBytes = bytes + (init.isCopy ? flaws.damagedBytes : 0);
   };
   for (const { node, frame } of readWindowFile(init.path, { ...init, onDamage })) {
-    if (!isWanted(node)) continue;
+    if (!isWanted(node, frame.number)) continue;
     const window = decodeWindow(frame.payload);
     if (window.ok) yield [node, { ...window.value, number: frame.number }];
     else flaws.unreadable += 1;
@@ -50,11 +52,12 @@ export function foldWindows(fold: RunFold, init: FoldInit): void {
   const take = taker(fold, init);
   const isStranger = (node: string): boolean => members.size > 0 && !members.has(node);
   const isDoubtful = (node: string, window: Window): boolean => isStranger(node) || isUntimely(window, possible);
+  const isNew = (node: string, number: number): boolean => !init.isCopy || !hasWindow(aggregate, node, number);
 
   const waiting = new Set<string>();
   // A node that came too late for the roster is a stranger too, but it never has load that counts.
   let hasOtherRun = false;
-  for (const [node, window] of decoded(init, flaws, () => true)) {
+  for (const [node, window] of decoded(init, flaws, isNew)) {
     if (isDoubtful(node, window)) waiting.add(node);
     else take(node, window);
     hasOtherRun ||= isStranger(node) && hasLoad(withoutLosers(aggregate, node, window));
@@ -62,7 +65,8 @@ export function foldWindows(fold: RunFold, init: FoldInit): void {
   if (waiting.size > 0 || flaws.damagedBytes > 0) premises.settledFor = boundsText(init.terms);
   if (waiting.size === 0) return;
 
-  for (const [node, window] of decoded({ ...init, onProgress: () => {} }, createFlaws(), (each) => waiting.has(each))) {
+  const isWaiting = (node: string, number: number): boolean => waiting.has(node) && isNew(node, number);
+  for (const [node, window] of decoded({ ...init, onProgress: () => {} }, createFlaws(), isWaiting)) {
     if (!isDoubtful(node, window)) continue;
     const isSpare = hasWindow(aggregate, node, window.number) || window.number > (members.get(node) || Number.POSITIVE_INFINITY);
     if (isStranger(node) ? hasOtherRun : isSpare) flaws.foreign += 1;

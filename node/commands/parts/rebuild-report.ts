@@ -1,6 +1,5 @@
-// The summary of a run folder, made again from its windows and facts (P6), never copied from summary.json. Of a run
-// whose coordinator was lost before it could judge there are windows but no facts: then what the windows tell is made
-// into a summary, and said to be partial.
+// The summary of a run folder, made again from its windows and facts (P6); run-account.ts says what stands in for facts
+// that are gone. Where nothing does, what the windows tell is made into a summary, and said to be partial.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,9 +8,9 @@ import type { Manifest } from '../../core/messages.ts';
 import type { Play } from '../../goblin/types.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
-import { type Aggregate, type AggregateInit, claimKey } from '../../report/aggregate.ts';
+import { type Aggregate, type AggregateInit, claimKey, hasWindow } from '../../report/aggregate.ts';
 import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
-import { CLOCK_SLACK_MS } from '../../report/analysis/missing.ts';
+import { CLOCK_SLACK_MS, hasClockFlaws } from '../../report/analysis/missing.ts';
 import type { FoldTerms } from '../../report/fold-premises.ts';
 import { type PlaceRules, placeMetrics } from '../../report/places.ts';
 import { ANY_TIME, type RunFold } from '../../report/run-fold.ts';
@@ -22,6 +21,7 @@ import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type FoldOptions, foldRun } from './fold-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
+import { accountOf, type RunAccount, readJson } from './run-account.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'watched' | 'windowsResumed'> {
   readonly unreadableWindows: number;
@@ -29,15 +29,6 @@ export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'w
 
 /** Beyond the plan's graceful stop, nobody takes this long to leave. */
 const LEAVING_MS_MAX = 60_000;
-
-function readJson<T>(path: string): T | null {
-  if (!existsSync(path)) return null;
-  try {
-    return JSON.parse(readFileSync(path, 'utf8')) as T;
-  } catch {
-    return null;
-  }
-}
 
 function placesOf({ nodes, types }: SummaryFacts): PlaceRules {
   const labels = new Map(nodes.map((node) => [node.node, node.labels]));
@@ -133,8 +124,16 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
     faultsNotReverted: 0,
     ...(plays.length === 0 ? {} : { plays }),
     startSkewMsP99: null,
-    files: [{ what: 'run folder', path: folder }],
+    files: [],
   };
+}
+
+/** The facts of a node that judged alone, once windows are read that it did not have. */
+function widened(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
+  const { madeAloneBy, ...common } = facts;
+  if (madeAloneBy === undefined || !facts.missing.some(({ node, from }) => hasWindow(aggregate, node, from))) return facts;
+  const read = facts.nodes.filter(({ node, role }) => role === 'load' && aggregate.nodes.has(node));
+  return { ...common, piecedFrom: read.map(({ name }) => name).sort() };
 }
 
 function stretchOf({ t0SwarmMs, endSwarmMs, plannedCurve }: SummaryFacts): Pick<RebuiltReport, 't0SwarmMs' | 'plannedAt'> {
@@ -143,16 +142,16 @@ function stretchOf({ t0SwarmMs, endSwarmMs, plannedCurve }: SummaryFacts): Pick<
 }
 
 /** What a folder says of its run beside the windows. */
-export function readFacts(folder: string): { known: SavedFacts | null; manifest: Manifest | null; terms: FoldTerms } {
-  const saved = readJson<SavedFacts>(join(folder, RUN_FILES.facts));
-  const known = saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) ? saved : null;
+export function readFacts(folder: string): RunAccount & { manifest: Manifest | null; terms: FoldTerms } {
   const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
-  return { known, manifest, terms: { rules: rulesOf(known), ...boundsOf(folder, known?.facts, manifest) } };
+  const account = accountOf(folder, manifest?.runId);
+  const { known } = account;
+  return { ...account, manifest, terms: { rules: rulesOf(known), ...boundsOf(folder, known?.facts, manifest) } };
 }
 
 /** The summary of a run folder, from its windows. */
 export async function rebuildReport(folder: string, options: FoldOptions = {}): Promise<Result<RebuiltReport>> {
-  const { known, manifest, terms } = readFacts(folder);
+  const { known, written, factsFlaw, copies, manifest, terms } = readFacts(folder);
   if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
@@ -160,11 +159,12 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
       hint: `name a run folder: it has a ${RUN_FILES.windows}`,
     });
   }
-  const folded = await foldRun(folder, terms, options);
+  const folded = await foldRun(folder, terms, options, copies);
   const { aggregate, flaws, loaded, details, watched, windowsResumed } = folded;
-  const facts = known?.facts ?? (await partialFacts(folder, manifest, folded));
-  const summarized = summarize(aggregate, facts);
-  const summary = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
+  const facts = known === null ? await partialFacts(folder, manifest, folded) : widened(known.facts, aggregate);
+  const summarized = written ?? summarize(aggregate, facts, hasClockFlaws(flaws));
+  const judged = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
+  const summary = factsFlaw === null ? judged : { ...judged, files: [{ what: 'run folder', path: folder }] };
   const { t0SwarmMs, plannedAt } = stretchOf(facts);
   const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
   return ok({
@@ -174,7 +174,7 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
     details,
     watched,
     windowsResumed,
-    isWhole: known !== null,
+    factsFlaw,
     unreadableWindows: flaws.unreadable,
     t0SwarmMs,
     plannedAt,

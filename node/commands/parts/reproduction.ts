@@ -1,5 +1,6 @@
 // How to make a run again, fit to be sent to strangers. Any word of a command may be a secret, so only what is known to be
-// none is shown: names of flags and variables, the scenario's file or origin, and the values of flags that size the load.
+// none is shown: names of flags and variables, the scenario's file or origin, and the values of flags and variables that
+// size the load.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,9 +15,11 @@ const OPEN_FLAGS =
   /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-share|machines-max|max-(cost|wall)|on-(node|coordinator)-loss|scout))$/;
 const NAMING_FLAGS = /^(-e|--(variable|tag|label|out))$/;
 const BARE_FLAGS = /^--reserve-addresses$/;
+/** By name and value: a number alone may be a PIN, or that of a meeting. */
+const OPEN_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
 
 function shownValue(flag: string, value: string): string {
-  if (OPEN_FLAGS.test(flag)) return value;
+  if (OPEN_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && OPEN_VARIABLE.test(value))) return value;
   return `${(NAMING_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
 }
 

@@ -14,6 +14,7 @@ import { type ChosenSource, checkSource, clockWords, type PullComponents, pullSo
 import { beginReading, gapOf } from '../../metrics/kit/reading.ts';
 import type { SourceReading } from '../../report/analysis/types.ts';
 import type { RunSummary, Summary } from '../../report/summary-types.ts';
+import { formatClock } from '../../report/units.ts';
 import { loadMetricSources, loadWindowSources } from '../../runtime/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { finish, finishWithProblems } from './finish.ts';
@@ -70,7 +71,10 @@ async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, ch
 }
 
 function tellGaps({ source, missing }: SourceReading): void {
-  for (const { text } of missing.slice(0, GAPS_TOLD_MAX)) err(clean(`${source}: ${text}`));
+  for (const { text, fromMs, toMs } of missing.slice(0, GAPS_TOLD_MAX)) {
+    const when = fromMs === null || toMs === null ? '' : ` from ${formatClock(fromMs)} to ${formatClock(toMs)}`;
+    err(clean(`${source}: ${text}${when}`));
+  }
 }
 
 export async function openSources(flags: SourceFlags): Promise<Result<Sources>> {

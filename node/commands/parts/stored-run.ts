@@ -18,7 +18,7 @@ const REPORT_FOLDER = 'report';
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 
 /** Reports of single nodes, the one with most windows first. */
-function nodePlaces(folder: string): string[] {
+export function nodePlaces(folder: string): string[] {
   const nodes = join(folder, RUN_FILES.nodes);
   if (!existsSync(nodes)) return [];
   const places = readdirSync(nodes).map((node) => join(nodes, node, REPORT_FOLDER));

@@ -8,7 +8,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import type { SourceReading } from '../../report/analysis/types.ts';
 import type { PulledSource, SourceContext, SourceSettings, Span } from '../metric.ts';
 import { ask } from './ask.ts';
-import { beginReading, gapOf, safeText } from './reading.ts';
+import { beginReading, gapOf, NOTHING, safeText } from './reading.ts';
 
 /** A Date header counts whole seconds, and servers keep it for one more. */
 const CLOCK_DOUBT_MS = 1500;
@@ -97,9 +97,12 @@ export function pullSource(chosen: ChosenSource, run: Span, components: PullComp
         failures.set(reason, [...(failures.get(reason) ?? []), name]);
       });
     await part('the rest', () => chosen.source.pull({ ...context, span, findings, part }));
-    for (const [reason, names] of failures) findings.lack(`${reason}; missing: ${names.join(', ')}`);
+    for (const [reason, names] of failures) {
+      const all = names.join(', ');
+      findings.lack(reason === NOTHING ? `no samples of ${all} in the time of the run` : `${reason}; missing: ${all}`);
+    }
     const reading = findings.end();
     if (failures.size > 0 || reading.series.length + reading.markers.length > 0) return reading;
-    return { ...reading, missing: [gapOf('it has nothing for the time of the run'), ...reading.missing] };
+    return { ...reading, missing: [gapOf(NOTHING), ...reading.missing] };
   });
 }

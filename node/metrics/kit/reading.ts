@@ -18,6 +18,9 @@ interface Held extends Line {
 export const safeText = (text: string, secrets: readonly string[]): string =>
   clean(secrets.reduce((rest, secret) => rest.replaceAll(secret, '[secret]'), text).slice(0, READING_BOUNDS.textLength));
 
+/** Of a source, and what a query without samples throws. */
+export const NOTHING = 'it has nothing for the time of the run';
+
 export const gapOf = (text: string): Missing => ({ text, fromMs: null, toMs: null });
 
 function holesIn(points: readonly Point[], stepMs: number, durationMs: number): Span[] {

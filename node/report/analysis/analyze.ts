@@ -3,16 +3,18 @@
 
 import { select } from '../aggregate-read.ts';
 import { valueAtPercentile } from '../histogram.ts';
+import { hasGapsOfLiving } from '../missing-load.ts';
 import { latencyMetrics } from '../places.ts';
-import { withoutSecrets } from '../secrets.ts';
+import { hiddenIn, hiderOf } from '../secrets.ts';
 import type { TypeMetrics } from '../stats-types.ts';
 import type { MetricSummary, Summary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
 import { heatColumns, keysOf, type PlannedAt, type Stretch, timelineReport } from '../timeline-report.ts';
 import { changesOf, markersOf } from './changes.ts';
+import type { RequestMedians } from './changes-requests.ts';
 import { type Details, failuresOf, generatorOf, taintedOf } from './details.ts';
 import { meetingsOf } from './meetings.ts';
-import { missingOf, type ReadRun } from './missing.ts';
+import { hasClockFlaws, missingOf, type ReadRun } from './missing.ts';
 import { qualityOf } from './quality.ts';
 import type { Analysis, Marker, Reproduction, SourceReading, Spectrum } from './types.ts';
 
@@ -22,6 +24,7 @@ export interface AnalyzedRun extends ReadRun {
   /** From T0 until the last endpoint had left. */
   readonly stretch: Stretch;
   readonly types: readonly TypeMetrics[];
+  readonly requests?: RequestMedians | undefined;
   readonly reproduction: Reproduction;
   /** Values that the analysis must not show. */
   readonly secrets: readonly string[];
@@ -73,8 +76,10 @@ export function analyze(
   sources: readonly SourceReading[] = [],
   marks: readonly Marker[] = [],
 ): Analysis {
-  const { aggregate, t0SwarmMs, stretch } = run;
-  const summary = withoutSecrets(run.summary, run.secrets);
+  const { aggregate, t0SwarmMs, stretch, requests } = run;
+  const hide = hiderOf(run.summary, run.secrets);
+  const summary = hiddenIn(run.summary, hide);
+  const isLoadUnknown = hasClockFlaws(run.flaws) || hasGapsOfLiving(summary.integrity.gaps, summary.nodes);
   const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
   const keys = keysOf(aggregate, t0SwarmMs, stretch);
   const meetingBits = keys.map((key) => aggregate.timeline.points.get(key)?.meetings);
@@ -86,7 +91,7 @@ export function analyze(
     timeline,
     heat: heatColumns(aggregate, heatMetrics(run), t0SwarmMs, stretch),
     spectra: spectraOf(run),
-    changes: changesOf(summary, timeline, markers),
+    changes: changesOf(summary, timeline, markers, { requests, isLoadUnknown }).map((change) => ({ ...change, what: hide(change.what) })),
     markers,
     missing: missingOf(run),
     sources,

@@ -5,10 +5,13 @@
 import { betterOf } from '../direction.ts';
 import type { MetricUnit } from '../stats-types.ts';
 import type { MetricSummary, Summary, TimelineMetric, TimelineReport } from '../summary-types.ts';
+import type { RequestMedians } from './changes-requests.ts';
 import type { Change } from './types.ts';
 
 type Column = readonly (number | null)[];
 type Group = TimelineReport['groups'][number];
+type Levels = Omit<TimelineMetric, 'kind' | 'perS'>;
+export type Times = Pick<TimelineReport, 'atMs' | 'stepMs'>;
 
 /** What is read of a summary. */
 export type ChangedRun = Pick<Summary, 'categories' | 'events'> & { readonly run: Pick<Summary['run'], 'durationMs'> };
@@ -16,6 +19,8 @@ export type ChangedRun = Pick<Summary, 'categories' | 'events'> & { readonly run
 export interface Figure extends Pick<Change, 'aspect' | 'what' | 'unit'> {
   readonly better: 'less' | 'more';
   readonly isCount: boolean;
+  /** Where it is more than that of the unit. */
+  readonly differenceMin?: number | undefined;
   /** Points of the timeline that have a reading, and their readings. */
   readonly points: readonly number[];
   readonly values: readonly number[];
@@ -33,6 +38,12 @@ export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = {
   bytes: 1,
   usd: 1,
 };
+
+/** Measured in whole packets: a packet time sooner, or a few packets fewer in a reading, is chance. */
+const COARSE = [
+  { metrics: /rtp_first_packet$/, differenceMin: 20 },
+  { metrics: /rtp_bitrate$/, differenceMin: 0.05 },
+];
 
 /** The generator's own, what the scenario sets, and the parts of a request's duration. */
 const UNWATCHED = /^(ep_start_lateness|swarm_time_error|browser_start|http_req_(blocked|service|waiting))$|_(session|call)_duration$/;
@@ -58,11 +69,15 @@ export const plannedOf = ({ planned, owned }: Group): readonly number[] => plann
 const added = (columns: readonly (readonly number[])[]): number[] =>
   (columns[0] ?? []).map((_, point) => columns.reduce((sum, column) => sum + (column[point] ?? 0), 0));
 
-function levelFigures({ metric, group, p50, p95, share }: TimelineMetric, { unit, better }: Watched, loaded: readonly number[]): Figure[] {
+const loadedPoints = ({ run }: ChangedRun, { atMs, stepMs }: Times): number[] =>
+  [...atMs.keys()].filter((point) => atMs[point]! >= 0 && atMs[point]! + stepMs <= run.durationMs);
+
+function levelFigures({ metric, group, p50, p95, share }: Levels, { unit, better }: Watched, loaded: readonly number[]): Figure[] {
+  const differenceMin = COARSE.find(({ metrics }) => metrics.test(metric))?.differenceMin;
   const figure = (aspect: Figure['aspect'], name: string, column: Column = []): Figure => {
     const points = loaded.filter((point) => typeof column[point] === 'number');
     const values = points.map((point) => column[point]!);
-    return { aspect, what: `${name} of ${group}`, unit, better, isCount: false, points, values, drivers: [] };
+    return { aspect, what: `${name} of ${group}`, unit, better, isCount: false, differenceMin, points, values, drivers: [] };
   };
   if (share !== undefined)
     return [{ ...figure(/fail|error|^checks$/.test(metric) ? 'errors' : 'quality', metric, share), unit: 'percent' }];
@@ -70,18 +85,30 @@ function levelFigures({ metric, group, p50, p95, share }: TimelineMetric, { unit
   return [figure(aspect, `${metric} p50`, p50), ...(better === 'less' ? [figure(aspect, `${metric} p95`, p95)] : [])];
 }
 
+export function requestFigures(summary: ChangedRun, medians: RequestMedians): Figure[] {
+  const loaded = loadedPoints(summary, medians);
+  return watchedMetrics(summary).flatMap((watched) =>
+    medians.columns.flatMap((column) =>
+      column.metric === watched.metric ? levelFigures({ ...column, group: column.request }, watched, loaded) : [],
+    ),
+  );
+}
+
 /** One at a time: together they are as big as the timeline. */
-export function* figuresOf(summary: ChangedRun, { atMs, stepMs, groups, metrics, causes = [] }: TimelineReport): Generator<Figure> {
+export function* figuresOf(summary: ChangedRun, timeline: TimelineReport, isLoadUnknown: boolean): Generator<Figure> {
+  const { groups, metrics, causes = [] } = timeline;
   const watched = new Map(watchedMetrics(summary).map((each) => [each.metric, each]));
-  const loaded = [...atMs.keys()].filter((point) => atMs[point]! >= 0 && atMs[point]! + stepMs <= summary.run.durationMs);
+  const loaded = loadedPoints(summary, timeline);
   const everybody = added(groups.map(plannedOf));
   for (const load of groups) {
     const { group } = load;
     const planned = plannedOf(load);
+    // Counts fall with the share of the load that the windows show.
+    const levels = isLoadUnknown ? [planned, load.owned] : [planned];
     const count = (name: string, column: Column, points: readonly number[]) =>
       ({ what: `${name} of ${group}`, unit: 'count', isCount: true, points, values: points.map((point) => column[point] ?? 0) }) as const;
     const errors = added(causes.filter((each) => each.side === 'target' && each.group === group).map(({ perS }) => perS));
-    if (errors.length > 0) yield { ...count('errors/s', errors, loaded), aspect: 'errors', better: 'less', drivers: [planned] };
+    if (errors.length > 0) yield { ...count('errors/s', errors, loaded), aspect: 'errors', better: 'less', drivers: levels };
     // While the plan jumps, nobody can say how much was due in a second.
     const settled = loaded.filter((point) => Math.abs((planned[point + 1] ?? 0) - (planned[point - 1] ?? 0)) < planned[point]! / 2);
     for (const column of metrics.filter((each) => each.group === group)) {
@@ -89,7 +116,7 @@ export function* figuresOf(summary: ChangedRun, { atMs, stepMs, groups, metrics,
       if (metric !== undefined) yield* levelFigures(column, metric, loaded);
       if (!isThroughput(column.metric)) continue;
       // What is received may have been sent by any group.
-      const drivers = [planned, load.started, ...(RECEIVED.test(column.metric) ? [everybody] : [])];
+      const drivers = [...levels, load.started, ...(RECEIVED.test(column.metric) ? [everybody] : [])];
       yield { ...count(throughputName(column.metric), column.perS, settled), aspect: 'throughput', better: 'more', drivers };
     }
   }

@@ -38,7 +38,8 @@ function toleranceOf(levels: readonly number[]): number {
 
 /** The steps of the ramp, in order. */
 export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: TimelineReport): Marker[] {
-  const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + stepMs <= run.durationMs;
+  // The curve that was kept ends with zero, which pulls the last point down.
+  const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + 2 * stepMs <= run.durationMs;
   const times = atMs.filter(isUnderLoad);
   const markers = groups.flatMap(({ group, planned = [] }) => {
     const levels = planned.filter(isUnderLoad);

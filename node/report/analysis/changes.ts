@@ -4,8 +4,9 @@
 
 import { mean, median } from '../numbers.ts';
 import type { TimelineReport } from '../summary-types.ts';
-import { type ChangedRun, DIFFERENCE_MIN, type Figure, figuresOf } from './changes-figures.ts';
+import { type ChangedRun, DIFFERENCE_MIN, type Figure, figuresOf, requestFigures, type Times } from './changes-figures.ts';
 import { eventMarkers, nearestMarker } from './changes-markers.ts';
+import type { RequestMedians } from './changes-requests.ts';
 import { type Step, stepsOf } from './changes-steps.ts';
 import type { Change, Marker } from './types.ts';
 
@@ -32,9 +33,9 @@ interface Move {
 }
 
 /** Signed. Shares count by their bad part and scores by their distance from the best: 99 % to 90 % is tenfold. */
-function sizeOf({ unit, better }: Figure, before: number, after: number): number {
+function sizeOf({ unit, better, differenceMin }: Figure, before: number, after: number): number {
   const least = DIFFERENCE_MIN[unit];
-  if (Math.abs(after - before) < least) return 0;
+  if (Math.abs(after - before) < (differenceMin ?? least)) return 0;
   const best = unit === 'mos' ? 5 : unit === 'percent' && better === 'more' ? 1 : null;
   if (best === null) return Math.log((after + least) / (before + least));
   return Math.log((Math.max(0, best - before) + least) / (Math.max(0, best - after) + least));
@@ -122,7 +123,7 @@ interface Finding {
   readonly isGradual: boolean;
 }
 
-function findingsOf(figure: Figure, { atMs, stepMs }: TimelineReport): Finding[] {
+function findingsOf(figure: Figure, { atMs, stepMs }: Times): Finding[] {
   const { aspect, what, unit, better, points } = figure;
   if (points.length < POINTS_MIN) return [];
   const timeOf = (index: number): number => atMs[points[index]!]!;
@@ -140,8 +141,19 @@ function findingsOf(figure: Figure, { atMs, stepMs }: TimelineReport): Finding[]
   });
 }
 
+interface ChangesOptions {
+  readonly requests?: RequestMedians | undefined;
+  /** Windows are missing or at a wrong time, while their load may have run. */
+  readonly isLoadUnknown?: boolean;
+}
+
 /** The biggest first. `markers`: what happened beside the summary's events. */
-export function changesOf(summary: ChangedRun, timeline: TimelineReport, markers: readonly Marker[]): Change[] {
+export function changesOf(
+  summary: ChangedRun,
+  timeline: TimelineReport,
+  markers: readonly Marker[],
+  { requests, isLoadUnknown = false }: ChangesOptions = {},
+): Change[] {
   const blurMs = Math.max(BLUR_MS, 2 * timeline.stepMs);
   const events = [...eventMarkers(summary.events), ...markers];
   const beginnings = [...eventMarkers(summary.events.filter(({ spans }) => spans?.[0]?.is !== 'end')), ...markers];
@@ -159,7 +171,10 @@ export function changesOf(summary: ChangedRun, timeline: TimelineReport, markers
     return event?.kind === 'fault' && event.atMs === nearestTo(other)?.atMs;
   };
   const findings: Finding[] = [];
-  for (const figure of figuresOf(summary, timeline)) findings.push(...findingsOf(figure, timeline));
+  for (const figure of figuresOf(summary, timeline, isLoadUnknown)) findings.push(...findingsOf(figure, timeline));
+  const ofRequests = requests === undefined ? [] : requestFigures(summary, requests).flatMap((figure) => findingsOf(figure, requests));
+  // What moved a whole group is not blamed on one of its requests.
+  findings.push(...ofRequests.filter((finding) => !findings.some((other) => isSameIncident(finding, other))));
   const told: Finding[] = [];
   for (const finding of findings.sort((left, right) => right.weight - left.weight))
     if (told.length < CHANGES_MAX && !told.some((other) => isSameIncident(finding, other))) told.push(finding);

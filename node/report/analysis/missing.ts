@@ -35,6 +35,8 @@ export const createFlaws = (): Flaws => ({
   ends: new Map(),
 });
 
+export const hasClockFlaws = ({ untimely, leaps }: Flaws): boolean => untimely.size + leaps.size > 0;
+
 /** For windows with load only: before it, a node may well be on a clock of its own. */
 export function noteTimes(flaws: Flaws, aggregate: Aggregate, node: string, { number, startMs, durationMs }: Window): void {
   const ends = flaws.ends.get(node) ?? new Map<number, number>();
@@ -50,8 +52,8 @@ export interface ReadRun {
   readonly summary: Summary;
   readonly aggregate: Aggregate;
   readonly flaws: Flaws;
-  /** False when facts.json is missing. */
-  readonly isWhole: boolean;
+  /** What is wrong with facts.json, and what stands in for it; null = nothing. */
+  readonly factsFlaw: string | null;
   readonly t0SwarmMs: number;
 }
 
@@ -70,11 +72,12 @@ function gapOf(
   return { text, fromMs, toMs: seconds === null ? null : fromMs + seconds * 1000 };
 }
 
-/** What was wrong with the file: no summary says it. */
-export function flawsOf({ summary, flaws, t0SwarmMs }: ReadRun): Missing[] {
+/** What was wrong with the files: no summary says it. */
+export function flawsOf({ summary, flaws, factsFlaw, t0SwarmMs }: ReadRun): Missing[] {
   const nameOf = (node: string): string => summary.nodes.find((each) => each.node === node)?.name ?? node;
   const { damagedBytes, unreadable, foreign, untimely, leaps } = flaws;
   const texts = [
+    factsFlaw !== null && factsFlaw,
     damagedBytes > 0 && `${formatBytes(damagedBytes)} of the stored windows are damaged or cut off`,
     unreadable > 0 && `${unreadable} windows could not be read`,
     foreign > 0 && `left out as not of this run: ${plural(foreign, 'window')}`,
@@ -96,7 +99,6 @@ export function flawsOf({ summary, flaws, t0SwarmMs }: ReadRun): Missing[] {
 export function missingOf(run: ReadRun): Missing[] {
   const { integrity, artifacts, run: about } = run.summary;
   const texts = [
-    !run.isWhole && 'nobody judged this run: the report is made from its windows alone, and more of them may have been measured',
     about.madeAloneBy !== undefined && `these are the measurements of ${about.madeAloneBy} alone`,
     integrity.overflow.timeline > 0 && 'the run has more metrics and groups than the timeline keeps: some have totals only',
     integrity.windowsTainted > run.aggregate.tainted.length &&

@@ -1,7 +1,7 @@
 // Where values lie on an axis, and which round ones are written at it: few enough to stand side by side on a phone.
 
 import type { MetricUnit } from '../stats-types.ts';
-import { formatClock, formatValue } from '../units.ts';
+import { formatClock, formatTiny, formatValue } from '../units.ts';
 
 export interface Axis {
   readonly format: (value: number) => string;
@@ -48,7 +48,7 @@ export function timeAxis(toMs: number): Axis {
 
 /** Ticks are round, so zeros at the end of a fraction say nothing. */
 export const unitAxis = (unit: MetricUnit): Axis => ({
-  format: (value) => formatValue(value, unit).replace(/\.0+\b|(?<=\.\d*[1-9])0+\b/, ''),
+  format: (value) => formatTiny(value, unit) ?? formatValue(value, unit).replace(/\.0+\b|(?<=\.\d*[1-9])0+\b/, ''),
 });
 
 /** Whole powers of ten, with zero on the floor. Null = a linear axis shows these values well. */

@@ -2,6 +2,7 @@
 // for against the load delivered, thresholds, the biggest changes and what faults did. Nothing is judged here: verdict
 // and words are the summary's.
 
+import { REQUESTS_WATCHED_MAX } from '../analysis/changes-requests.ts';
 import type { Change, Missing } from '../analysis/types.ts';
 import { IMPACT_TITLES, impactCells, playDetails, playName, playText, searchText, stuckOf } from '../impact/words.ts';
 import type { GroupSummary } from '../summary-types.ts';
@@ -112,7 +113,8 @@ ${note(nearest === null ? 'No event near it.' : `Nearest event, at ${clock(neare
 
 export function changesSection({ changes, summary }: RunView): Content {
   if (changes.length > 0) return html`<div class="cards">${changes.map(changeCard)}</div>`;
-  return summary.run.durationMs > 0 && note('No step was found in latency, errors, throughput or quality.');
+  const limits = `Of single requests only the median latency is watched: of ${REQUESTS_WATCHED_MAX} at most, and of none in a large run.`;
+  return summary.run.durationMs > 0 && note(`No step was found in latency, errors, throughput or quality. ${limits}`);
 }
 
 /** The terminal's last column matters most, and a phone shows only the first ones. */
