@@ -91,10 +91,13 @@ function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: read
     const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
     if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
       return { values: whole.values, subject: metric };
+    // Which of several it was, the summary does not say.
+    if (whole.groups.length === 0 && summary.load.groups.some((each) => each.group === tags.group)) return undefined;
   }
   const isRecorded = summary.categories.some(({ metrics }) => metrics.some((one) => one.metric === metric));
   const isListed = names.length === 1 && (names[0] === 'group' || names[0] === 'check');
-  return !isRecorded || isListed ? null : requestIn(summary, { metric, tags }, types);
+  const request = requestIn(summary, { metric, tags }, types);
+  return isRecorded && !isListed ? request : (request ?? null);
 }
 
 function requestIn({ requests }: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
@@ -211,7 +214,7 @@ export function budgetFigures(
     const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
     const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
     const held = found && figureOf(found, aggregation, seconds);
-    const figure = held ?? (aggregate === undefined ? held : fromWindows(aggregate, budget, names, seconds));
+    const figure = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
     // What a group could have counted and did not is zero. But nothing falls from zero: such a budget would always pass.
     const used = types.filter(({ type }) =>
       summary.load.groups.some((each) => each.type === type && each.group === (tags.group ?? each.group)),
