@@ -60,6 +60,8 @@ it.each([
   [[...CALM, ...SLOW, 130], 0, 'worse since build=8'],
   [[...CALM, 130], 99, 'one run so far'],
   [[...CALM, 300, 100], 0, 'no step found'],
+  [[...CALM, 750, 225], 99, 'worse since build=8'],
+  [[...CALM, 30, 225], 99, 'worse since build=9'],
   [[...CALM, 130, 131, 100], 0, 'no step for the worse stands'],
   [[...SLOW, ...CALM], 0, 'no step for the worse stands'],
   [[...CALM, 140, ...CALM, 150, 100, 101, 145], 0, 'no step found'],
@@ -94,6 +96,23 @@ it('leaves out and names what cannot be compared', async () => {
   expect(found).toMatchObject({ steps: [], isNewestLeftOut: true });
   expect(found.leftOut.map(({ why }) => why).join()).toMatch(/^no readable.*,planned differently.*,shortened.*,tainted: overloaded$/);
   expect((await trend(folder, '--with-tainted')).text).toContain('worse since build=11');
+});
+
+it.each([
+  [1, 0, 'no step found'],
+  [8, 99, '+25 points (+10.2 points to +39.8 points)'],
+  [32, 99, 'to +100 points)'],
+])('%i failed of 32, after none, exits %i', async (failed, code, words) => {
+  const folder = history(CALM, {
+    7: (summary) => ({ ...summary, requests: { rows: [{ ...summary.requests?.rows[0], count: 32, failed }] } }),
+  });
+  expect(await trend(folder, '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
+});
+
+it('takes a search for capacity for no run of the row', async () => {
+  const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }) });
+  writeFileSync(join(folder, '7', 'size.json'), '{}');
+  expect(await trend(folder, '--fail-within', '1')).toEqual({ code: 0, text: expect.stringContaining('a search for capacity') });
 });
 
 it('asks which scenario is meant', async () => {

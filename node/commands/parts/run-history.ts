@@ -69,6 +69,8 @@ function orderByName(folder: string): Order {
 /** Links, such as `latest`, are not followed. */
 function runsBelow(folder: string, depth: number): PastRun[] {
   const has = (name: string): boolean => existsSync(join(folder, name));
+  // Without its time, so that it is never the newest run.
+  if (has('size.json')) return [{ where: folder, why: 'a search for capacity' }];
   const ordered = orderIn(join(folder, RUN_FILES.manifest));
   if (ordered !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
     const run = has(RUN_FILES.summary) ? readRun(folder, join(folder, RUN_FILES.summary)) : { where: folder, why: NO_SUMMARY };

@@ -33,7 +33,7 @@ export interface Course {
 const DRIFT_RUNS_MIN = 10;
 /** Stretches begin and end at so many parts of the row. With more, each needs a smaller p-value. */
 const PARTS = 6;
-const ERRORS_95 = 1.96;
+export const ERRORS_95 = 1.96;
 
 function stretchesOf(length: number): Stretch[] {
   const ends = Array.from({ length: PARTS + 1 }, (_, part) => Math.round((part * (length - 1)) / PARTS));

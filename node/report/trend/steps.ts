@@ -105,10 +105,14 @@ export function stepsOverRuns(values: readonly number[], test: StepTest): RunSte
   if (values.length < RUNS_MIN || kept.length < RUNS_MIN - 1) return [];
   const usual = kept.map((index) => values[index]!);
   const outliers = values.filter((_, index) => isOutlier(index));
+  const isLike = (value: number, { before, after }: RunStep): boolean => (value - before) / (after - before) > 0.5;
   // Where such runs have come and gone twice before, one more says nothing.
-  const isHabit = ({ before, after }: RunStep): boolean =>
-    outliers.filter((value) => (value - before) / (after - before) > 0.5).length >= 2;
+  const isHabit = (step: RunStep): boolean => outliers.filter((value) => isLike(value, step)).length >= 2;
   return testedSteps(usual, test)
     .filter((step) => step.at < kept.length - 1 || !isHabit(step))
-    .map((step) => ({ ...step, at: kept[step.at]! }));
+    .map((step) => {
+      const at = kept[step.at]!;
+      // An odd run from which the figure never came back began the step: the next only took a part of it away.
+      return { ...step, at: isOutlier(at - 1) && isLike(values[at - 1]!, step) ? at - 1 : at };
+    });
 }

@@ -7,7 +7,7 @@ import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '..
 import { sum } from '../numbers.ts';
 import type { Summary } from '../summary-types.ts';
 import { formatDuration } from '../units.ts';
-import { courseOverRuns } from './drift.ts';
+import { courseOverRuns, ERRORS_95 } from './drift.ts';
 import type { LeftOut, Trend, TrendChange, TrendDrift, TrendFigure, TrendRun, TrendStep } from './types.ts';
 
 export interface FoundRun {
@@ -48,14 +48,15 @@ function flawOf({ run, verdict }: Summary, keepsTainted: boolean): string | null
   return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
 }
 
-type Reading = Omit<TrendFigure, 'values'> & { readonly value: number | null };
+type Reading = Omit<TrendFigure, 'values' | 'wholes'> & { readonly value: number | null; readonly whole?: number };
 
 function* metricReadings(summary: Summary): Generator<Reading> {
   const of = 'metric';
   for (const { metric, unit, better, values: whole, groups } of watchedMetrics(summary)) {
     for (const { group, values } of [{ group: null, values: whole }, ...groups]) {
       const whose = group === null ? '' : ` of ${group}`;
-      if (values.kind === 'rate') yield { what: `${metric}${whose}`, of, unit: 'percent', better, value: values.pass / values.total };
+      if (values.kind === 'rate')
+        yield { what: `${metric}${whose}`, of, unit: 'percent', better, value: values.pass / values.total, whole: values.total };
       if (values.kind !== 'trend') continue;
       if (values.count >= SAMPLES_MIN.p50) yield { what: `${metric} p50${whose}`, of, unit, better, value: values.p50 };
       const [tail, value = null] = better === 'less' ? ['p95', values.p95] : ['p5', values.low?.p5];
@@ -65,7 +66,8 @@ function* metricReadings(summary: Summary): Generator<Reading> {
   for (const { metric, tags, values } of summary.categories.flatMap(({ metrics }) => metrics))
     if (isThroughput(metric) && Object.keys(tags).length === 0 && 'ratePerS' in values)
       yield { what: throughputName(metric), of, unit: 'count', better: 'more', value: values.ratePerS };
-  yield { what: 'errors/s', of, unit: 'count', better: 'less', value: (1000 * summary.errors.targetTotal) / summary.run.durationMs };
+  const seconds = summary.run.durationMs / 1000;
+  yield { what: 'errors/s', of, unit: 'count', better: 'less', value: summary.errors.targetTotal / seconds, whole: seconds };
 }
 
 function* requestReadings({ requests }: Summary): Generator<Reading> {
@@ -74,7 +76,8 @@ function* requestReadings({ requests }: Summary): Generator<Reading> {
     const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
     for (const key of ['p50', 'p95'] as const)
       if (row.count >= SAMPLES_MIN[key]) yield { what: `${name} ${key}`, of: 'request', unit: 'ms', better: 'less', value: row[key] };
-    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / (row.judged ?? row.count) };
+    const whole = row.judged ?? row.count;
+    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / whole, whole };
   }
 }
 
@@ -85,9 +88,10 @@ export const readingsOf = (summary: Summary): Reading[] =>
 /** Those of the newest run: what it does not do any more is nobody's question. */
 function figuresOf(runs: readonly FoundRun[]): TrendFigure[] {
   const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
-  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, ...figure }) => ({
+  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...figure }) => ({
     ...figure,
     values: all.map((readings) => readings.get(figure.what)?.value ?? null),
+    ...(whole === undefined ? {} : { wholes: all.map((readings) => readings.get(figure.what)?.whole ?? 0) }),
   }));
 }
 
@@ -98,7 +102,20 @@ interface Changes {
   readonly drifts: readonly Sized<TrendDrift>[];
 }
 
-function changesIn({ what, unit, better, values }: TrendFigure, figures: number, stepMin: number): Changes {
+/** What counting alone leaves open of the level of these runs. One event is added, as none is not never (Agresti, Caffo 2000). */
+function countingVariance({ unit, values, wholes }: TrendFigure, runs: readonly number[]): number {
+  if (wholes === undefined) return 0;
+  const whole = sum(runs.map((run) => wholes[run]!));
+  const events = sum(runs.map((run) => values[run]! * wholes[run]!)) + 1;
+  return unit === 'percent' ? (events * (whole + 2 - events)) / (whole + 2) ** 3 : events / whole ** 2;
+}
+
+const isBeyondChance = ({ interval: [low, high] }: TrendChange): boolean => low > 0 || high < 0;
+
+function changesIn(figure: TrendFigure, figures: number, stepMin: number): Changes {
+  const { what, unit, better, values, wholes } = figure;
+  const most = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
+  const bounded = (value: number): number => Math.min(most, Math.max(0, value));
   const least = DIFFERENCE_MIN[unit];
   // A share counts by its bad part: checks that go from 100 % to 97 % have not changed by a mere 3 %.
   const flip = (value: number): number =>
@@ -108,10 +125,10 @@ function changesIn({ what, unit, better, values }: TrendFigure, figures: number,
     Math.abs(plain(after) - plain(before)) >= Math.max(least, stepMin * plain(before));
   const runs = [...values.keys()].filter((run) => values[run] !== null);
   const logarithms = runs.map((run) => Math.log(flip(values[run]!) + least));
-  const told = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[]): Sized<TrendChange> => {
-    const before = flip(plain(change.before));
-    const after = flip(plain(change.after));
-    const differences = ends.map((end) => flip(plain(end)) - before);
+  const told = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[], marginMin = 0): Sized<TrendChange> => {
+    const before = bounded(flip(plain(change.before)));
+    const after = bounded(flip(plain(change.after)));
+    const differences = [...ends.map(plain).map(flip), after - marginMin, after + marginMin].map((end) => bounded(end) - before);
     const interval = [Math.min(...differences), Math.max(...differences)] as const;
     const isWorse = after > before === (better === 'less');
     return { what, unit, before, after, interval, p: change.p, isWorse, size: Math.abs(change.after - change.before) };
@@ -121,8 +138,10 @@ function changesIn({ what, unit, better, values }: TrendFigure, figures: number,
     (level - before) * (after - before) < 0 || !matters(before, level);
   const steps = found.map((step, index): Sized<TrendStep> => {
     const later = [...found.slice(index + 1), ...(drift !== null && drift.from >= step.at ? [drift] : [])];
+    const levels = [runs.slice(found[index - 1]?.at, step.at), runs.slice(step.at, found[index + 1]?.at)];
+    const marginMin = ERRORS_95 * Math.sqrt(sum(levels.map((level) => countingVariance(figure, level))));
     return {
-      ...told(step, [step.after - step.margin, step.after + step.margin]),
+      ...told(step, [step.after - step.margin, step.after + step.margin], marginMin),
       run: runs[step.at]!,
       runBefore: runs[step.at - 1]!,
       state: later.some(({ after }) => isBack(step, after)) ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
@@ -165,7 +184,7 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
   const figures = figuresOf(runs);
   const moving = figures.filter(({ values }) => new Set(values).size > 1);
   const changes = moving.map((figure) => changesIn(figure, moving.length, stepMin));
-  const steps = changes.flatMap((each) => each.steps);
+  const steps = changes.flatMap((each) => each.steps).filter(isBeyondChance);
   const drifts = changes.flatMap((each) => each.drifts);
   return {
     trendVersion: 1,

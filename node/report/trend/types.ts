@@ -26,6 +26,8 @@ export interface TrendFigure {
   readonly better: 'less' | 'more';
   /** One a run; null = that run has none. */
   readonly values: readonly (number | null)[];
+  /** Of a figure that counts events: among how many samples (a share) or in how many seconds, for each run. */
+  readonly wholes?: readonly number[];
 }
 
 export interface TrendChange {
