@@ -3,33 +3,61 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
+import { callMetrics } from '../../node/calls/metrics.ts';
+import { visitMetrics } from '../../node/endpoints/webrtc/metrics.ts';
+import { sum } from '../../node/report/numbers.ts';
 import { sizePage } from '../../node/report/page/size-page.ts';
 import { answersOf, exitOf, generatorCores } from '../../node/report/size/answers.ts';
-import { advance, createSearch, type SearchPorts } from '../../node/report/size/search.ts';
-import type { Second, Sizing, Split } from '../../node/report/size/types.ts';
+import { advance, createSearch } from '../../node/report/size/search.ts';
+import { judgeStretch } from '../../node/report/size/seconds.ts';
+import type { Judged, SearchPorts, Second, Sizing, Split } from '../../node/report/size/types.ts';
 import { fitUsl } from '../../node/report/size/usl.ts';
 import { beginWeighing, type WeighingPorts, weigh } from '../../node/report/size/weighing.ts';
 import { sizingText } from '../../node/report/size/words.ts';
+import { makeWindow } from '../support/windows.ts';
 
 type Twist = (load: number, atS: number) => Partial<Second>;
 
+type Judge = (seconds: readonly Second[]) => Judged;
+
+const byLatency: Judge = (seconds) => {
+  const samples = seconds.flatMap(({ latencyMs }) => latencyMs ?? []);
+  const observed = samples.length === 0 ? null : Math.max(...samples);
+  const state = observed === null ? 'no-samples' : observed < 200 ? 'pass' : 'fail';
+  return { selector: 'wait', expression: 'max<200', unit: 'ms', observed, limit: 200, state, abortOnFail: false };
+};
+
+const byFailures: Judge = (seconds) => {
+  const samples = sum(seconds.map(({ started }) => started));
+  const observed = samples === 0 ? null : sum(seconds.map(({ failed }) => failed)) / samples;
+  const state = observed === null ? 'no-samples' : observed < 0.01 ? 'pass' : 'fail';
+  return { selector: 'failed', expression: 'rate<1%', unit: 'percent', observed, limit: 0.01, state, abortOnFail: false, samples };
+};
+
+/** Callers who dial once and stay, on a bridge that refuses those beyond its ports or, if it `crashes`, drops all. */
+function bridge(ports: number, crashes: boolean): Twist {
+  let [planned, active] = [0, 0];
+  return (load) => {
+    const started = Math.max(0, load - planned);
+    const wanting = Math.min(load, active + started);
+    planned = load;
+    active = crashes && wanting > ports ? 0 : Math.min(ports, wanting);
+    return { started, active, failed: wanting - active, absent: load - active, throughputPerS: 0, latencyMs: started > 0 ? 20 : null };
+  };
+}
+
 /** A queue without a bound, whose latency must stay under 200 ms. */
-function searched(capacity: number, twist: Twist = () => ({}), need?: number): Sizing {
-  const search = createSearch({ from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 }, { beginS: 0, fullS: 0 });
+function searched(capacity: number, twist: Twist = () => ({}), need?: number, judge = byLatency): Sizing {
+  const search = createSearch({ from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 }, { beginS: 0, fullS: 1 });
   const rng = createRng(capacity);
   const seconds: Second[] = [];
   const ports: SearchPorts = {
-    order: () => ({ beginS: seconds.length, fullS: seconds.length }),
-    judge(fromS, untilS) {
-      const samples = seconds.slice(fromS, untilS).flatMap(({ latencyMs }) => latencyMs ?? []);
-      const observed = samples.length === 0 ? null : Math.max(...samples);
-      const state = observed === null ? 'no-samples' : observed < 200 ? 'pass' : 'fail';
-      return [{ selector: 'wait', expression: 'max<200', unit: 'ms', observed, limit: 200, state, abortOnFail: false }];
-    },
+    order: () => ({ beginS: seconds.length, fullS: seconds.length + 1 }),
+    judge: (fromS, untilS) => [judge(seconds.slice(fromS, untilS))],
   };
   let backlog = 0;
   while (search.ending === null) {
-    const { load } = search;
+    const { load } = search.trial;
     const throughputPerS = Math.min(capacity, backlog + load);
     backlog += load - throughputPerS;
     const latencyMs = 20 + 10 * rng.float() + (1000 * backlog) / capacity;
@@ -38,6 +66,7 @@ function searched(capacity: number, twist: Twist = () => ({}), need?: number): S
       latencyMs,
       active: load,
       started: 0,
+      failed: 0,
       absent: 0,
       cpuCores: 0.05 + load / 1000,
       tainted: [],
@@ -69,7 +98,7 @@ describe('the search', () => {
 
   it('stays within its bound, and claims no more than that', () => {
     const sizing = searched(5000, undefined, 9000);
-    expect(sizing.steps.map(({ load }) => load)).toEqual([50, 100, 200, 400, 800, 1000]);
+    expect(sizing.steps.map(({ load }) => load)).toEqual([50, 100, 200, 400, 800, 1000, 1000]);
     expect(sizingText(sizing)).toMatch(/at least 1,000 users.*was not measured/s);
     expect(sizing.need).toMatchObject({ times: { low: null, high: 9 }, throughputPerS: null, isExtrapolated: true });
     expect(exitOf(sizing)).toBe('thresholdFailed');
@@ -80,6 +109,52 @@ describe('the search', () => {
     ['a cold start', (_, atS) => (atS < 30 ? { latencyMs: 3000 - 95 * atS } : {})],
     ['a hiccup', (_, atS) => (atS === 19 ? { latencyMs: 900 } : {})],
   ])('waits out %s', (_, twist) => expect(searched(5000, twist).limit).toBeNull());
+
+  it.each([15, 45])('is not taken in by the calm between failures that come every %d s', (everyS) => {
+    const sizing = searched(5000, (load, atS) => ({ started: load, failed: atS % everyS >= everyS - 2 ? load : 0 }), 20, byFailures);
+    expect(sizingText(sizing)).toMatch(/held at no load.*held for 10 s, but not when tried again/s);
+    expect(exitOf(sizing)).toBe('thresholdFailed');
+  });
+
+  it.each([
+    [0.02, 'thresholdFailed'],
+    [0.002, 'pass'],
+  ])('tells a share of %f that fails by chance from one of 0.01', (share, exit) => {
+    const rng = createRng(1);
+    const twist: Twist = () => ({ started: 10, failed: Number(rng.float() < 10 * share) });
+    for (let round = 0; round < 2; round++) expect(exitOf(searched(5000, twist, undefined, byFailures))).toBe(exit);
+  });
+
+  it('confirms no share on too few samples', () => {
+    const sizing = searched(5000, () => ({ started: 1 }), 20, byFailures);
+    expect(sizingText(sizing)).toMatch(/may carry 1,000 users.*0 % of 120: too few/s);
+    expect(exitOf(sizing)).toBe('thresholdFailed');
+  });
+
+  it.each([
+    ['failures', false, byFailures],
+    ['the time to set up', false, byLatency],
+    ['failures, when an overload drops all', true, byFailures],
+  ])('sizes standing calls by %s', (_, crashes, judge) => {
+    const sizing = searched(5000, bridge(11, crashes), undefined, judge);
+    expect(sizingText(sizing)).toContain('It carries 11 users, and not 12');
+    expect(exitOf(sizing)).toBe('pass');
+  });
+
+  it.each([
+    ['call_failed', 'h323_call_failed', 'h323_calls', { kind: 'counter', sum: 200 }],
+    ['webrtc_dropped', 'webrtc_dropped', 'webrtc_join_failed', { kind: 'rate', pass: 0, total: 200 }],
+  ] as const)('counts those who still stand as good in %s', (metric, ended, begun, data) => {
+    const series = [
+      { metric: begun, tags: {}, data },
+      { metric: ended, tags: {}, data: { kind: 'rate', pass: 1, total: 1 } },
+    ] as const;
+    const window = { ...makeWindow({ number: 1 }), startMs: 0, series };
+    const written = { selectorText: metric, expressionText: 'rate<0.01', abortOnFail: false, delayAbortEvalMs: 0 };
+    const thresholds = [{ ...written, metric, tags: {}, aggregation: { name: 'rate' }, operator: '<', limit: 0.01 }] as const;
+    const metrics = [...callMetrics('h323', { answer: '', ringing: '', request: '' }), ...visitMetrics];
+    expect(judgeStretch([{ node: 'a', window }], { thresholds, metrics }, 0, 1000)).toMatchObject([{ observed: 0.005, state: 'pass' }]);
+  });
 
   it('does not blame the target for the generator', () => {
     const sizing = searched(5000, (load) => (load > 300 ? { latencyMs: 900, tainted: ['worker stalled'] } : {}));
@@ -138,7 +213,7 @@ describe('weighing types', () => {
         (all, { type, share, cores }) => all + cores * Math.ceil(share * loads.get(type)!),
         0.2 + noise * rng.float(),
       );
-      const second = { throughputPerS: 1, latencyMs: 1, active: 1, started: 0, absent: 0, cpuCores, tainted: [] };
+      const second = { throughputPerS: 1, latencyMs: 1, active: 1, started: 0, failed: 0, absent: 0, cpuCores, tainted: [] };
       weigh(weighing, atS, { ...second, ...twist(loads.get('sip')!, atS) }, ports);
     }
     return weighing.split;
@@ -177,7 +252,16 @@ describe('the law', () => {
   });
 
   it('predicts nothing of a target that stopped answering', () => {
-    const rest = { outcome: 'held', why: '', fromS: 0, untilS: 1, latencyMs: 1, cpuCores: 1, thresholds: [] } as const;
+    const rest = {
+      outcome: 'held',
+      why: '',
+      isConfirmation: true,
+      fromS: 0,
+      untilS: 1,
+      latencyMs: 1,
+      cpuCores: 1,
+      thresholds: [],
+    } as const;
     const held = points(() => 0).map((point) => ({ ...rest, ...point }));
     expect(answersOf(held, 200).need?.throughputPerS?.value).toBeCloseTo(truth(200));
     expect(answersOf([...held, { ...rest, outcome: 'broke', load: 200, throughputPerS: 0 }], 200).need?.throughputPerS).toBeNull();

@@ -6,9 +6,9 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import type { NodeId, Order } from '../../core/messages.ts';
 import type { ScaleOrder } from '../../plan/plan-types.ts';
 import { peakOf } from '../../plan/shape.ts';
-import { advance, bracketOf, type Change, createSearch } from '../../report/size/search.ts';
+import { advance, bracketOf, createSearch } from '../../report/size/search.ts';
 import { judgeStretch, type NodeWindow, secondOf } from '../../report/size/seconds.ts';
-import type { Ending, Second, Split, Step } from '../../report/size/types.ts';
+import type { Change, Ending, Second, Split, Step } from '../../report/size/types.ts';
 import { beginWeighing, type Weighing, type WeighingPorts, weigh } from '../../report/size/weighing.ts';
 import { stepLine } from '../../report/size/words.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
@@ -121,7 +121,7 @@ export async function conductSearch(init: ConductInit, prepared: PreparedSearch,
     else if (sinceT0Ms >= lengthMs) ending = 'out-of-time';
     const completeMs = Math.max(nowSwarmMs - LAG_MS_MAX, Math.min(nowSwarmMs, ...[...ids].map((id) => reachedMs.get(id) ?? 0)));
     for (; ending === null && swarmMs(atS + 1) <= completeMs; atS++) ending = take(secondOf(windows, ids, swarmMs(atS), reading), ports);
-    windows = windows.filter(({ window }) => window.startMs + window.durationMs > swarmMs((weighing ?? search).change.beginS));
+    windows = windows.filter(({ window }) => window.startMs + window.durationMs > swarmMs((weighing ?? search.trial).change.beginS));
     if (ending !== null) give({ order: 'stop', runId, mode: 'drain', reason: 'the search for capacity is over' });
   };
 

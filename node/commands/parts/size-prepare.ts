@@ -13,9 +13,9 @@ import { peakOf } from '../../plan/shape.ts';
 import { BUILTIN_METRICS } from '../../report/builtin-metrics.ts';
 import { sum } from '../../report/numbers.ts';
 import { requestRules } from '../../report/request-tally.ts';
-import { roundLoad, type SearchRules } from '../../report/size/search.ts';
+import { roundLoad } from '../../report/size/search.ts';
 import { type Criteria, isAboutCapacity, type Reading } from '../../report/size/seconds.ts';
-import type { Sizing } from '../../report/size/types.ts';
+import type { SearchRules, Sizing } from '../../report/size/types.ts';
 import type { Extras } from './extras.ts';
 import { type PreparedRun, prepareRead, type ScenarioFlags } from './prepare-run.ts';
 import { readScenario, readScenarioFile } from './read-scenario.ts';
@@ -72,7 +72,7 @@ function problemsOf({ from, upTo, holdS, isWhole }: SearchRules, { thresholds }:
     complain(`--from ${from} does not go with --up-to ${upTo}`, `give ${upTo / FACTOR_MAX} to ${upTo}`);
   if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) complain('this load is counted in users', 'give whole numbers');
   if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) complain(`--hold is ${holdS}s`, `give ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
-  if (lengthMs < 2000 * holdS) complain('--for leaves no time for a step', 'a search takes some thirty times --hold');
+  if (lengthMs < 2000 * holdS) complain('--for leaves no time for a step', 'a search takes some forty times --hold');
   return problems;
 }
 

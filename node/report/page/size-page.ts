@@ -2,7 +2,7 @@
 
 import { exitOf, isOfTarget } from '../size/answers.ts';
 import type { Outcome, Sizing, Step } from '../size/types.ts';
-import { fitLines, generatorLines, headline, limitLines, loadText, needLines, OUTCOME_WORDS, UNIT_WORDS } from '../size/words.ts';
+import { fitLines, generatorLines, headline, limitLines, loadText, needLines, outcomeWord, UNIT_WORDS } from '../size/words.ts';
 import { formatClock, formatMs, formatNumber } from '../units.ts';
 import { unitAxis } from './axis.ts';
 import { chart, type Line } from './chart.ts';
@@ -44,13 +44,13 @@ function plots({ steps, fit, carries, unit }: Sizing): Content {
   ]);
 }
 
-const rowOf = ({ load, outcome, throughputPerS, latencyMs, fromS, untilS, why }: Step): Content[] => [
-  formatNumber(load),
-  badge(TONES[outcome], OUTCOME_WORDS[outcome]),
-  formatNumber(throughputPerS),
-  latencyMs === null ? '' : formatMs(latencyMs),
-  `${formatClock(fromS * 1000)} to ${formatClock(untilS * 1000)}`,
-  why,
+const rowOf = (step: Step): Content[] => [
+  formatNumber(step.load),
+  badge(TONES[step.outcome], outcomeWord(step)),
+  formatNumber(step.throughputPerS),
+  step.latencyMs === null ? '' : formatMs(step.latencyMs),
+  `${formatClock(step.fromS * 1000)} to ${formatClock(step.untilS * 1000)}`,
+  step.why,
 ];
 
 export function sizePage(sizing: Sizing): string {

@@ -4,7 +4,8 @@
 
 import type { ExitName } from '../../base/errors.ts';
 import { mean, sum } from '../numbers.ts';
-import { bracketOf } from './search.ts';
+import { bracketOf, standingOf } from './search.ts';
+import { isOpen } from './trial.ts';
 import type { Sizing, Step } from './types.ts';
 import { fitUsl } from './usl.ts';
 
@@ -15,9 +16,12 @@ const EXTRAPOLATION_MAX = 2;
 
 export const isOfTarget = ({ outcome }: Step): boolean => outcome === 'held' || outcome === 'broke';
 
+/** Of a step that held: for long, and on enough samples. */
+export const isShown = ({ isConfirmation, thresholds }: Step): boolean => isConfirmation && !thresholds.some(isOpen);
+
 export function answersOf(steps: readonly Step[], wanted: number | undefined): Pick<Sizing, 'carries' | 'limit' | 'fit' | 'need'> {
   const { carries, limit } = bracketOf(steps);
-  const measured = steps.filter(isOfTarget);
+  const measured = standingOf(steps).filter(isOfTarget);
   const fitted = fitUsl(measured);
   const fit = fitted?.fit ?? null;
   if (wanted === undefined || carries === null) return { carries, limit, fit, need: null };
@@ -52,8 +56,9 @@ export function generatorCores(steps: readonly Step[], wanted: number): number |
 export function exitOf({ ending, carries, limit, need }: Sizing): ExitName {
   if (ending === 'interrupted') return 'stoppedByOperator';
   if (ending === 'swarm-failed') return 'abortedBySwarm';
-  if (need !== null && need.times.high <= 1) return 'pass';
+  const isAnswered = carries !== null && isShown(carries);
+  if (isAnswered && need !== null && need.times.high <= 1) return 'pass';
   if (limit?.outcome === 'generator') return 'generatorOverloaded';
   if (ending === 'out-of-time') return 'budgetReached';
-  return carries === null || need !== null ? 'thresholdFailed' : 'pass';
+  return isAnswered && need === null ? 'pass' : 'thresholdFailed';
 }

@@ -2,17 +2,17 @@
 // Windows of different nodes need not begin together: each counts for a second by the part of it that lies there.
 
 import type { NodeId } from '../../core/messages.ts';
-import { absorb, createAggregate } from '../aggregate.ts';
+import { type Aggregate, absorb, createAggregate } from '../aggregate.ts';
+import { select } from '../aggregate-read.ts';
 import { METRIC } from '../builtin-metrics.ts';
-import { metricsNamed } from '../call-names.ts';
+import { metricsNamed, recordedNames } from '../call-names.ts';
 import { FAULT_METRICS } from '../fault-metrics.ts';
 import { sum } from '../numbers.ts';
 import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../request-tally.ts';
 import type { MetricDeclaration, RequestRows, Window } from '../stats-types.ts';
-import type { ThresholdResult } from '../summary-types.ts';
 import { evaluateThresholds } from '../threshold-eval.ts';
 import { holds, type Threshold } from '../threshold-syntax.ts';
-import type { Second } from './types.ts';
+import type { Judged, Second } from './types.ts';
 
 export interface NodeWindow {
   readonly node: NodeId;
@@ -75,6 +75,7 @@ export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<Node
     latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
     active: level(({ load }) => sum(load.map(({ active }) => active))),
     started: amount(({ load }) => sum(load.map(({ started }) => started))),
+    failed: amount(({ load }) => sum(load.map(({ group, failed }) => (userGroups.has(group) ? failed : 0)))),
     absent: level(({ load }) => sum(load.map(({ group, owned, active }) => (userGroups.has(group) ? Math.max(0, owned - active) : 0)))),
     cpuCores: level(({ health }) => health.cpuCores),
     tainted,
@@ -86,12 +87,34 @@ export interface Criteria {
   readonly metrics: readonly MetricDeclaration[];
 }
 
+/** Shares that learn of a good call only when it ends, and what counts the same calls as they begin. */
+const BEGUN_IN = new Map([
+  ['call_failed', 'calls'],
+  ['sip_call_failed', 'sip_calls'],
+  ['h323_call_failed', 'h323_calls'],
+  ['webrtc_dropped', 'webrtc_join_failed'],
+]);
+
+/** A share with its number of samples, among which a call that has begun and not failed is a good one. */
+function withSamples(result: Judged, { metric, tags, operator }: Threshold, aggregate: Aggregate, { metrics }: Criteria): Judged {
+  if (metricsNamed(metric, metrics)[0]?.kind !== 'rate') return result;
+  const countsOf = (name: string): { pass: number; total: number } => {
+    const found = select(aggregate, name, tags, recordedNames(name, metrics));
+    return found?.kind === 'rate' ? found : { pass: 0, total: found?.kind === 'counter' ? found.sum : 0 };
+  };
+  const { pass, total } = countsOf(metric);
+  const samples = Math.max(total, countsOf(BEGUN_IN.get(metric) ?? metric).total);
+  if (samples === 0) return result;
+  return { ...result, samples, observed: pass / samples, state: holds(operator, pass / samples, result.limit) ? 'pass' : 'fail' };
+}
+
 /** On the windows whose middle lies in this stretch of swarm time. */
-export function judgeStretch(windows: readonly NodeWindow[], criteria: Criteria, fromMs: number, untilMs: number): ThresholdResult[] {
+export function judgeStretch(windows: readonly NodeWindow[], criteria: Criteria, fromMs: number, untilMs: number): Judged[] {
   const aggregate = createAggregate({ isWinner: () => true });
   for (const { node, window } of windows) {
     const middleMs = window.startMs + window.durationMs / 2;
     if (middleMs >= fromMs && middleMs < untilMs) absorb(aggregate, node, window);
   }
-  return evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
+  const results = evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
+  return results.map((result, at) => withSamples(result, criteria.thresholds[at]!, aggregate, criteria));
 }

@@ -3,6 +3,37 @@
 
 import type { ThresholdResult } from '../summary-types.ts';
 
+export interface SearchRules {
+  readonly from: number;
+  readonly upTo: number;
+  /** Endpoints come whole, rates do not. */
+  readonly isWhole: boolean;
+  /** The search ends when the gap is this share of what held. */
+  readonly precision: number;
+  /** Length of the stretch that is judged, and how long a load may take to give one. */
+  readonly holdS: number;
+  readonly patienceS: number;
+}
+
+export interface SearchPorts {
+  /** The thresholds on these seconds from T0. */
+  judge(fromS: number, untilS: number): readonly Judged[];
+  /** Orders a load; answers when the change begins, and the first second that has all of it. */
+  order(load: number): Change;
+}
+
+export interface Change {
+  readonly beginS: number;
+  readonly fullS: number;
+}
+
+export interface Judged extends ThresholdResult {
+  /** Of a share: of how many. */
+  readonly samples?: number;
+  /** It has next to no samples at a steady load, as connecting has: all since the load began to change were judged. */
+  readonly isRare?: true;
+}
+
 /** One second of all nodes. */
 export interface Second {
   readonly throughputPerS: number;
@@ -10,6 +41,7 @@ export interface Second {
   readonly latencyMs: number | null;
   readonly active: number;
   readonly started: number;
+  readonly failed: number;
   /** Users that the plan wants and that are not there: they failed, or were done. */
   readonly absent: number;
   readonly cpuCores: number;
@@ -23,15 +55,17 @@ export type Outcome = 'held' | 'broke' | 'generator' | 'unsettled' | 'unjudged';
 export interface Step {
   readonly load: number;
   readonly outcome: Outcome;
-  /** Empty when it held. */
+  /** Of one that held: in spite of what, if anything. */
   readonly why: string;
-  /** The stretch that was judged, seconds from T0. */
+  /** It had to hold for as long as an answer must. Of two steps at one load the later counts. */
+  readonly isConfirmation: boolean;
+  /** What was judged, seconds from T0. The three figures below are of its last stretch. */
   readonly fromS: number;
   readonly untilS: number;
   readonly throughputPerS: number;
   readonly latencyMs: number | null;
   readonly cpuCores: number;
-  readonly thresholds: readonly ThresholdResult[];
+  readonly thresholds: readonly Judged[];
 }
 
 export type Ending = 'done' | 'not-recovered' | 'out-of-time' | 'interrupted' | 'swarm-failed';

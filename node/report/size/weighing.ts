@@ -5,9 +5,9 @@
 
 import { mean, sum } from '../numbers.ts';
 import { studentT } from '../student.ts';
-import { ABSENT_SHARE_MAX, type Change, type SearchPorts, type SearchRules, TAINTED_SHARE_MAX } from './search.ts';
 import { driftOf } from './settling.ts';
-import type { Estimate, Second, Split } from './types.ts';
+import { ABSENT_SHARE_MAX, TAINTED_SHARE_MAX } from './trial.ts';
+import type { Change, Estimate, SearchPorts, SearchRules, Second, Split } from './types.ts';
 
 export interface WeighingPorts extends SearchPorts {
   /** Orders the groups of one type to their part of this load, until the next `order`. */

@@ -1,12 +1,14 @@
 // A sizing in sentences, the same for the terminal and the page. Each says whether it was measured or worked out.
 
 import { formatMs, formatNumber, formatPercent } from '../units.ts';
-import { MISFIT_MAX } from './answers.ts';
+import { isShown, MISFIT_MAX } from './answers.ts';
+import { refutedOf } from './search.ts';
+import { hasTooFew, judgedText } from './trial.ts';
 import type { Ending, Estimate, Outcome, Sizing, Step } from './types.ts';
 import { FIT_POINTS_MIN } from './usl.ts';
 
 export const UNIT_WORDS = { endpoints: 'users', rate: 'arrivals/s' } as const;
-export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
+const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   held: 'held',
   broke: 'broke',
   generator: 'generator',
@@ -25,13 +27,17 @@ const short = (value: number): string => (value > 0 && value < 0.001 ? value.toE
 const estimateText = ({ value, low, high }: Estimate): string => `${short(value)} (${short(low)} to ${short(high)})`;
 const shareText = ({ value, low, high }: Estimate): string => `${formatPercent(value)} (${formatPercent(low)} to ${formatPercent(high)})`;
 
-export function stepLine({ load, outcome, why, throughputPerS, latencyMs }: Step, unit: Sizing['unit']): string {
+export const outcomeWord = (step: Step): string => (step.outcome === 'held' && isShown(step) ? 'confirmed' : OUTCOME_WORDS[step.outcome]);
+
+export function stepLine(step: Step, unit: Sizing['unit']): string {
+  const { load, why, throughputPerS, latencyMs } = step;
   const figures = latencyMs === null ? '' : `${short(throughputPerS).padStart(7)} good requests/s  mean ${formatMs(latencyMs).padEnd(8)}`;
-  return `${loadText(load, unit).padStart(18)}  ${OUTCOME_WORDS[outcome].padEnd(11)}${figures}  ${why}`.trimEnd();
+  return `${loadText(load, unit).padStart(18)}  ${outcomeWord(step).padEnd(11)}${figures}  ${why}`.trimEnd();
 }
 
 export function headline({ carries, limit, unit }: Sizing): string {
   if (carries === null) return limit?.outcome === 'broke' ? 'The thresholds held at no load that was tried' : 'The capacity is not known';
+  if (!isShown(carries)) return `It may carry ${loadText(carries.load, unit)}: that is not confirmed`;
   if (limit?.outcome === 'broke') return `It carries ${loadText(carries.load, unit)}, and not ${formatNumber(limit.load)}`;
   return `It carries at least ${loadText(carries.load, unit)}`;
 }
@@ -45,22 +51,39 @@ function limitText({ load, outcome, why }: Step, unit: Sizing['unit']): string {
   return `${at}: ${why}.`;
 }
 
-export function limitLines({ limit, ending, unit }: Sizing): string[] {
-  const lines = limit === null ? [] : [limitText(limit, unit)];
-  if (ending !== 'done') return [...lines, ENDING_WORDS[ending]];
-  return limit === null ? ["That is the bound of --up-to: the target's limit was not reached."] : lines;
+/** What speaks against the answer. */
+function doubtLines({ carries, steps, unit }: Sizing): string[] {
+  const refuted = refutedOf(steps).map(
+    ({ load, fromS, untilS }) =>
+      `${loadText(load, unit)} held for ${untilS - fromS} s, but not when tried again: it fails now and then, or has not recovered.`,
+  );
+  if (carries === null) return refuted;
+  const at = `At ${loadText(carries.load, unit)}`;
+  const thin = carries.thresholds.filter(hasTooFew).map((each) => {
+    const meaning = each.isRare ? 'true of these, but too few to show a rate' : 'too few to show it. Give a longer --hold';
+    return `${at} ${judgedText(each)}: ${meaning}.`;
+  });
+  return [...refuted, ...(carries.why === '' ? [] : [`${at} it held, but ${carries.why}.`]), ...thin];
 }
 
-export function needLines({ need, unit }: Sizing): string[] {
-  if (need === null) return [];
+export function limitLines(sizing: Sizing): string[] {
+  const { limit, ending, unit } = sizing;
+  const lines = [...(limit === null ? [] : [limitText(limit, unit)]), ...doubtLines(sizing)];
+  if (ending !== 'done') return [...lines, ENDING_WORDS[ending]];
+  return limit === null ? ["That is the bound of --up-to: the target's limit was not reached.", ...lines] : lines;
+}
+
+export function needLines({ need, carries, unit }: Sizing): string[] {
+  if (need === null || carries === null) return [];
   const { times, throughputPerS, isExtrapolated } = need;
   const wanted = loadText(need.load, unit);
-  if (times.high <= 1) return [`For ${wanted} it needs nothing more: that is ${formatPercent(times.high)} of what held.`];
+  const needs = isShown(carries) ? 'needs' : 'may need';
+  if (times.high <= 1) return [`For ${wanted} it ${needs} nothing more: that is ${formatPercent(times.high)} of what held.`];
   const lines =
     times.low === null || times.low < 1
       ? [`Whether it carries ${wanted} was not measured: that is ${short(times.high)} times what held.`]
       : [
-          `For ${wanted} it needs ${short(times.low)} to ${short(times.high)} times today's capacity.`,
+          `For ${wanted} it ${needs} ${short(times.low)} to ${short(times.high)} times today's capacity.`,
           `That is ${Math.ceil(times.high)} copies of what was tested, if they share nothing. This is arithmetic: measure again when they are there.`,
         ];
   if (throughputPerS === null) return lines;
