@@ -81,7 +81,9 @@ export const absentOf = ({ stretch }: Trial): number => Math.round(mean(stretch.
 function thresholdsOf({ rules, change, sinceS, earlier }: Trial, untilS: number, { judge }: SearchPorts): readonly Judged[] {
   const recent = judge(untilS - rules.holdS, untilS);
   const counted = sinceS === null ? recent : judge(sinceS, untilS);
-  const areRare = recent.map(({ state, samples = rules.holdS }) => state === 'no-samples' || samples < rules.holdS);
+  // Arrivals keep coming, however slowly.
+  const samplesMin = rules.isWhole ? rules.holdS : 0;
+  const areRare = recent.map(({ state, samples = samplesMin }) => state === 'no-samples' || samples < samplesMin);
   if (!areRare.includes(true)) return counted;
   return judge(change.beginS, untilS).map((whole, at) => {
     if (!areRare[at]) return counted[at]!;
