@@ -99,11 +99,13 @@ const run = async (specifications: readonly TestSpecification[]): Promise<void> 
 const isWhole = filters.length === 0;
 const parts = isWhole || options.install ? take(doctor) : Promise.resolve('');
 const checks = isWhole ? take(types).then(() => take(lint)) : undefined;
+// Boots mostly wait, for minutes on end: begun later, they would be the last to finish.
+const booted = isWhole ? parts.then(maybeBoot) : undefined;
 const of = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
 // These compute and ask the machine for nothing; the others start what doctor may still be installing.
 await run(of('quick'));
 const findings = await parts;
-await Promise.all([run(of('real')), checks, isWhole && maybeBoot()]);
+await Promise.all([run(of('real')), checks, booted]);
 await run(of('alone'));
 await vitest.close();
 
