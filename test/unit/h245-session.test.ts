@@ -218,7 +218,6 @@ describe('a scripted peer', () => {
   it('gets no more than it offered, and as master chooses codec and payload type', () => {
     const video = lastOpened(new Side(room).begin().hear(setOf(bridge), setAck(), slave));
     expect(video?.dataType.videoData).toEqual(h264(64, 43));
-    expect(inCall().counts).toEqual(['rate-above-capability']);
     expect(inCall().control.channels()).toMatchObject([
       { codec: { name: 'PCMA' }, ptimeMs: 10, dtmfPayloadType: null, rtcp: { port: 6001 } },
       { payloadType: 109, bitsPerSecondMax: 128_000 },
@@ -343,6 +342,6 @@ describe('a scripted peer', () => {
     expect(side.hear(Uint8Array.of(0x6d))).toEqual([]);
     expect(side.hear(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });
     for (let count = 0; count < 20; count++) side.hear(Uint8Array.of(0x03));
-    expect([side.ends, side.counts.filter((kind) => kind === 'h245-malformed').length]).toEqual([['protocol'], 16]);
+    expect([side.ends, side.counts.length]).toEqual([['protocol'], 16]);
   });
 });

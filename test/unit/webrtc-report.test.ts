@@ -95,3 +95,10 @@ it('says why connections took the fallback', () => {
   const remarks = remarksOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
   expect(remarks).toEqual([expect.stringMatching(/^50.* took the fallback: no koffi \(room\)$/)]);
 });
+
+it('names the kinds of what was unexpected for room systems beside them', () => {
+  const statistics = createStatistics();
+  statistics.counter('h323_unexpected', { group: 'room', kind: 'video-declined' }).add(2);
+  const { aggregate } = reportOf([statistics.snapshot().series]);
+  expect(remarksOf(aggregate, [{ group: 'room', type: 'h323' }], [], [])).toEqual(['h323_unexpected: video-declined 2 (room)']);
+});

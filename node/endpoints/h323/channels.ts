@@ -25,6 +25,8 @@ export interface Offers {
   readonly bitsPerSecond: number;
   /** The same object for the same ports, so that the stack encodes it once. */
   readonly at: (ports: MediaPorts) => LocalMedia;
+  /** The peer takes less than we send on it, by its capabilities or by flow control. A limit of 0 is followed. */
+  readonly isAboveLimit: (channel: Channel) => boolean;
 }
 
 type Ability = Omit<LocalStream, 'rtp' | 'rtcp'>;
@@ -45,6 +47,8 @@ export function createOffers(options: H323Options, streams: Required<Streams>): 
   const made = new WeakMap<MediaPorts, LocalMedia>();
   return {
     bitsPerSecond: options.bandwidth ?? Math.ceil((audio.bitsPerSecond + video.bitsPerSecond) / RATE_STEP_BPS) * RATE_STEP_BPS,
+    isAboveLimit: ({ kind, bitsPerSecondMax = 0 }) =>
+      kind !== 'audio' && bitsPerSecondMax > 0 && bitsPerSecondMax < (kind === 'video' ? video : content).bitsPerSecond,
     at(ports) {
       const offer = made.get(ports) ?? {
         audio: streamAt(audio, ports.audio),

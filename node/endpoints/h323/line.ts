@@ -14,13 +14,14 @@ import type {
   H323Failure,
   IncomingCall as IncomingH323Call,
 } from '../../h323/types.ts';
-import { agreedOf } from './channels.ts';
+import { agreedOf, type Offers } from './channels.ts';
 import type { H323Options } from './options.ts';
 
 export interface LineGroup {
   readonly options: H323Options;
   readonly series: CallSeries & RequestSeries;
   readonly media: MediaGroup;
+  readonly offers: Offers;
 }
 
 export const failureOf = ({ cause, detail, side }: H323Failure): CallFailure => ({ cause, detail, side, retryAfterMs: null });
@@ -45,6 +46,7 @@ export class H323Line implements Call {
   /** By when a peer that has taken our video should have opened a channel for its own. */
   #videoDueMs = Infinity;
   #hasPeerVideo = false;
+  #wasAboveLimit = false;
   /** The request of the current step, and the name that it is measured under. */
   #awaited: { readonly request: ControlRequest; readonly method: string; readonly done: () => void } | null = null;
 
@@ -136,7 +138,13 @@ export class H323Line implements Call {
 
   #followChannels(atMs: number, listener: CallListener): void {
     if (this.#stage === 'leaving') return;
-    const agreed = agreedOf(this.#call.channels(), this.#agreed, this.#group.options);
+    const { options, series, offers } = this.#group;
+    const channels = this.#call.channels();
+    if (!this.#wasAboveLimit && channels.some(offers.isAboveLimit)) {
+      this.#wasAboveLimit = true;
+      series.unexpected('rate-above-limit', 1);
+    }
+    const agreed = agreedOf(channels, this.#agreed, options);
     this.#hasPeerVideo ||= agreed.some(({ kind, isReceiving }) => kind === 'video' && isReceiving);
     this.#agreed = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;
     if (this.#agreed.length === 0) return;

@@ -10,7 +10,6 @@ import type { CallTaker, Signalling } from '../../calls/types.ts';
 import type { Address, Alias, H323Stack, IncomingCall, Procedures, Registration, Terminal } from '../../h323/types.ts';
 import type { Template } from '../../plan/template.ts';
 import type { EndpointContext } from '../endpoint.ts';
-import type { Offers } from './channels.ts';
 import type { CompiledH323 } from './compile.ts';
 import { aliasOf, type Place, parseCallee } from './dialling.ts';
 import { failureOf, H323Line, IncomingH323Line, type LineGroup, recordResponse } from './line.ts';
@@ -27,7 +26,6 @@ export interface H323Group extends CompiledH323, LineGroup {
   readonly serverPlace: Place;
   readonly server: Address;
   readonly gatekeeper: Address | null;
-  readonly offers: Offers;
   readonly procedures: Procedures;
 }
 

@@ -107,7 +107,7 @@ export class Sender {
   adopt(proposal: Proposal & { readonly rtp: Address }): void {
     this.proposal = proposal;
     this.#openedCount++;
-    this.#onOpen(proposal.format);
+    this.#link.tellChannels();
   }
 
   onAck(ack: OpenLogicalChannelAck): void {
@@ -120,13 +120,6 @@ export class Sender {
     this.#sessionId = parameters.sessionID ?? this.proposal.sessionId;
     if (parameters.flowControlToZero) this.#flowBitsPerSecond = 0;
     this.#link.settle(this.kind);
-    this.#onOpen(this.proposal.format);
-  }
-
-  /** The load stays what the scenario says, also where the peer takes less. */
-  #onOpen({ kind, bitsPerSecond = Infinity }: Format): void {
-    const { owner, init } = this.#link;
-    if (kind !== 'audio' && bitsPerSecond < init.media[kind]!.bitsPerSecond) owner.count('rate-above-capability');
     this.#link.tellChannels();
   }
 

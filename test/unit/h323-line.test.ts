@@ -1,0 +1,67 @@
+// What an H.323 call's events become for its participant (node/endpoints/h323/line.ts), with a made-up call and media.
+
+import { expect, it, vi } from 'vitest';
+import type { CallStreams } from '../../node/calls/streams.ts';
+import type { CallListener } from '../../node/calls/types.ts';
+import { createOffers } from '../../node/endpoints/h323/channels.ts';
+import { streamsOf } from '../../node/endpoints/h323/compile.ts';
+import { H323Line, type LineGroup } from '../../node/endpoints/h323/line.ts';
+import { optionsShape } from '../../node/endpoints/h323/options.ts';
+import type { Channel } from '../../node/h323/control/types.ts';
+import type { H323Call, CallListener as StackListener } from '../../node/h323/types.ts';
+
+const at = (port: number) => ({ host: '127.0.0.1', port });
+const channel = (kind: Channel['kind'], direction: Channel['direction'], bitsPerSecondMax?: number): Channel => {
+  const codec = { name: kind === 'audio' ? 'PCMU' : 'H264', clockRateHz: 8000 };
+  return { kind, direction, codec, payloadType: 0, ptimeMs: null, dtmfPayloadType: null, rtp: at(4000), rtcp: at(4001), bitsPerSecondMax };
+};
+const SOUND = [channel('audio', 'send'), channel('audio', 'receive')];
+
+function connected() {
+  const unexpected: string[] = [];
+  const options = optionsShape.parse({ server: 'h323:127.0.0.1', call: 'echo', media: { video: 'video-150k' } });
+  const offers = createOffers(options, streamsOf(options));
+  const group = { options, offers, series: { unexpected: (kind: string) => unexpected.push(kind) }, media: { admitTarget: vi.fn() } };
+  const media = { agree: vi.fn<CallStreams['agree']>(() => null), start: vi.fn() };
+  const call = { direction: 'out', channels: vi.fn(), isPaused: vi.fn() };
+  let tell!: StackListener;
+  const line = new H323Line(group as unknown as LineGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
+    tell = onEvent;
+    return call as unknown as H323Call;
+  });
+  line.listen({ answered: vi.fn(), opened: vi.fn(), ended: vi.fn() } as unknown as CallListener);
+  tell({ kind: 'connected' }, 0);
+  const have = (channels: readonly Channel[], isPaused = false): void => {
+    call.channels.mockReturnValue(channels);
+    call.isPaused.mockReturnValue(isPaused);
+    tell({ kind: 'channels' }, 0);
+  };
+  return { tell, have, media, unexpected };
+}
+
+it('sound begins before the answer about video', () => {
+  const { have, media } = connected();
+  expect(media.start).not.toHaveBeenCalled();
+  have(SOUND);
+  expect(media.start).toHaveBeenCalledOnce();
+});
+
+it.each([true, false])('sound is missed when its channels close, unless the peer holds us (%s)', (isPaused) => {
+  const { have, media } = connected();
+  have(SOUND);
+  have([], isPaused);
+  expect(media.agree.mock.lastCall?.[0]).toMatchObject([{ kind: 'audio', isReceiving: !isPaused }]);
+});
+
+it.each([
+  [[], [channel('video', 'send', 384_000), channel('video', 'receive')]],
+  [['rate-above-limit'], [channel('video', 'send', 64_000), channel('video', 'receive')]],
+  [['video-not-returned'], [channel('video', 'send')]],
+])('what the video of a call went without is counted once: %j', (kinds, video) => {
+  const { tell, have, unexpected } = connected();
+  have(video);
+  have([...SOUND, ...video]);
+  tell({ kind: 'opened', declined: [] }, 0);
+  tell({ kind: 'ended', by: 'local', detail: '' }, 6000);
+  expect(unexpected).toEqual(kinds);
+});
