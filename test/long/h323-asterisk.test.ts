@@ -73,7 +73,7 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
   it('sends keys as events unasked, and is held', async () => {
     const { server } = await serve();
     const { causes, samples, sum } = await run(server, [{ call: NUMBERS.pressing, do: [{ talk: '4s' }, { hold: '200ms' }, LEAVE] }]);
-    expect([causes, samples('request_duration', { method: 'hold' })]).toEqual([[], 2]);
+    expect([causes, ...['hold', 'resume'].map((method) => samples('request_duration', { method }))]).toEqual([[], 1, 1]);
     // Three keys are 15 packets at least; one of sound may come after our goodbye.
     expect(sum('rtp_rejected')).toBeLessThan(15);
     expect(samples('mos')).toBeGreaterThan(0);
