@@ -4,8 +4,9 @@
 // pipes and what an exit code means is for the endpoint types that use it.
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, writeSync } from 'node:fs';
+import { closeSync, openSync, writeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
+import { findSetpriv } from './setpriv.ts';
 
 export interface ProgramInit {
   /** Program and arguments; a relative path of the program counts from `folder`. */
@@ -37,7 +38,6 @@ export interface Program {
   readonly ended: Promise<ProgramEnd>;
 }
 
-const SETPRIV = '/usr/bin/setpriv';
 /**
  * A parent-death signal reaches one process only, so it goes to a shell that does nothing but wait and, when it comes,
  * kills the whole group. The program gets the shell's stdin by hand, because what a shell starts in the background
@@ -62,8 +62,9 @@ function watchExit(): void {
 /** The command with the parent-death signal and the environment in front. */
 function argvOf({ command, environment = {} }: ProgramInit): string[] {
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  const setpriv = findSetpriv();
   return [
-    ...(existsSync(SETPRIV) ? [SETPRIV, '--pdeathsig', 'TERM', '/bin/sh', '-c', GUARDIAN, 'guardian'] : []),
+    ...(setpriv === null ? [] : [setpriv, '--pdeathsig', 'TERM', '/bin/sh', '-c', GUARDIAN, 'guardian']),
     ...(assignments.length > 0 ? ['/usr/bin/env', ...assignments] : []),
     ...command,
   ];

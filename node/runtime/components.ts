@@ -74,7 +74,7 @@ export interface WorkerLink {
 }
 export interface WorkerHandlers {
   readonly message: (message: FromWorker) => void;
-  /** Once, when the process is gone (or never came to be). */
-  readonly exit: (description: string) => void;
+  /** Once, when the process is gone (or never came to be). `output` is the beginning of what it printed. */
+  readonly exit: (description: string, output?: string) => void;
 }
 export type SpawnWorker = (workerIndex: number, handlers: WorkerHandlers) => WorkerLink;

@@ -3,7 +3,9 @@
 // as well, which also holds for a worker that hangs in a loop and would never notice the closed channel.
 
 import { spawn } from 'node:child_process';
-import { accessSync, closeSync, constants, openSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { stripVTControlCharacters } from 'node:util';
+import { killedWithParent } from '../programs/setpriv.ts';
 import type { SpawnWorker } from './components.ts';
 
 export interface WorkerProcessInit {
@@ -20,34 +22,51 @@ export interface WorkerProcessInit {
  */
 export const WORKER_FLAGS: readonly string[] = ['--max-semi-space-size=8'];
 
-const SETPRIV_PATHS = ['/usr/bin/setpriv', '/bin/setpriv'];
+const READ_BYTES_MAX = 64 * 1024;
+/** Together these keep the output within the 4,096 bytes that a message in the swarm's log may have. */
+const LINES_MAX = 5;
+const LINE_LENGTH_MAX = 200;
+/** Blank lines, stack frames, and the carets and version line that Node prints around an uncaught error. */
+const NOISE = /^(|at .*|\^+|Node\.js v.*)$/;
 
-/** Where setpriv is, or undefined: then the closed channel alone ends the workers. */
-export function findSetpriv(): string | undefined {
-  return SETPRIV_PATHS.find((path) => {
-    try {
-      accessSync(path, constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+/**
+ * Returns the first lines that were added to the log after `offset`, as one line without control codes. The workers of a
+ * node share the log and usually fail alike, so repeated lines are dropped.
+ */
+function outputSince(logPath: string, offset: number): string {
+  const buffer = Buffer.alloc(READ_BYTES_MAX);
+  try {
+    const fd = openSync(logPath, 'r');
+    const length = readSync(fd, buffer, 0, buffer.length, offset);
+    closeSync(fd);
+    const lines = stripVTControlCharacters(buffer.toString('utf8', 0, length))
+      .split('\n')
+      .map((line) =>
+        line
+          .replace(/\p{Cc}/gu, ' ')
+          .trim()
+          .slice(0, LINE_LENGTH_MAX),
+      )
+      .filter((line) => !NOISE.test(line));
+    return [...new Set(lines)].slice(0, LINES_MAX).join(' | ');
+  } catch {
+    // The exit must be reported even if the log has been removed.
+    return '';
+  }
 }
 
 export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
-  const setprivPath = findSetpriv();
   return (_workerIndex, handlers) => {
     const logFd = openSync(init.logPath, 'a', 0o600);
-    const worker = [...WORKER_FLAGS, init.scriptPath];
-    const [command, args] =
-      setprivPath === undefined ? [init.runtimePath, worker] : [setprivPath, ['--pdeathsig', 'KILL', init.runtimePath, ...worker]];
+    const logOffset = fstatSync(logFd).size;
+    const [command = '', ...args] = killedWithParent([init.runtimePath, ...WORKER_FLAGS, init.scriptPath]);
     const child = spawn(command, args, { stdio: ['ignore', logFd, logFd, 'ipc'], serialization: 'advanced' });
     closeSync(logFd);
     let isGone = false;
     const gone = (description: string): void => {
       if (isGone) return;
       isGone = true;
-      handlers.exit(description);
+      handlers.exit(description, outputSince(init.logPath, logOffset));
     };
     child.on('message', (message) => handlers.message(message as Parameters<typeof handlers.message>[0]));
     child.on('error', (error) => {

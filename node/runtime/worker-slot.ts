@@ -60,6 +60,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   let link: WorkerLink | null = null;
   let isReady = false;
   let isClosed = false;
+  let hasStarted = false;
   let deaths = 0;
   let held: ToWorker[] = [];
   let cancelTimer: () => void = () => {};
@@ -73,6 +74,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   const onMessage = (message: FromWorker): void => {
     if (message.type === 'ready' && link !== null) {
       isReady = true;
+      hasStarted = true;
       for (const each of [...init.greeting(), ...held]) link.send(each);
       held = [];
       init.onReady(slot);
@@ -80,11 +82,16 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     init.onMessage(slot, message);
   };
 
-  const onExit = (description: string): void => {
+  const onExit = (description: string, output = ''): void => {
     link = null;
     isReady = false;
     cancelTimer();
     if (isClosed) return;
+    // A worker that has never started fails the setup; one that already has load is restarted like any other.
+    if (!hasStarted && slot.loads.size === 0) {
+      const message = `a worker process exited at startup (${description})${output === '' ? '' : `: ${output}`}`;
+      init.onMessage(slot, { type: 'setup-failed', message });
+    }
     init.onDeath(slot, description);
     // Tasks have failed by now, loads come back through the pool: nothing that waited for this process may reach the
     // next one.

@@ -240,7 +240,7 @@ class Pool implements WorkerPool {
       case 'ready':
         return this.#answerPrepared();
       case 'setup-failed':
-        this.#problem = message.message;
+        this.#problem ??= message.message;
         return this.#answerPrepared();
       case 'provisioned':
       case 'provision-failed':

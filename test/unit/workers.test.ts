@@ -12,7 +12,7 @@ import { createHandClock } from '../support/hand-clock.ts';
 interface FakeWorker {
   readonly sent: ToWorker[];
   readonly say: (message: FromWorker) => void;
-  readonly die: () => void;
+  readonly die: (output?: string) => void;
   killed: boolean;
 }
 
@@ -22,7 +22,7 @@ function lab(count: number, connectionsEach = 0) {
   const events: EventDraft[] = [];
   const deaths: unknown[] = [];
   const spawn = (_index: number, handlers: WorkerHandlers) => {
-    const worker: FakeWorker = { sent: [], say: handlers.message, die: () => handlers.exit('signal SIGKILL'), killed: false };
+    const worker: FakeWorker = { sent: [], say: handlers.message, die: (output) => handlers.exit('signal SIGKILL', output), killed: false };
     workers.push(worker);
     const kill = (): void => {
       worker.killed = true;
@@ -76,6 +76,21 @@ describe('the worker pool', () => {
     expect(bad.events).toMatchObject([{ type: 'prepared', problem: 'no python3' }]);
     bad.pool.teardown({ shard: 0, epoch: 1 }, []);
     expect(bad.events[1]).toMatchObject({ type: 'torn-down', failures: 0 });
+  });
+
+  it('fails the preparation at once when a worker dies at startup, but not when one dies later', () => {
+    const claims = [{ shard: 0, epoch: 1 }];
+    const early = lab(2);
+    early.pool.prepare(claims);
+    early.workers[1]?.die('libnode.so: not found');
+    const problem = 'a worker process exited at startup (signal SIGKILL): libnode.so: not found';
+    expect(early.events).toEqual([{ type: 'prepared', claims, problem }]);
+
+    const late = lab(2);
+    late.pool.prepare(claims);
+    late.workers[1]?.say({ type: 'ready' });
+    late.workers[1]?.die();
+    expect(late.events).toEqual([]);
   });
 
   it('tells a successor of the impairments that still hold', async () => {

@@ -13,6 +13,7 @@ import { openFilesMax } from '../../adapters/open-files.ts';
 import { storeComplaint } from '../../adapters/store-probe.ts';
 import { linuxCalls } from '../../media/udp-linux-calls.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
+import { probeSetpriv } from '../../programs/setpriv.ts';
 import { portsPerAddress } from '../../websocket/source-addresses.ts';
 
 export interface Probe {
@@ -88,6 +89,13 @@ function probeProgram(name: string, versionFlag: string): Probe {
 
 function probeFile(path: string): Probe {
   return existsSync(path) ? { isOk: true, detail: path } : { isOk: false, detail: `${path} is not there` };
+}
+
+/** Not cached, because `doctor --install` probes again after installing. */
+function probeParentDeathSignal(): Probe {
+  const setpriv = probeSetpriv();
+  if (setpriv !== null) return { isOk: true, detail: `${setpriv} supports --pdeathsig` };
+  return { isOk: false, detail: 'no setpriv that supports --pdeathsig was found (util-linux 2.33 or newer)' };
 }
 
 function probeRuntime(): Probe {
@@ -203,7 +211,7 @@ export const parts: readonly Part[] = [
     isRequired: false,
     cost: 'programs of a node ended by kill -9 live until they notice a closed pipe',
     debianPackage: 'util-linux',
-    probe: () => probeProgram('setpriv', '--version'),
+    probe: probeParentDeathSignal,
   },
   {
     name: 'sipp',

@@ -47,6 +47,15 @@ class Tail:
         return text[:complete].splitlines()
 
 
+def killed_with_parent():
+    """The command prefix that sets the parent-death signal, or nothing: BusyBox's setpriv lacks the option."""
+    prefix = ["setpriv", "--pdeathsig", "KILL"]
+    if not shutil.which("setpriv"):
+        return []
+    probe = subprocess.run(prefix + ["true"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    return prefix if probe.returncode == 0 else []
+
+
 class Call:
     """One SIPp process and its files."""
 
@@ -59,7 +68,7 @@ class Call:
         self.before = {}
         self.statistics = Tail(self.base + ".csv")
         # In the background SIPp would stop at its terminal (-nostdin); the parent-death signal takes it along when this process is killed.
-        command = ["setpriv", "--pdeathsig", "KILL"] if shutil.which("setpriv") else []
+        command = killed_with_parent()
         command += ["sipp", settings["target"], "-nostdin", "-r", str(settings.get("rate", 10)), "-l", str(settings.get("concurrentMax", 1000))]
         command += ["-sf", os.path.abspath(settings["scenario"])] if "scenario" in settings else ["-sn", "uac"]
         command += ["-m", str(settings["callsMax"])] if "callsMax" in settings else []

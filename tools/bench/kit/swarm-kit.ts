@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { childEnvironment } from '../../../node/adapters/environment.ts';
+import { killedWithParent } from '../../../node/programs/setpriv.ts';
 import { askControl, socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/node-status.ts';
 import { createRuntimeClock, wait } from '../../../node/runtime/runtime-clock.ts';
-import { findSetpriv } from '../../../node/runtime/worker-process.ts';
 
 export const rootPath = fileURLToPath(new URL('../../..', import.meta.url));
 export const sourceEntry = join(rootPath, 'node/main.ts');
@@ -79,8 +79,7 @@ function startIn(
   args: readonly string[],
   { entry = join(folder, 'dist/quilt-swarm.mjs'), ticket, inside = [] }: StartInit,
 ): Started {
-  const setpriv = findSetpriv();
-  const command = [...inside, ...(setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL']), process.execPath, entry, ...args];
+  const command = [...inside, ...killedWithParent([process.execPath, entry, ...args])];
   const startedAtMs = monotonicNowMs();
   const child: ChildProcess = spawn(command[0] as string, command.slice(1), {
     cwd: folder,

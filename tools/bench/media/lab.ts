@@ -10,7 +10,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { findSetpriv } from '../../../node/runtime/worker-process.ts';
+import { killedWithParent } from '../../../node/programs/setpriv.ts';
 import { cpuSecondsOf } from '../../bench-kit.ts';
 import { cpuListOf } from './parse.ts';
 
@@ -90,13 +90,7 @@ function build(name: Baseline, folder: string): string {
  * command, so its pid is the child's.
  */
 function wrapped(side: Side, command: string, args: readonly (string | number)[]): string[] {
-  const setpriv = findSetpriv();
-  return [
-    ...(setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL']),
-    ...(sides === null ? [] : [tasksetPath, '-c', sides[side]]),
-    command,
-    ...args.map(String),
-  ];
+  return killedWithParent([...(sides === null ? [] : [tasksetPath, '-c', sides[side]]), command, ...args.map(String)]);
 }
 
 /** Lines as they come, for who asks and for who has not asked yet. */
