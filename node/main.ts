@@ -12,23 +12,32 @@ import { verbs as others, type Verb } from './commands/parts/verbs.ts';
 
 const verbs: Readonly<Record<string, Verb>> = {
   ...others,
-  completion: { about: 'print a script that lets a shell complete all this', load: () => import('./commands/completion.ts') },
+  completion: { about: 'print a shell completion script', load: () => import('./commands/completion.ts') },
 };
+
+const EXAMPLES = `
+Examples:
+  quilt-swarm http://localhost:8080/ --users 50 --for 30s
+  quilt-swarm new http://localhost:8080/
+  quilt-swarm run scenario.yaml
+
+A swarm is the set of nodes (load generators) that run one test together.
+Use "quilt-swarm COMMAND --help" for the options of a command.`;
 
 /** What may have been meant by a first word that is no verb. */
 function hintFor(word = ''): string {
-  if (/\.ya?ml$/.test(word)) return `(a scenario is run by: quilt-swarm run ${word})`;
+  if (/\.ya?ml$/.test(word)) return `(to run a scenario: quilt-swarm run ${word})`;
   return word.includes('://') ? `(${SCHEMES_HINT})` : '(see quilt-swarm --help)';
 }
 
 /** Help, version and unknown verbs: commander prints, and its suggestion for a mistyped verb comes along. */
 function explain(argv: readonly string[]): number {
   const program = new Command('quilt-swarm')
-    .description(manifest.description)
+    .description('Distributed load and resiliency testing for HTTP, WebSocket, HLS, WebRTC, SIP and H.323 services')
     .version(manifest.version)
     .exitOverride()
     .configureOutput({ writeErr: complaintWriter(argv) })
-    .addHelpText('after', '\nA first result: quilt-swarm http://my-service/ --users 50 --for 30s')
+    .addHelpText('after', EXAMPLES)
     .showHelpAfterError(hintFor(argv[0]));
   for (const [verb, { about }] of Object.entries(verbs)) program.command(verb).description(about);
   try {

@@ -14,6 +14,7 @@ import { s3Options } from './parts/artifact-store.ts';
 import { baselineName, noSuchBaseline, type Shelf, type ShelfFlags, shelfOption, withShelf } from './parts/baseline-shelf.ts';
 import { baselineText, LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { secretsOf } from './parts/reproduction.ts';
 import { readStarted } from './parts/started.ts';
 
@@ -84,11 +85,11 @@ async function baseline(action: (typeof ACTIONS)[number], name: string | undefin
 
 export function command(): Command {
   const made = new Command('baseline')
-    .description('keep a run under a name, for --baseline of compare, run, seed and launch')
-    .addArgument(new Argument('<action>', 'what to do').choices(ACTIONS))
-    .argument('[name]', 'of the baseline, like main', baselineName)
-    .argument('[run]', 'run folder, STORE#RUN or summary.json', LATEST_RUN)
-    .option('--force', "also save a run that was tainted or ended early, or over another scenario's baseline")
+    .description('manage named baselines for the --baseline option of compare, run, seed and launch')
+    .addArgument(new Argument('<action>', 'action to perform').choices(ACTIONS))
+    .argument('[name]', 'name of the baseline, e.g. main', baselineName)
+    .addArgument(new PathArgument('[run]', 'run to save: a run folder, STORE#RUN or summary.json').default(LATEST_RUN))
+    .option('--force', 'save even if the run was tainted or ended early, or the name belongs to another scenario')
     .action(baseline);
   for (const option of [shelfOption(), ...s3Options()]) made.addOption(option);
   return made;

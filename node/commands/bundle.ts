@@ -63,10 +63,10 @@ function tellBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean)
 
 export function command(): Command {
   return new Command('bundle')
-    .description('pack the program, its runtime and simulator builds for machines that have nothing yet')
-    .option('--out <file>', 'where the archive goes', 'quilt-swarm.tar.gz')
+    .description('create a self-contained archive of quilt-swarm, Node.js and any --with folders')
+    .option('--out <file>', 'path of the archive', 'quilt-swarm.tar.gz')
     .addOption(withOption())
-    .option('--json', 'path, hash and size as JSON')
+    .option('--json', 'print the path, hash and size as JSON')
     .action(bundle);
 }
 

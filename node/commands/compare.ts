@@ -22,6 +22,7 @@ import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { allOf, judgeRuns, readAllowance } from './parts/gate.ts';
 import { collect, type GateFlags, gateOptions, hasBudget } from './parts/gate-flags.ts';
 import { wantsColor } from './parts/live-board.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { secretsOf } from './parts/reproduction.ts';
 import { readStarted } from './parts/started.ts';
 
@@ -118,16 +119,20 @@ async function compare(verb: Command): Promise<void> {
 
 export function command(): Command {
   const verb: Command = new Command('compare')
-    .description('show what changed between runs, and whether it is chance; with a budget, fail when one is worse than that')
-    .argument('[first]', 'run folder, STORE#RUN or summary.json: what the others are held against, unless --baseline is')
-    .argument('[second]', `the same (default with --baseline: ${LATEST_RUN})`)
-    .argument('[more...]', 'further runs')
+    .description(
+      'compare runs and show which differences are statistically significant; with --max-worse or --budget, fail on a regression',
+    )
+    .addArgument(
+      new PathArgument('[first]', 'run folder, STORE#RUN or summary.json; this is the reference run, unless --baseline is given'),
+    )
+    .addArgument(new PathArgument('[second]', `run to compare with the reference (default with --baseline: ${LATEST_RUN})`))
+    .addArgument(new PathArgument('[more...]', 'more runs to compare'))
     .action(() => compare(verb));
   for (const option of [...gateOptions(), ...s3Options()]) verb.addOption(option);
   return verb
-    .option('--out <name=file>', 'also write it there: html=FILE, junit=FILE, md=FILE; repeatable', collect, [])
-    .option('--json', 'the summaries as one JSON object, their differences, and what the budget says')
-    .option('--no-color', 'no colour');
+    .option('--out <name=file>', 'also write the comparison to html=FILE, junit=FILE or md=FILE; repeatable', collect, [])
+    .option('--json', 'print the summaries, differences and budget results as JSON')
+    .option('--no-color', 'disable colored output');
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

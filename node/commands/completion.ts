@@ -9,9 +9,10 @@ import { runCommand } from './parts/finish.ts';
 import { verbs } from './parts/verbs.ts';
 
 const INSTALL = `
-bash:  echo 'source <(quilt-swarm completion bash)' >> ~/.bashrc
-zsh:   quilt-swarm completion zsh > "\${fpath[1]}/_quilt-swarm"
-fish:  quilt-swarm completion fish > ~/.config/fish/completions/quilt-swarm.fish`;
+To install:
+  bash:  echo 'source <(quilt-swarm completion bash)' >> ~/.bashrc
+  zsh:   quilt-swarm completion zsh > "\${fpath[1]}/_quilt-swarm"
+  fish:  quilt-swarm completion fish > ~/.config/fish/completions/quilt-swarm.fish`;
 
 async function print(shell: Shell): Promise<void> {
   const commands = [command()];
@@ -21,8 +22,8 @@ async function print(shell: Shell): Promise<void> {
 
 export function command(): Command {
   return new Command('completion')
-    .description('print a script that lets a shell complete verbs, flags and files')
-    .addArgument(new Argument('<shell>', 'for which shell').choices(Object.keys(completionScripts)))
+    .description('print a shell completion script')
+    .addArgument(new Argument('<shell>', 'shell to print the script for').choices(Object.keys(completionScripts)))
     .addHelpText('after', INSTALL)
     .action(print);
 }

@@ -14,6 +14,7 @@ import { type RunningConsole, startConsole } from './parts/console-server.ts';
 import { type ControlTarget, findTarget, localTarget } from './parts/control-client.ts';
 import { finish, finishWithProblems, listenArgument, runCommand } from './parts/finish.ts';
 import { keyOption } from './parts/give-order.ts';
+import { PathArgument } from './parts/path-argument.ts';
 
 interface Flags {
   readonly listen: { readonly host: string; readonly port: number };
@@ -96,26 +97,26 @@ function tellLinks(page: RunningConsole, { share, token, operatorToken }: Flags)
 
 export function command(): Command {
   return new Command('console')
-    .description('the web page: watch a swarm, or pick, plan and run scenarios here')
-    .argument('[where]', 'run folder or ticket to watch; without one, scenarios of this folder are run')
+    .description('serve the web console to start and watch runs')
+    .addArgument(new PathArgument('[where]', 'run folder or ticket to watch; omit it to run scenarios from the current folder'))
     .addOption(
-      new Option('--listen <host:port>', 'where browsers come')
+      new Option('--listen <host:port>', 'address to listen on')
         .argParser(listenArgument)
         .default({ host: '127.0.0.1', port: PORT }, `127.0.0.1:${PORT}`),
     )
     .option(
       '--host <name>',
-      'name under which browsers come, when it is not the address listened on; repeatable',
+      'hostname that browsers use, if it differs from the listen address; repeatable',
       (text, all: string[]) => [...all, text],
       [],
     )
-    .option('--share', 'print a second link, which only reads')
-    .option('--token', 'print a token for scripts, which only reads')
-    .option('--operator-token', 'print a token for scripts, which may start and steer')
-    .option('--forget', 'end all sessions, links and tokens that were given before')
-    .option('--tls-cert <file>', 'certificate, for listening elsewhere than on loopback')
-    .option('--tls-key <file>', 'its key')
-    .option('--insecure', 'listen elsewhere without TLS')
+    .option('--share', 'also print a read-only link')
+    .option('--token', 'print a read-only API token')
+    .option('--operator-token', 'print an API token that can start and control runs')
+    .option('--forget', 'revoke all existing sessions, links and tokens')
+    .option('--tls-cert <file>', 'TLS certificate, needed to listen on a non-loopback address')
+    .option('--tls-key <file>', 'TLS private key')
+    .option('--insecure', 'allow a non-loopback address without TLS')
     .addOption(keyOption())
     .action(openConsole);
 }

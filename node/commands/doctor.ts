@@ -126,16 +126,21 @@ async function doctor(options: Options): Promise<void> {
 
 export function command(): Command {
   const verb = new Command('doctor')
-    .description('List what this machine has, what it lacks, and what that costs.')
-    .option('--install', 'install missing Debian packages (root and apt-get only)')
-    .option('--for-tests', 'also what only the tests of quilt-swarm itself want')
-    .option('--cloud <name>', 'look at a vendor instead: NAME or NAME:REGION; repeatable', (text, all: string[]) => [...all, text], [])
-    .option('--rights', 'with --cloud: print the least rights that a launch needs there, and ask nobody')
+    .description('check this machine for missing programs and limits, and show which features they affect')
+    .option('--install', 'install missing Debian packages (requires root and apt-get)')
+    .option('--for-tests', 'also check the programs that the test suite of quilt-swarm needs')
+    .option(
+      '--cloud <name>',
+      'check access to a cloud provider instead, as NAME or NAME:REGION; repeatable',
+      (text, all: string[]) => [...all, text],
+      [],
+    )
+    .option('--rights', 'with --cloud, print the minimum permissions for launch without contacting the provider')
     .addOption(
-      new Option('--scout [file]', 'look at what a scout can measure and break here instead, with this scout.yaml').conflicts([
-        'cloud',
-        'install',
-      ]),
+      new Option(
+        '--scout [file]',
+        'check instead which metrics and faults a scout supports on this host, optionally with a scout.yaml',
+      ).conflicts(['cloud', 'install']),
     )
     .option('--json', 'print the findings as JSON')
     .action(doctor);

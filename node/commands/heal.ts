@@ -75,11 +75,13 @@ async function heal(name: string | undefined, flags: Flags, verb: Command): Prom
 
 export function command(): Command {
   return new Command('heal')
-    .description('end faults now: those of a running swarm, or what is left on this host')
-    .argument('[name]', 'a fault of the run; default: all')
-    .addOption(new Option('--here', 'everything on this host, without asking any swarm').conflicts('run'))
+    .description('undo the active faults of a run, or faults left on this host')
+    .argument('[name]', 'name of the fault to undo (default: all)')
+    .addOption(new Option('--here', 'undo all faults on this host, without contacting a swarm').conflicts('run'))
     .addOption(
-      new Option('--journal <folder>', 'the same, for a scout that was started with this flag').implies({ here: true }).conflicts('run'),
+      new Option('--journal <folder>', 'like --here, for a scout that was started with this --journal folder')
+        .implies({ here: true })
+        .conflicts('run'),
     )
     .addOption(runOption())
     .addOption(keyOption())

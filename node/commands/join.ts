@@ -125,34 +125,28 @@ function priceOf({ usdPerHour, usdPerGb, paidSince }: JoinOptions): MachinePrice
 
 export function command(): Command {
   const join = new Command('join')
-    .description('join a swarm with a ticket, also while its load runs')
-    .argument('[ticket]', 'the ticket, or @FILE; default: QUILT_TICKET')
-    .option('--data <folder>', 'data folder; a node restarted with it comes back as itself')
+    .description('add this machine to a swarm, before or during a run')
+    .argument('[ticket]', 'ticket printed by quilt-swarm seed, or @FILE (default: $QUILT_TICKET)')
+    .option('--data <folder>', 'data folder; reuse it to keep the identity of the node across restarts')
     .addOption(labelOption().default({}))
     .addOption(workersOption())
-    .option('--cores <count>', 'cores this node may load (default: all)', Number.parseFloat)
-    .option('--listen <multiaddr>', 'where peers can reach this node', '/ip4/0.0.0.0/tcp/0')
-    .option('--announce <multiaddr>', 'address to tell peers instead, e.g. the public one')
-    .option('--extras <folder>', 'simulator builds that the scenario uses as ./extras (launch and run pass it)')
+    .option('--cores <count>', 'number of CPU cores that this node may use (default: all)', Number.parseFloat)
+    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
+    .option('--extras <folder>', 'folder that the scenario uses as ./extras (set automatically by run and launch)')
     .addOption(
-      new Option('--watch-notice <vendor>', 'hand the shards over and leave when this vendor takes its spot machine back').choices(
-        NOTICE_VENDORS,
-      ),
+      new Option(
+        '--watch-notice <provider>',
+        'hand over the load and leave on a spot interruption notice from this cloud provider',
+      ).choices(NOTICE_VENDORS),
     )
-    .option('--behind-nat', 'peers cannot dial this node: it dials out, and is reached through the relays of the seeds')
-    .option('--as-seed', 'carry no load: vote, relay and be dialled as the seed does, so that losing it does not matter (see seed --seeds)')
-    .option(
-      '--spare',
-      'a node beyond the expected number: carries load, never votes; nodes that join a running swarm are spare by themselves',
-    )
-    .option('--usd-per-hour <usd>', 'what this machine costs, for the spent-so-far of board and summary', usdArgument)
-    .option('--usd-per-gb <usd>', 'what traffic that leaves it costs', usdArgument)
-    .option(
-      '--paid-since <ms>',
-      'wall clock since when it is paid for, milliseconds since 1970 (default: now)',
-      wholeNumber(0, Number.MAX_SAFE_INTEGER),
-    )
-    .option('--with-parent', 'leave at once when standard input closes (nodes of `run`)')
+    .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
+    .option('--as-seed', 'join as a redundant seed, which votes and relays but generates no load (see seed --seeds)')
+    .option('--spare', 'join as an extra node, which generates load but does not vote (automatic once the run has started)')
+    .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
+    .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
+    .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .option('--with-parent', 'exit when standard input closes (used by run)')
     .action(joinSwarm);
   for (const option of [...consoleOptions(), ...artifactOptions(), ...outputOptions()]) join.addOption(option);
   return join;

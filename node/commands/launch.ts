@@ -43,6 +43,7 @@ import { consoleWords } from './parts/node-console.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from './parts/node-options.ts';
 import { makeSwarm } from './parts/operator.ts';
 import { headersSet, openOutputs, outputWords, sendsFromNodes } from './parts/outputs.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
 import { programVersion } from './parts/program-version.ts';
 import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
@@ -372,28 +373,32 @@ function exitOf(problems: readonly Problem[]): ExitName {
 /** `words`: what was typed after the verb, for the run folder. */
 export function command(words: readonly string[] = []): Command {
   const verb = new Command('launch')
-    .description('rent machines of one or more clouds, run a scenario on them, and end them')
-    .argument('<scenario>', 'scenario file')
-    .option('--host <address>', 'where rented machines reach this one', hostArgument)
-    .option('--mesh-port <port>', 'TCP port of the mesh, here and there (default: 4001, any for local machines)', wholeNumber(0, 65_535))
+    .description('provision instances at one or more cloud providers, run a scenario on them and terminate them')
+    .addArgument(new PathArgument('<scenario>', 'scenario file'))
+    .option('--host <address>', 'address at which cloud instances can reach this machine', hostArgument)
     .option(
-      '--bundle-port <port>',
-      `TCP port from which machines fetch the program (default: ${BUNDLE_PORT}, any for local machines)`,
+      '--mesh-port <port>',
+      'TCP port for traffic between nodes (default: 4001, or a free port for local instances)',
       wholeNumber(0, 65_535),
     )
-    .option('--image <name>', "the vendor's image (default: a current Debian)")
+    .option(
+      '--bundle-port <port>',
+      `TCP port from which instances download quilt-swarm (default: ${BUNDLE_PORT}, or a free port for local instances)`,
+      wholeNumber(0, 65_535),
+    )
+    .option('--image <name>', 'machine image at the cloud provider (default: a current Debian release)')
     .option(
       '--seed-on <cloud:region:type=count>',
-      'further seeds there, which carry no load: losing the vendor of one does not matter then; repeatable',
+      'instances for redundant seeds, which generate no load and keep the run alive if a provider fails; repeatable',
       (text, all: string[]) => [...all, text],
       [],
     )
-    .option('--reserve-addresses', 'an address of its own for each machine, for targets that admit only known ones')
+    .option('--reserve-addresses', 'reserve an IP address for each instance, for targets with an IP allowlist')
     .addOption(joinWithinOption())
     .addOption(maxCostOption())
-    .option('--yes', 'do not ask whether the estimated cost is agreed to')
+    .option('--yes', 'accept the estimated cost without prompting')
     .addOption(runFolderOption())
-    .addHelpText('after', `\nAt most ${INSTANCES_MAX} machines. Nothing but what --on or --mix names is ever rented.`)
+    .addHelpText('after', `\nOnly the instances that --on, --mix and --seed-on request are created, up to\n${INSTANCES_MAX} in total.`)
     .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => launch(file, flags, extras, words)));
   for (const option of [...machineOptions(), ...gateOptions()]) verb.addOption(option);
   return addRunFlags(verb);

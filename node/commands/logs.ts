@@ -10,6 +10,7 @@ import type { LogTail, StatusView } from '../runtime/node-status.ts';
 import { createRuntimeClock, wait } from '../runtime/runtime-clock.ts';
 import { askFor, type ControlTarget, findTarget } from './parts/control-client.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
+import { PathArgument } from './parts/path-argument.ts';
 
 interface Flags {
   readonly follow?: boolean;
@@ -65,10 +66,10 @@ async function logs(name: string, where: string | undefined, flags: Flags): Prom
 
 export function command(): Command {
   return new Command('logs')
-    .description("show the last lines of any node's log")
-    .argument('<node>', 'its name, as status shows it, or its id')
-    .argument('[where]', 'run folder, data folder or ticket; default: the latest run here')
-    .option('-f, --follow', 'keep asking, until the node is gone')
+    .description("print the last lines of a node's log")
+    .argument('<node>', 'node name, as shown by status, or node ID')
+    .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
+    .option('-f, --follow', 'print new lines until the node exits')
     .action(logs);
 }
 

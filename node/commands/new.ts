@@ -13,6 +13,7 @@ import { clean } from '../base/clean-text.ts';
 import { ok, type Result } from '../base/errors.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { readImportSource, STANDARD_INPUT } from './parts/import-source.ts';
+import { PathArgument } from './parts/path-argument.ts';
 
 interface Flags {
   readonly type?: StarterType;
@@ -73,13 +74,17 @@ const listed = (text: string, previous: readonly string[] = []): readonly string
 
 export function command(): Command {
   return new Command('new')
-    .description('write a scenario to start from: a commented one, one for an address, or one made of what exists')
-    .argument('[address]', 'of your service: http, ws, sip or h323')
-    .argument('[file]', 'where to write it (default: scenario.yaml)')
-    .option('--from <SOURCE>', "a HAR file from a browser, a file with curl commands, SIPp's XML; - is standard input")
-    .option('--keep <WHAT>', 'with --from, what is left out otherwise: static (pictures, styles, scripts), or a host (repeatable)', listed)
-    .option('--url <URL>', 'the same as an address')
-    .addOption(new Option('--type <TYPE>', 'endpoint type of the commented one (default: http)').choices([...STARTER_TYPES]))
+    .description('create a scenario file from a template, a target URL or a recording')
+    .argument('[address]', 'target URL (http, ws, sip or h323)')
+    .addArgument(new PathArgument('[file]', 'file to create (default: scenario.yaml)'))
+    .option('--from <SOURCE>', 'import a HAR file, a file of curl commands or a SIPp XML scenario; - reads standard input')
+    .option(
+      '--keep <WHAT>',
+      'with --from, keep requests that are skipped by default: static (images, styles, scripts) or a hostname; repeatable',
+      listed,
+    )
+    .option('--url <URL>', 'target URL, as an alternative to the address argument')
+    .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES]))
     .option('--force', 'overwrite an existing file')
     .action(write);
 }

@@ -17,6 +17,7 @@ import { heldLines, heldPlan } from './parts/held-view.ts';
 import { costLines } from './parts/launch-cost.ts';
 import { type MachineFlags, machineOptions, wordsOf } from './parts/machine-mix.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from './parts/node-options.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { placeOnMachines, placeOnNodes } from './parts/placed-plan.ts';
 import { renderPlan } from './parts/plan-view.ts';
 import { readScenarioFile } from './parts/read-scenario.ts';
@@ -88,25 +89,25 @@ async function plan(file: string, flags: Flags): Promise<void> {
 
 export function command(): Command {
   const verb = new Command('plan')
-    .description('show what would run where, without running')
-    .argument('<file>', 'scenario file, or the address of a service', scenarioArgument)
-    .option('-n, --nodes <N>', 'nodes to spread the plan over (default: as many as run would start)', wholeNumber(1, 10_000))
-    .option('--cores <N>', "cores of each node (default: this machine's, shared by all)", wholeNumber(1, 1024))
-    .option('--label <NAME=VALUE>', 'label that every node carries (repeatable)', nameValue, {})
-    .option('-e, --variable <NAME=VALUE>', 'set a variable of the scenario (repeatable)', nameValue, {})
+    .description('preview how the load would be distributed')
+    .addArgument(new PathArgument('<file>', 'scenario file or target URL').argParser(scenarioArgument))
+    .option('-n, --nodes <N>', 'number of nodes to plan for (default: the same as run)', wholeNumber(1, 10_000))
+    .option('--cores <N>', 'CPU cores per node (default: the cores of this machine, divided among the nodes)', wholeNumber(1, 1024))
+    .option('--label <NAME=VALUE>', 'label to assume on every node; repeatable', nameValue, {})
+    .option('-e, --variable <NAME=VALUE>', 'set a scenario variable; repeatable', nameValue, {})
     .addOption(usersOption())
     .addOption(viewersOption())
     .addOption(rateOption())
     .addOption(lengthOption())
     .addOption(withOption())
     .addOption(scoutOption())
-    .option('--json', 'everything as JSON, shards included')
-    .option('--reserve-addresses', 'as of `launch`: an address of its own for each machine')
+    .option('--json', 'print the full plan as JSON, including shards')
+    .option('--reserve-addresses', 'include a reserved IP address for each instance, as in launch')
     .action(plan);
   for (const option of machineOptions()) verb.addOption(option);
   return verb.addHelpText(
     'after',
-    '\nWith --on or --mix the nodes are those machines, and what they would cost is shown. Nothing is rented.',
+    '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',
   );
 }
 

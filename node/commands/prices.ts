@@ -102,14 +102,14 @@ async function spotRows({ cloud, region }: Place, table: PriceTable): Promise<Re
 
 export function command(): Command {
   return new Command('prices')
-    .description('show what machines cost by the tables that estimates use')
+    .description('show the cloud instance prices that cost estimates use')
     .option(
       '--refresh <cloud:region>',
-      "read today's prices there: the vendor's public list, and spot machines where there are credentials; repeatable",
+      'download current prices for this region; spot prices need credentials; repeatable',
       (text, all: string[]) => [...all, text],
       [],
     )
-    .option('--json', 'the tables as JSON')
+    .option('--json', 'print the price tables as JSON')
     .action(prices);
 }
 

@@ -152,19 +152,19 @@ const unknownRun = (runId: string, recorded: string, folders: readonly string[])
 
 export function command(): Command {
   return new Command('reap')
-    .description('end the machines that launches left behind')
-    .argument('[run]', 'end this run now; without it, every run whose time is over or whose launcher died')
+    .description('terminate cloud instances left over from launch')
+    .argument('[run]', 'run to terminate immediately (default: every run that has expired or whose launcher has died)')
     .option(
       '--on <cloud:region>',
-      'look there too, for whatever a launch has marked, although no record says so; repeatable',
+      'also search this region for resources tagged by launch, even without a local record; repeatable',
       (text, all: string[]) => [...all, text],
       [],
     )
-    .option('--all', 'also runs within their time: those launched from this folder, and whatever is found by --on')
-    .option('--yes', 'do not ask before runs are ended that may be the work of others')
-    .option('--watch', 'look again and again, and end whatever is past its time, until Ctrl-C')
-    .addOption(new Option('--every <duration>', 'between two looks of --watch').argParser(durationArgument).default(EVERY_MS_DEFAULT, '5m'))
-    .option('--json', 'what was found and done as JSON, one object a line')
+    .option('--all', 'also terminate runs that have not expired, if launched from this folder or found by --on')
+    .option('--yes', 'do not prompt before terminating runs that may belong to other people')
+    .option('--watch', 'keep polling and terminate expired runs until Ctrl-C')
+    .addOption(new Option('--every <duration>', 'polling interval for --watch').argParser(durationArgument).default(EVERY_MS_DEFAULT, '5m'))
+    .option('--json', 'print findings and actions as JSON Lines')
     .action(reap);
 }
 

@@ -16,6 +16,7 @@ import { latestRun, localTarget } from './parts/control-client.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { wantsColor } from './parts/live-board.ts';
 import { type OpenFlags, openRun } from './parts/open-run.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import {
   fileArgument,
   type Mark,
@@ -84,16 +85,22 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
 
 export function command(): Command {
   const reports = new Command('report')
-    .description("show a run's summary, made again from its stored windows, and write report.html")
-    .argument('[folder]', 'run folder, or artifact store: dir:PATH, s3://BUCKET/PREFIX (default: the latest run here)')
-    .option('--of <run>', 'which run of an artifact store that holds several')
-    .option('--json', 'the summary as JSON')
-    .option('--timeline', 'the run by the second, as JSON columns')
-    .option('--out <format=file>', 'write the analysis as html, json, csv or hlog; may be repeated', fileArgument)
-    .option('--mark <time=text>', 'mark a deployment: 1m30s=v2, 2026-03-01T14:05:00Z=v2; may be repeated', markArgument)
+    .description('rebuild the summary of a run from its stored metrics, print it and write report.html')
+    .addArgument(
+      new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
+    )
+    .option('--of <run>', 'run to select if the artifact store holds several')
+    .option('--json', 'print the summary as JSON')
+    .option('--timeline', 'print per-second metrics as JSON columns')
+    .option('--out <format=file>', 'write the analysis to a file as html, json, csv or hlog; repeatable', fileArgument)
+    .option(
+      '--mark <time=text>',
+      'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
+      markArgument,
+    )
     .option('--schema', 'print the JSON Schema of --out json')
-    .option('--raw', 'read every window, also where a large run has a checkpoint')
-    .option('--no-color', 'no colour')
+    .option('--raw', 'read all stored metrics instead of the checkpoint of a large run')
+    .option('--no-color', 'disable colored output')
     .action(report);
   for (const option of [...s3Options(), ...sourceOptions()]) reports.addOption(option);
   return reports;

@@ -27,6 +27,7 @@ import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
 import { localOutputWords, openOutputs, sharedPortProblem } from './parts/outputs.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { tooSmallProblem } from './parts/placed-plan.ts';
 import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
 import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
@@ -202,16 +203,21 @@ const madeNodes = (children: ChildNodes, scouts: ChildNodes, seedFolder: string,
 /** `words`: what was typed after the verb, for the run folder. */
 export function command(words: readonly string[] = []): Command {
   const runs = new Command('run')
-    .description('run a scenario with a local swarm; the load is the total of the swarm')
-    .argument(
-      '<scenario>',
-      'scenario file (quilt-swarm new writes one), or the address of a service: http, ws, sip or h323',
-      scenarioArgument,
+    .description('run a load test on this machine')
+    .addArgument(
+      new PathArgument('<scenario>', 'scenario file (create one with quilt-swarm new), or a target URL (http, ws, sip or h323)').argParser(
+        scenarioArgument,
+      ),
     )
     .addOption(nodesOption())
     .addOption(workersOption())
     .addOption(runFolderOption())
-    .option('--scout <file>', 'start a scout on this machine with this scout.yaml; repeatable', (path, all: string[]) => [...all, path], [])
+    .option(
+      '--scout <file>',
+      'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable',
+      (path, all: string[]) => [...all, path],
+      [],
+    )
     .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => runScenario(file, flags, extras, words)));
   for (const option of gateOptions()) runs.addOption(option);
   return addRunFlags(runs);

@@ -9,6 +9,7 @@ import { suggestion } from '../base/suggest.ts';
 import type { StatusView } from '../runtime/node-status.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { cutOff, giveOrder, keyOption, runIdOf } from './parts/give-order.ts';
+import { PathArgument } from './parts/path-argument.ts';
 
 type Amount = { readonly factor: number } | { readonly percent: number };
 
@@ -26,13 +27,13 @@ function amountArgument(text: string): Amount {
   if (percent !== null) return { percent: Number(percent[1]) };
   const factor = Number(text);
   if (text === '' || !(factor >= 0 && factor <= FACTOR_MAX))
-    throw new InvalidArgumentError(`a factor from 0 to ${FACTOR_MAX}, or +N% or -N%, is expected.`);
+    throw new InvalidArgumentError(`Expected a multiplier from 0 to ${FACTOR_MAX}, or a change such as +20% or -20%.`);
   return { factor };
 }
 
 function secondsArgument(text: string): number {
   const seconds = Number(text);
-  if (!(seconds >= 1 && seconds <= 3600)) throw new InvalidArgumentError('seconds from 1 to 3600 are expected.');
+  if (!(seconds >= 1 && seconds <= 3600)) throw new InvalidArgumentError('Expected a number of seconds from 1 to 3600.');
   return seconds;
 }
 
@@ -73,11 +74,11 @@ async function scale(group: string, amount: Amount, where: string | undefined, f
 
 export function command(): Command {
   return new Command('scale')
-    .description('run more or fewer endpoints from now on')
-    .argument('<group>', "group of the scenario, or '*' for all")
-    .argument('<amount>', 'factor on the plan (1.5), or a change of now (+20%, -20%)', amountArgument)
-    .argument('[where]', 'run folder, data folder or ticket; default: the latest run here')
-    .option('--in <seconds>', 'how far ahead it takes effect', secondsArgument, AHEAD_S_DEFAULT)
+    .description('change the number of virtual users during a run')
+    .argument('<group>', "name of a scenario group, or '*' for all groups")
+    .argument('<amount>', 'multiplier of the planned load (1.5), or a change to the current load (+20%, -20%)', amountArgument)
+    .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
+    .option('--in <seconds>', 'delay before the change takes effect', secondsArgument, AHEAD_S_DEFAULT)
     .addOption(keyOption())
     .action(scale);
 }

@@ -110,13 +110,16 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
 
 export function command(): Command {
   const verb = new Command('scout')
-    .description('measure this host of the system under test for a swarm, and break what its scout.yaml allows')
-    .argument('[ticket]', 'the ticket, or @FILE; default: QUILT_TICKET')
-    .option('--allow <file>', 'scout.yaml: what is watched here, and what may be broken; without it the scout only watches')
-    .option('--label <name=value>', "faults and thresholds select hosts by labels; goes before the file's; repeatable", nameValue, {})
-    .option('--data <folder>', 'data folder; a scout restarted with it comes back as itself')
-    .option('--journal <folder>', 'where faults are written down with their undo (default: QUILT_JOURNAL, else where heal looks)')
-    .option('--with-parent', 'heal and leave when standard input closes (scouts of `run`)')
+    .description('monitor a host of the system under test and inject the faults that its scout.yaml allows')
+    .argument('[ticket]', 'ticket printed by quilt-swarm seed, or @FILE (default: $QUILT_TICKET)')
+    .option('--allow <file>', 'scout.yaml that lists what to monitor and which faults are allowed (default: no faults)')
+    .option('--label <name=value>', 'label this host for faults and thresholds; overrides scout.yaml; repeatable', nameValue, {})
+    .option('--data <folder>', 'data folder; reuse it to keep the identity of the scout across restarts')
+    .option(
+      '--journal <folder>',
+      'folder that records active faults and how to undo them (default: $QUILT_JOURNAL, or the folder that heal reads)',
+    )
+    .option('--with-parent', 'undo all faults and exit when standard input closes (used by run)')
     .action(scout);
   for (const option of outputOptions()) verb.addOption(option);
   return verb;

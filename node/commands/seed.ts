@@ -107,25 +107,25 @@ function takeFolder(folder: string): Result<null> {
 
 export function command(): Command {
   const seeds = new Command('seed')
-    .description('make a swarm, print its ticket and serve as its first node')
-    .option('--expect-nodes <count>', 'load nodes that the swarm waits for', wholeNumber(1, EXPECTED_MAX), 1)
+    .description('start a swarm and print the ticket for joining it')
+    .option('--expect-nodes <count>', 'number of load generator nodes to wait for', wholeNumber(1, EXPECTED_MAX), 1)
     .option(
       '--seeds <count>',
-      'seeds of the swarm, this one included; the others come with join --as-seed, best from another vendor',
+      'number of seeds, including this one; start the others with join --as-seed, ideally at another cloud provider',
       wholeNumber(1, SEEDS_MAX),
       1,
     )
-    .option('--listen <multiaddr>', 'where nodes can reach this one', '/ip4/0.0.0.0/tcp/0')
-    .option('--announce <multiaddr>', 'address for the ticket instead, e.g. the public one')
-    .option('--data <folder>', 'data folder')
-    .option('--valid <duration>', 'how long the ticket is good (default: 24h)', durationArgument)
+    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
+    .option('--data <folder>', 'data folder of this node')
+    .option('--valid <duration>', 'how long the ticket is valid (default: 24h)', durationArgument)
     .addOption(joinWithinOption())
-    .option('--scenario <file>', 'run this when the expected nodes are there')
+    .option('--scenario <file>', 'scenario to run when the expected nodes have joined')
     .addOption(labelOption().default({}))
     .addOption(maxCostOption())
     .action((flags: Flags) => startWith(flags, (extras) => serve(flags, extras)));
   for (const option of gateOptions()) seeds.addOption(option);
-  return addRunFlags(seeds, { quiet: 'no progress lines', json: 'the summary as JSON on standard output, after the ticket' });
+  return addRunFlags(seeds, { quiet: 'hide progress messages', json: 'print the summary as JSON, after the ticket' });
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), consoleWords(argv));

@@ -17,8 +17,9 @@ import { loadText, sizingText } from '../report/size/words.ts';
 import { type WrittenFlags as LaunchFlags, launch, command as launchVerb } from './launch.ts';
 import type { ConductInit } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
-import { finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
+import { finishWithProblems, runCommand, wholeNumber, wholePercent } from './parts/finish.ts';
 import { durationArgument, joinWithinOption, nodesFor, nodesOption, runFolderOption, workersOption } from './parts/node-options.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { runFlags, startWith } from './parts/run-flags.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
 import { conductSearch, type Searched } from './parts/size-conduct.ts';
@@ -38,7 +39,7 @@ const LOAD_MAX = 100_000_000;
 
 function loadArgument(text: string): number {
   const load = Number(text);
-  if (!(load > 0 && load <= LOAD_MAX)) throw new InvalidArgumentError(`a number above 0, up to ${LOAD_MAX}, is expected.`);
+  if (!(load > 0 && load <= LOAD_MAX)) throw new InvalidArgumentError(`Expected a number greater than 0 and at most ${LOAD_MAX}.`);
   return load;
 }
 
@@ -133,32 +134,45 @@ export function command(): Command {
   const collect = (text: string, all: readonly string[]): string[] => [...all, text];
   const launches = launchVerb();
   const verb: Command = new Command('size')
-    .description('search the highest load at which the thresholds hold; this overloads the target')
-    .argument('<scenario>', 'scenario file, or the address of a service', scenarioArgument)
-    .requiredOption('--up-to <load>', 'never more than this: users, or arrivals a second where all groups have a rate', loadArgument)
-    .option('--from <load>', 'the first load (default: a sixteenth of --up-to)', loadArgument)
-    .option('--need <load>', 'say what this load asks of target and generator; exit 99 unless it held', loadArgument)
-    .option('--precision <percent>', 'end when what held and what did not are this close', wholeNumber(1, 100), 5)
-    .addOption(new Option('--hold <duration>', 'steady time on which a load is judged').argParser(durationArgument).default(10_000, '10s'))
-    .addOption(new Option('--for <duration>', 'longest time of the whole search').argParser(durationArgument).default(900_000, '15m'))
-    .addOption(
-      new Option('--mix <cloud:region>', "where the generator's machines would be; repeatable")
-        .argParser(collect)
-        .default([], 'a region of each vendor'),
+    .description('find the highest load that passes the thresholds; the search overloads the target')
+    .addArgument(new PathArgument('<scenario>', 'scenario file or target URL').argParser(scenarioArgument))
+    .requiredOption(
+      '--up-to <load>',
+      'maximum load to test, in virtual users (or new users per second if every group has a rate)',
+      loadArgument,
     )
-    .option('--scout <file>', 'start a scout on this machine with this scout.yaml; repeatable', collect, [])
+    .option('--from <load>', 'starting load (default: 1/16 of --up-to)', loadArgument)
+    .option('--need <load>', 'required load: estimate the target and generator capacity for it, and exit 99 unless it passes', loadArgument)
+    .option(
+      '--precision <percent>',
+      'stop when the highest passing and lowest failing loads are this close, e.g. 10%',
+      wholePercent(1, 100),
+      5,
+    )
+    .addOption(new Option('--hold <duration>', 'time to measure at each load level').argParser(durationArgument).default(10_000, '10s'))
+    .addOption(new Option('--for <duration>', 'time limit for the whole search').argParser(durationArgument).default(900_000, '15m'))
+    .addOption(
+      new Option('--mix <cloud:region>', 'cloud region for the estimate of load generator instances; repeatable')
+        .argParser(collect)
+        .default([], 'one region per cloud provider'),
+    )
+    .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', collect, [])
     .addOption(shared.variable.option)
     .addOption(shared.tag.option)
     .addOption(shared.with.option)
     .addOption(nodesOption())
     .addOption(workersOption())
-    .option('--expect-nodes <count>', 'instead of nodes here: print a ticket, and wait for so many to join', wholeNumber(1, SHARDS_MAX))
-    .option('--listen <multiaddr>', 'where they can reach this machine', '/ip4/0.0.0.0/tcp/0')
-    .option('--announce <multiaddr>', 'address for the ticket instead, e.g. the public one')
+    .option(
+      '--expect-nodes <count>',
+      'print a ticket and wait for this many nodes to join, instead of starting local nodes',
+      wholeNumber(1, SHARDS_MAX),
+    )
+    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
     .addOption(joinWithinOption())
     .addOption(runFolderOption())
-    .option('--quiet', 'no steps, only the answer')
-    .option('--json', 'the answer as JSON on standard output, after a ticket')
+    .option('--quiet', 'hide the steps and print only the result')
+    .option('--json', 'print the result as JSON, after the ticket if there is one')
     .action((file: string, own: Flags) => {
       const problems = swarmProblems(verb);
       if (problems.length > 0) return finishWithProblems(problems);

@@ -18,6 +18,7 @@ import { askFor, type ControlTarget, findTarget } from './parts/control-client.t
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { giveOrder, keyOption } from './parts/give-order.ts';
 import { startLiveBoard, wantsColor } from './parts/live-board.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { listenToRunKeys } from './parts/run-keys.ts';
 
 interface Flags {
@@ -131,12 +132,12 @@ async function status(where: string | undefined, flags: Flags): Promise<void> {
 
 export function command(): Command {
   return new Command('status')
-    .description('show what a swarm is doing')
-    .argument('[where]', 'run folder, data folder or ticket; default: the latest run here')
-    .option('-w, --watch', "the board, as run shows it; keys + - p q Q steer where the operator's key is")
+    .description('show the status of a swarm')
+    .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
+    .option('-w, --watch', 'show the live view; with the operator key, press + - p q Q to control the run')
     .addOption(keyOption())
-    .option('--json', 'as JSON, one line each time')
-    .option('--no-color', 'no colour')
+    .option('--json', 'print the status as JSON, one line per update')
+    .option('--no-color', 'disable colored output')
     .action(status);
 }
 

@@ -6,6 +6,7 @@ import { err } from '../adapters/terminal.ts';
 import { ok } from '../base/errors.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { giveOrder, keyOption, runIdOf, silenceText } from './parts/give-order.ts';
+import { PathArgument } from './parts/path-argument.ts';
 
 interface Flags {
   readonly now?: boolean;
@@ -27,10 +28,10 @@ async function stop(where: string | undefined, flags: Flags): Promise<void> {
 
 export function command(): Command {
   return new Command('stop')
-    .description('drain and end a run')
-    .argument('[where]', 'run folder, data folder or ticket; default: the latest run here')
-    .option('--now', 'do not wait for endpoints to leave politely')
-    .option('--reason <text>', 'kept in the log of the run', 'stopped by the operator')
+    .description('stop a run gracefully')
+    .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
+    .option('--now', 'stop immediately, without waiting for virtual users to finish')
+    .option('--reason <text>', 'reason to record in the run log', 'stopped by the operator')
     .addOption(keyOption())
     .action(stop);
 }

@@ -51,9 +51,9 @@ async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
 }
 
 export function command(): Command {
-  const target = new Command('target').description('serve a small conference service to try scenarios on');
+  const target = new Command('target').description('start a mock conferencing service to test against');
   for (const { option } of options) target.addOption(option);
-  return target.option('--exit-on-stdin-close', 'end when standard input closes').action(serve);
+  return target.option('--exit-on-stdin-close', 'exit when standard input closes').action(serve);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

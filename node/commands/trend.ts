@@ -13,8 +13,9 @@ import { type FoundRun, gateExit, trendOf } from '../report/trend/trend.ts';
 import type { Trend } from '../report/trend/types.ts';
 import { headline, trendLines } from '../report/trend/words.ts';
 import { s3Options } from './parts/artifact-store.ts';
-import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from './parts/finish.ts';
+import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from './parts/finish.ts';
 import type { OpenFlags } from './parts/open-run.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { readHistory } from './parts/run-history.ts';
 
 interface Flags extends OpenFlags {
@@ -77,21 +78,25 @@ async function showTrend(where: string, flags: Flags): Promise<void> {
 
 export function command(): Command {
   const trends = new Command('trend')
-    .description('find the builds at which the runs of a scenario got worse or better')
-    .argument('[folder]', 'folder of runs or of summaries, or artifact store: dir:PATH, s3://BUCKET/PREFIX', 'runs')
-    .option('--scenario <name>', 'which one, where there are runs of several')
-    .option('--tag <name=value>', 'only runs with this tag; repeatable', nameValue, {})
-    .option('--last <runs>', 'only so many of the newest', wholeNumber(1, RUNS_MAX), 200)
-    .option('--min-step <percent>', 'smaller steps and drifts are not told', (text) => wholeNumber(0, 1000)(text.replace(/%$/, '')), 5)
-    .option('--with-tainted', 'count tainted runs too')
+    .description('find the builds at which the results of a scenario regressed or improved')
+    .addArgument(
+      new PathArgument('[folder]', 'folder of runs or summaries, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX').default(
+        'runs',
+      ),
+    )
+    .option('--scenario <name>', 'scenario to analyze if the runs belong to several')
+    .option('--tag <name=value>', 'include only runs with this tag; repeatable', nameValue, {})
+    .option('--last <runs>', 'number of most recent runs to analyze', wholeNumber(1, RUNS_MAX), 200)
+    .option('--min-step <percent>', 'minimum change to report', wholePercent(0, 1000), 5)
+    .option('--with-tainted', 'include tainted runs, whose measurements are unreliable')
     .option(
       '--fail-within <runs>',
-      'exit 99 when one of so many last runs brought a step or drift for the worse that stands',
+      'exit 99 if a regression began within this many recent runs and still persists',
       wholeNumber(1, RUNS_MAX),
     )
-    .option('--out <name=file>', 'also write it there: html=FILE, json=FILE; repeatable', (text, all: string[]) => [...all, text], [])
-    .option('--line', 'one line, for CI')
-    .option('--json', 'runs, figures, steps and drifts as JSON')
+    .option('--out <name=file>', 'also write the result to html=FILE or json=FILE; repeatable', (text, all: string[]) => [...all, text], [])
+    .option('--line', 'print a one-line result for CI')
+    .option('--json', 'print runs, metrics, step changes and drifts as JSON')
     .action(showTrend);
   for (const option of s3Options()) trends.addOption(option);
   return trends;

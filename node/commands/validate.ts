@@ -11,6 +11,7 @@ import { openExtras, withOption } from './parts/extras.ts';
 import { planFaults, readHosts, scoutOption } from './parts/fault-plan.ts';
 import { renderFaultPlan } from './parts/fault-plan-view.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
+import { PathArgument } from './parts/path-argument.ts';
 import { readScenarioFile } from './parts/read-scenario.ts';
 
 interface Flags {
@@ -51,13 +52,13 @@ async function validate(files: readonly string[], flags: Flags, command: Command
 
 export function command(): Command {
   return new Command('validate')
-    .description('check scenario files: all problems at once, with line and hint')
-    .argument('[file...]', 'scenario files')
-    .option('-e, --variable <NAME=VALUE>', 'set a variable of the scenario (repeatable)', nameValue, {})
+    .description('check scenario files and list every problem with its line number and a hint')
+    .addArgument(new PathArgument('[file...]', 'scenario files'))
+    .option('-e, --variable <NAME=VALUE>', 'set a scenario variable; repeatable', nameValue, {})
     .addOption(withOption())
     .addOption(scoutOption())
-    .option('--json', 'problems as JSON on standard output')
-    .option('--schema', 'print the JSON Schema of the scenario language')
+    .option('--json', 'print the problems as JSON')
+    .option('--schema', 'print the JSON Schema for scenario files')
     .action(validate);
 }
 

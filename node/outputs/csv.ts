@@ -20,7 +20,7 @@ const encodeTag = (text: string): string => text.replaceAll(/[%&=]/g, (found) =>
 
 export const csv: OutputType = {
   scope: 'run',
-  about: 'FILE for comma-separated values',
+  about: 'FILE for metrics as CSV',
   check(argument) {
     const opened = openRowFile('csv', argument);
     if (!opened.ok) return opened;

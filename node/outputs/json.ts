@@ -9,7 +9,7 @@ import { rowsOf } from './rows.ts';
 
 export const json: OutputType = {
   scope: 'run',
-  about: 'FILE for lines of JSON',
+  about: 'FILE for metrics as JSON Lines',
   check(argument) {
     const opened = openRowFile('json', argument);
     if (!opened.ok) return opened;

@@ -55,10 +55,10 @@ it.concurrent.each<[string[], string]>([
   [['run', 'mne.yaml'], 'did you mean mine.yaml?'],
   [['run', '\u201cmine.yaml\u201d'], 'mine.yaml is there'],
   [['run', 'htp://127.0.0.1/'], 'an address begins with http'],
-  [['http://127.0.0.1/ --users 5'], 'quote it alone'],
-  [['run', 'mine.yaml', '--vus', '5'], 'here it is --users'],
-  [['run', 'mine.yaml', '-for', '5s'], 'here it is --for'],
-  [['run', 'mine.yaml', '--for', '5'], 'a duration like'],
+  [['http://127.0.0.1/ --users 5'], 'Put only the URL in quotes'],
+  [['run', 'mine.yaml', '--vus', '5'], 'Did you mean --users?'],
+  [['run', 'mine.yaml', '-for', '5s'], 'Did you mean --for?'],
+  [['run', 'mine.yaml', '--for', '5'], 'Expected a duration such as'],
 ])('%j', { timeout: PATIENCE_MS }, async (args, words) => {
   const { code, err } = await kit.run(...args);
   expect(err()).toContain(words);

@@ -47,7 +47,7 @@ it("takes neither a shortened run nor another scenario's name unasked", SLOW, as
   expect(await quilt('baseline save main short.json')).toEqual(said(104, 'ended early'));
   expect(await quilt('baseline save main short.json --force')).toEqual(said(0, 'without its windows'));
   expect(await quilt('baseline save main other.json')).toEqual(said(104, 'another scenario'));
-  expect(await quilt('baseline save ../main good.json')).toEqual(said(104, 'a name of letters'));
+  expect(await quilt('baseline save ../main good.json')).toEqual(said(104, 'a name made of letters'));
 });
 
 it('holds a run against the baseline beside its scenario', SLOW, async () => {

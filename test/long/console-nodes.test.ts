@@ -165,7 +165,7 @@ it.each([
   [['--console', '0.0.0.0:0'], '--console-tls-cert and --console-tls-key, or --console-insecure'],
   [['--console', '--console-tls-cert', 'no.pem'], 'certificate and key go together'],
   [['--console-share'], 'add --console'],
-  [['--console=elsewhere'], 'HOST:PORT is expected'],
+  [['--console=elsewhere'], 'or HOST:PORT'],
 ])('says before anything runs what is wrong with %j', { timeout: PATIENCE_MS }, async (flags, words) => {
   const { code, err } = await kit.run('seed', '--data', join(kit.folder, 'never'), ...flags);
   expect([code, err()]).toEqual([104, expect.stringContaining(words)]);

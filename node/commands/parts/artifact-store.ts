@@ -38,23 +38,20 @@ function addressArgument(text: string): string {
 
 function endpointArgument(text: string): string {
   const url = URL.parse(text);
-  if (url === null || !/^https?:$/.test(url.protocol)) throw new InvalidArgumentError('an http(s) URL is expected.');
+  if (url === null || !/^https?:$/.test(url.protocol)) throw new InvalidArgumentError('Expected an http or https URL.');
   if (url.username !== '' || url.password !== '')
-    throw new InvalidArgumentError('credentials go into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.');
+    throw new InvalidArgumentError('Remove the credentials from the URL and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.');
   return text;
 }
 
 export const artifactsOption = (): Option =>
-  new Option(
-    '--artifacts <address>',
-    'every node uploads logs, windows, captures there as they are written: dir:PATH or s3://BUCKET/PREFIX',
-  )
+  new Option('--artifacts <address>', 'upload logs, metrics and captures from every node during the run to dir:PATH or s3://BUCKET/PREFIX')
     .argParser(addressArgument)
     .env('QUILT_ARTIFACTS');
 
 export const artifactOptions = (): readonly Option[] => [
   artifactsOption(),
-  new Option('--artifacts-every <duration>', 'a file that grows slowly is sent this often; so much dies with its node')
+  new Option('--artifacts-every <duration>', 'upload interval for open files; newer data is lost if the node dies')
     .argParser(durationArgument)
     .default(EVERY_MS_DEFAULT, '30s')
     .env('QUILT_ARTIFACTS_EVERY'),
@@ -63,8 +60,10 @@ export const artifactOptions = (): readonly Option[] => [
 
 /** Where Amazon's tools look as well. */
 export const s3Options = (): readonly Option[] => [
-  new Option('--artifacts-endpoint <url>', "of an S3 that is not Amazon's").argParser(endpointArgument).env('AWS_ENDPOINT_URL_S3'),
-  new Option('--artifacts-region <region>', 'of the bucket').env('AWS_REGION'),
+  new Option('--artifacts-endpoint <url>', 'URL of an S3-compatible service other than AWS')
+    .argParser(endpointArgument)
+    .env('AWS_ENDPOINT_URL_S3'),
+  new Option('--artifacts-region <region>', 'region of the S3 bucket').env('AWS_REGION'),
 ];
 
 /** With what the environment and the profile of this computer say besides: other machines have neither. */

@@ -29,13 +29,13 @@ const KEY_PREFIX = 'baseline.';
 const STORE_MS_MAX = 60_000;
 
 export const shelfOption = (): Option =>
-  new Option('--baselines <place>', 'folder or artifact store of baselines (default: baselines, beside the scenario)').env(
+  new Option('--baselines <location>', 'folder or artifact store that holds baselines (default: baselines/ next to the scenario)').env(
     'QUILT_BASELINES',
   );
 
 export function baselineName(text: string): string {
   if (/^\w[\w.-]{0,79}$/.test(text)) return text;
-  throw new InvalidArgumentError('a name of letters, digits and . _ - is expected, like main or v1.2.');
+  throw new InvalidArgumentError('Expected a name made of letters, digits and . _ - such as main or v1.2.');
 }
 
 const namesOf = (files: readonly string[]): string[] => files.flatMap((file) => /^(\w[\w.-]*)\.json$/.exec(file)?.[1] ?? []).sort();

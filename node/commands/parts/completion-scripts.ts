@@ -1,8 +1,8 @@
-// Completion scripts for bash, zsh and fish, written from the definitions that commander has of the verbs. What may
-// follow a flag or stand as an argument is told by its placeholder: `<file>` and `<folder>` are paths, choices are
-// themselves, and nothing is offered for the rest. An argument may be a path when its description speaks of one.
+// Generates completion scripts for bash, zsh and fish from the command definitions. An option completes as a path if
+// its placeholder is `<file>` or `<folder>`, and an argument if it is a PathArgument. Choices complete as themselves.
 
 import { type Argument, type Command, Help, type Option } from 'commander';
+import { PathArgument } from './path-argument.ts';
 
 /** What a shell offers in a place: nothing, paths, or these words. */
 type Offer = 'nothing' | 'file' | 'folder' | readonly string[];
@@ -12,8 +12,7 @@ function offerOf({ flags, argChoices }: Option): Offer {
   return argChoices ?? (placeholder as 'file' | 'folder' | undefined) ?? 'nothing';
 }
 
-const offerOfArgument = (argument: Argument): Offer =>
-  argument.argChoices ?? (/\b(file|folder)\b/.test(`${argument.name()} ${argument.description}`) ? 'file' : 'nothing');
+const offerOfArgument = (argument: Argument): Offer => argument.argChoices ?? (argument instanceof PathArgument ? 'file' : 'nothing');
 
 interface Flag {
   /** Short one first, with their dashes. */

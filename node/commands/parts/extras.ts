@@ -20,7 +20,7 @@ export interface Extras {
 }
 
 export const withOption = (): Option =>
-  new Option('--with <name=folder[#revision]>', 'a simulator build or data that the scenario uses as ./extras/NAME; repeatable')
+  new Option('--with <name=folder[#revision]>', 'make a folder of programs or data available to the scenario as ./extras/NAME; repeatable')
     .argParser((text: string, all: readonly string[]) => [...all, text])
     .default([], '');
 

@@ -38,7 +38,7 @@ export interface FaultPlan extends Timetable {
 }
 
 export const scoutOption = (): Option =>
-  new Option('--scout <file>', "a host's scout.yaml: is each fault allowed there? (repeatable)")
+  new Option('--scout <file>', 'check that this scout.yaml allows the faults of the scenario; repeatable')
     .argParser((path: string, all: readonly string[]) => [...all, path])
     .default([]);
 

@@ -72,7 +72,7 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
         text,
         command.options.map(({ long }) => long),
       );
-      if (meant !== null) write(`(here it is ${meant})`);
+      if (meant !== null) write(`(Did you mean ${meant}?)`);
     },
   });
   command.configureHelp({ optionDescription, commandUsage: (each) => `quilt-swarm ${new Help().commandUsage(each)}` });
@@ -85,26 +85,34 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
   return typeof process.exitCode === 'number' ? process.exitCode : EXIT.pass;
 }
 
+/** Lists the options under their own heading in --help. */
+export const underHeading = (heading: string, options: readonly Option[]): Option[] => options.map((option) => option.helpGroup(heading));
+
 /** Argument parsers for commander's options. */
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (!Number.isInteger(value) || value < min || value > max)
-      throw new InvalidArgumentError(`a whole number from ${min} to ${max} is expected.`);
+      throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`);
     return value;
   };
+}
+
+/** A whole percentage, with or without the % sign. */
+export function wholePercent(min: number, max: number): (text: string) => number {
+  return (text) => wholeNumber(min, max)(text.replace(/(?<=\d)\s*%$/, ''));
 }
 
 /** HOST:PORT, or a port on loopback. */
 export function listenArgument(text: string): ListenAddress {
   const address = parseListenAddress(text);
   if (address !== null) return address;
-  throw new InvalidArgumentError('PORT (on loopback) or HOST:PORT is expected; for all interfaces write 0.0.0.0:PORT.');
+  throw new InvalidArgumentError('Expected PORT (on localhost) or HOST:PORT. Use 0.0.0.0:PORT for all interfaces.');
 }
 
 /** Collects repeated NAME=VALUE options into one record. */
 export function nameValue(text: string, previous: Readonly<Record<string, string>> = {}): Record<string, string> {
   const at = text.indexOf('=');
-  if (at < 1) throw new InvalidArgumentError('NAME=VALUE is expected.');
+  if (at < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
   return { ...previous, [text.slice(0, at)]: text.slice(at + 1) };
 }

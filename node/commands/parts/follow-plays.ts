@@ -16,7 +16,7 @@ const ANSWER_MS_MAX = 60_000;
 /** Longer than an election. */
 const SILENT_MS_MAX = 10_000;
 
-export const runOption = (): Option => new Option('--run <where>', 'run folder, data folder or ticket; default: the latest run here');
+export const runOption = (): Option => new Option('--run <where>', 'run folder, data folder or ticket (default: the latest run)');
 
 export interface Following {
   readonly ids: readonly string[];

@@ -4,6 +4,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExitName } from '../../base/errors.ts';
 import { baselineName, type ShelfFlags, shelfOption } from './baseline-shelf.ts';
+import { underHeading } from './finish.ts';
 
 export interface GateFlags extends ShelfFlags {
   readonly baseline?: string;
@@ -25,7 +26,7 @@ function percentArgument(text: string): number {
   const [, number = '', sign = ''] = /^\s*\+?(\d+(?:\.\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
   // 0.1 may be a tenth to who writes it.
   if (number === '' || (sign === '' && Number(number) > 0 && Number(number) < 1))
-    throw new InvalidArgumentError('per cent are expected, like 10%.');
+    throw new InvalidArgumentError('Expected a percentage such as 10%.');
   return Number(number) / 100;
 }
 
@@ -33,15 +34,16 @@ export const collect = (text: string, all: readonly string[] = []): readonly str
 
 export const hasBudget = ({ maxWorse, budget }: GateFlags): boolean => maxWorse !== undefined || budget !== undefined;
 
-export const gateOptions = (): readonly Option[] => [
-  new Option('--baseline <name>', 'compare with the run that quilt-swarm baseline save has kept under this name').argParser(baselineName),
-  shelfOption(),
-  new Option(
-    '--max-worse <percent>',
-    'exit 99 when a request takes longer (p95) or fails more often by more than this, like 10%',
-  ).argParser(percentArgument),
-  new Option(
-    '--budget <budget>',
-    "the same for any metric, in the words of thresholds: 'http_req_duration: p(95)<+10%', or a file of such lines; repeatable",
-  ).argParser(collect),
-];
+export const gateOptions = (): readonly Option[] =>
+  underHeading('Regression options:', [
+    new Option('--baseline <name>', 'compare the run with this baseline (see quilt-swarm baseline save)').argParser(baselineName),
+    shelfOption(),
+    new Option(
+      '--max-worse <percent>',
+      'exit 99 if the p95 latency or failure rate of a request regresses by more than this, e.g. 10%',
+    ).argParser(percentArgument),
+    new Option(
+      '--budget <budget>',
+      "regression limit for any metric, e.g. 'http_req_duration: p(95)<+10%', or a file with one limit per line; repeatable",
+    ).argParser(collect),
+  ]);

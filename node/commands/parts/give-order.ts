@@ -10,7 +10,7 @@ import { askFor, type ControlTarget, findTarget } from './control-client.ts';
 import { loadOperatorKey, orderText, sign } from './operator.ts';
 
 export const keyOption = (): Option =>
-  new Option('--key <file>', "the operator's key (default: the one in the run folder)").env('QUILT_OPERATOR_KEY');
+  new Option('--key <file>', 'operator key, which authorizes control of the run (default: from the run folder)').env('QUILT_OPERATOR_KEY');
 
 export async function sendOrder(
   target: ControlTarget,

@@ -35,7 +35,9 @@ export function parseHost(text: string): LaunchHost | null {
 export function hostArgument(text: string): LaunchHost {
   const host = parseHost(text);
   if (host !== null) return host;
-  throw new InvalidArgumentError('A name or an address is expected, without scheme and port; those are --mesh-port and --bundle-port.');
+  throw new InvalidArgumentError(
+    'Expected a hostname or IP address without a scheme or port. Set ports with --mesh-port and --bundle-port.',
+  );
 }
 
 export const loopbackWarning = ({ inUrl }: LaunchHost): string =>

@@ -10,7 +10,7 @@ import { machineRate } from '../../../bootstrap/prices.ts';
 import { solveIntegerProgram } from '../../adapters/integer-program.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { RosterMember } from '../../core/messages.ts';
-import { wholeNumber } from './finish.ts';
+import { wholeNumber, wholePercent } from './finish.ts';
 import { costOfLaunch, type LaunchedPlan } from './launch-cost.ts';
 import { currentPrices } from './price-tables.ts';
 
@@ -30,12 +30,16 @@ const PERCENT_MAX = 100;
 const collect = (text: string, all: readonly string[]): readonly string[] => [...all, text];
 
 export const machineOptions = (): Option[] => [
-  new Option('--on <cloud:region:type=count>', 'machines to rent; repeatable').argParser(collect).default([], ''),
-  new Option('--mix <cloud:region>', 'instead: the cheapest machines there that carry the plan; repeatable')
+  new Option('--on <cloud:region:type=count>', 'cloud instances to provision; repeatable').argParser(collect).default([], ''),
+  new Option('--mix <cloud:region>', 'instead of --on, choose the cheapest instances in this region that can generate the load; repeatable')
     .argParser(collect)
     .default([], ''),
-  new Option('--spot-share <percent>', 'of the cores of a mix that may be spot machines').argParser(wholeNumber(0, PERCENT_MAX)).default(0),
-  new Option('--machines-max <count>', 'machines of a mix').argParser(wholeNumber(1, INSTANCES_MAX)).default(INSTANCES_MAX),
+  new Option('--spot-share <percent>', 'with --mix, maximum percentage of CPU cores on spot instances')
+    .argParser(wholePercent(0, PERCENT_MAX))
+    .default(0),
+  new Option('--machines-max <count>', 'with --mix, maximum number of instances')
+    .argParser(wholeNumber(1, INSTANCES_MAX))
+    .default(INSTANCES_MAX),
 ];
 
 /** Problems: QUILT_LAUNCH_REQUEST, QUILT_MIX_*. */

@@ -26,18 +26,18 @@ const ANY_PORT: ListenAddress = { host: '127.0.0.1', port: 0 };
 const PLACE = /^(.+:)?\d{1,5}$/;
 
 export const consoleOptions = (): Option[] => [
-  new Option('--console [host:port]', 'serve the web page of this swarm and print its link (default: any port of loopback)').argParser(
+  new Option('--console [host:port]', 'serve the web console and print its URL (default: a free port on localhost)').argParser(
     listenArgument,
   ),
-  new Option('--console-host <name>', 'name under which browsers come to it, when it is not the address listened on; repeatable').argParser(
+  new Option('--console-host <name>', 'hostname that browsers use, if it differs from the listen address; repeatable').argParser(
     (text: string, all: readonly string[] = []) => [...all, text],
   ),
-  new Option('--console-share', 'print a second link to it, which only reads'),
-  new Option('--console-token', 'print a token for scripts, which only reads'),
-  new Option('--console-operator-token', 'print a token for scripts, which may steer where the page may'),
-  new Option('--console-tls-cert <file>', 'its certificate, for listening elsewhere than on loopback'),
-  new Option('--console-tls-key <file>', "the certificate's key"),
-  new Option('--console-insecure', 'it listens elsewhere without TLS'),
+  new Option('--console-share', 'also print a read-only link'),
+  new Option('--console-token', 'print a read-only API token'),
+  new Option('--console-operator-token', 'print an API token with the same control permissions as the console'),
+  new Option('--console-tls-cert <file>', 'TLS certificate, needed to listen on a non-loopback address'),
+  new Option('--console-tls-key <file>', 'TLS private key'),
+  new Option('--console-insecure', 'allow a non-loopback address without TLS'),
 ];
 
 /**

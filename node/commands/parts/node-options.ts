@@ -14,14 +14,14 @@ export const NODES_MAX = 200;
 
 export function durationArgument(text: string): number {
   const ms = parseDuration(text);
-  if (ms === null || ms <= 0) throw new InvalidArgumentError('a duration like 90s, 10m or 1h30m is expected.');
+  if (ms === null || ms <= 0) throw new InvalidArgumentError('Expected a duration such as 90s, 10m or 1h30m.');
   return ms;
 }
 
 /** On this machine. More of them share its cores, and each takes about a second of them to start. */
 const NODES_BY_THEMSELVES_MAX = 4;
 export const nodesOption = (): Option =>
-  new Option('-n, --nodes <count>', `nodes that carry load (default: one for each core that it needs, at most ${NODES_BY_THEMSELVES_MAX})`)
+  new Option('-n, --nodes <count>', `number of load generator nodes (default: one per CPU core needed, up to ${NODES_BY_THEMSELVES_MAX})`)
     .argParser(wholeNumber(1, NODES_MAX))
     .env('QUILT_NODES');
 
@@ -32,42 +32,42 @@ export function nodesFor({ shards }: Plan): number {
 }
 
 export const workersOption = (): Option =>
-  new Option('--workers <count>', 'worker processes of a node (default: one for each core it may use)')
+  new Option('--workers <count>', 'number of worker processes per node (default: one per available CPU core)')
     .argParser(wholeNumber(1, WORKERS_MAX))
     .env('QUILT_WORKERS');
-export const runFolderOption = (): Option => new Option('--run-folder <folder>', 'where run folders are made').default(RUNS_FOLDER);
+export const runFolderOption = (): Option => new Option('--run-folder <folder>', 'parent folder for run results').default(RUNS_FOLDER);
 export const labelOption = (): Option =>
-  new Option('--label <name=value>', 'label of the node: scenarios place load by it, reports break down by it; repeatable').argParser(
-    nameValue,
-  );
+  new Option('--label <name=value>', 'label this node, for load placement and report breakdowns; repeatable').argParser(nameValue);
 export const variableOption = (): Option =>
-  new Option('-e, --variable <name=value>', 'value of a scenario variable; repeatable').argParser(nameValue);
+  new Option('-e, --variable <name=value>', 'set a scenario variable; repeatable').argParser(nameValue);
 
 /** Also as a scenario may say it: 1k. */
 const peopleArgument = (text: string): number => wholeNumber(1, 10_000_000)(String(numberIn(text) ?? text));
 
 export const usersOption = (): Option =>
-  new Option('--users <count>', 'so many endpoints at once, over all groups (default: as the scenario says)').argParser(peopleArgument);
+  new Option('--users <count>', 'number of concurrent virtual users across all groups (default: from the scenario)').argParser(
+    peopleArgument,
+  );
 /** What one says of a webcast: another word for --users. */
 export const viewersOption = (): Option =>
-  Object.assign(new Option('--viewers <count>', 'the same as --users').argParser(peopleArgument), { attributeName: () => 'users' });
+  Object.assign(new Option('--viewers <count>', 'alias for --users').argParser(peopleArgument), { attributeName: () => 'users' });
 export const rateOption = (): Option =>
-  new Option('--rate <per second>', 'so many arrivals a second, over all groups').argParser((text) => {
+  new Option('--rate <per second>', 'number of new virtual users per second across all groups').argParser((text) => {
     const rate = Number(text);
     if (rate > 0 && rate <= 1_000_000) return rate;
-    throw new InvalidArgumentError('arrivals a second are expected, such as 50.');
+    throw new InvalidArgumentError('Expected a number of new virtual users per second, such as 50.');
   });
-export const lengthOption = (): Option => new Option('--for <duration>', 'length of the load').argParser(durationArgument);
+export const lengthOption = (): Option => new Option('--for <duration>', 'test duration, e.g. 30s or 10m').argParser(durationArgument);
 
 export const maxCostOption = (): Option =>
-  new Option('--max-cost <usd>', 'end the run before its machines and traffic have cost more, US dollars by the price tables')
+  new Option('--max-cost <usd>', 'stop the run before the estimated cost of instances and traffic exceeds this many US dollars')
     .argParser(usdArgument)
     .env('QUILT_MAX_COST');
 
 export function usdArgument(text: string): number {
   const usd = Number(text);
   if (text.trim() === '' || !Number.isFinite(usd) || usd < 0 || usd > 1e9)
-    throw new InvalidArgumentError('an amount like 12.50 is expected.');
+    throw new InvalidArgumentError('Expected an amount in US dollars, such as 12.50.');
   return usd;
 }
 
@@ -76,7 +76,7 @@ export function usdArgument(text: string): number {
  */
 export const JOIN_WITHIN_MS_DEFAULT = 10 * 60_000;
 export const joinWithinOption = (): Option =>
-  new Option('--join-within <duration>', 'the expected nodes must be there within this time, else everybody leaves with exit 113')
+  new Option('--join-within <duration>', 'time to wait for the expected nodes; after it, all nodes exit with code 113')
     .argParser(durationArgument)
     .default(JOIN_WITHIN_MS_DEFAULT, '10m')
     .env('QUILT_JOIN_WITHIN');

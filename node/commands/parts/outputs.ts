@@ -42,12 +42,12 @@ const ABOUT = Object.entries(OUTPUTS)
   .join(', ');
 
 export const outputOptions = (): readonly Option[] => [
-  new Option('--out <name=argument>', `send the figures there while the run lasts: ${ABOUT}; repeatable`)
+  new Option('--out <name=argument>', `export metrics or results to an output: ${ABOUT}; repeatable`)
     .argParser((text: string, all: readonly string[]) => [...all, text])
     .default([], ''),
   new Option(
     '--metrics-listen <host:port>',
-    'every node answers Prometheus at http://HOST:PORT/metrics; a bare port is on loopback (nodes of `run`: PORT, PORT+1, ...)',
+    'serve Prometheus metrics at http://HOST:PORT/metrics on every node; HOST defaults to localhost, and local nodes use PORT, PORT+1, ...',
   ).argParser(listenArgument),
 ];
 

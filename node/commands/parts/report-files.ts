@@ -32,9 +32,9 @@ const isFormat = (name: string): name is ReportFile['format'] => Object.hasOwn(F
 
 export function fileArgument(text: string, previous: readonly ReportFile[] = []): ReportFile[] {
   const [, format = '', path = ''] = /^(\w+)=(.+)$/s.exec(text) ?? [];
-  if (!isFormat(format)) throw new InvalidArgumentError('html=FILE, json=FILE, csv=FILE or hlog=FILE is expected.');
-  if (!existsSync(dirname(path))) throw new InvalidArgumentError('its folder does not exist: make it first.');
-  if (previous.some((file) => resolve(file.path) === resolve(path))) throw new InvalidArgumentError('each format needs a file of its own.');
+  if (!isFormat(format)) throw new InvalidArgumentError('Expected html=FILE, json=FILE, csv=FILE or hlog=FILE.');
+  if (!existsSync(dirname(path))) throw new InvalidArgumentError('The parent folder does not exist. Create it first.');
+  if (previous.some((file) => resolve(file.path) === resolve(path))) throw new InvalidArgumentError('Each format needs a separate file.');
   return [...previous, { format, path }];
 }
 
@@ -50,7 +50,7 @@ export function markArgument(argument: string, previous: readonly Mark[] = []): 
   const ms = isDate ? Date.parse(time) : parseDuration(time);
   if (ms === null || Number.isNaN(ms))
     throw new InvalidArgumentError(
-      'TIME=TEXT is expected: 1m30s from the start of the load, or a date with its zone, 2026-03-01T14:05:00Z.',
+      'Expected TIME=TEXT, where TIME is an offset from the start of the load (1m30s) or a date with a time zone (2026-03-01T14:05:00Z).',
     );
   return [...previous, { since: isDate ? 'epoch' : 'start', ms, text }];
 }

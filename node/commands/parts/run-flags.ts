@@ -7,7 +7,7 @@ import { fail } from '../../base/errors.ts';
 import type { NodeLossPolicy } from '../../core/messages.ts';
 import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type Extras, openExtras, withOption } from './extras.ts';
-import { finishWithProblems, nameValue } from './finish.ts';
+import { finishWithProblems, nameValue, underHeading } from './finish.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './node-console.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, variableOption, viewersOption } from './node-options.ts';
 import { type OutputFlags, outputOptions } from './outputs.ts';
@@ -27,26 +27,26 @@ export const runFlags = () => ({
   users: flag<number | undefined>(usersOption()),
   rate: flag<number | undefined>(rateOption()),
   for: flag<number | undefined>(lengthOption()),
-  tag: flag<Texts>(new Option('--tag <name=value>', 'tag of the run, kept in its summary; repeatable').argParser(nameValue).default({})),
+  tag: flag<Texts>(new Option('--tag <name=value>', 'add a tag to the run summary; repeatable').argParser(nameValue).default({})),
   onNodeLoss: flag<NodeLossPolicy | undefined>(
-    new Option('--on-node-loss <policy>', "reassign | tolerate:P% | fail (default: the scenario's)")
+    new Option('--on-node-loss <policy>', 'action when a node is lost: reassign, tolerate:P% or fail (default: from the scenario)')
       .argParser(nodeLossArgument)
       .env('QUILT_ON_NODE_LOSS'),
   ),
   onCoordinatorLoss: flag<'terminate' | 'reelect' | undefined>(
-    new Option('--on-coordinator-loss <policy>', "terminate | reelect (default: the scenario's)")
+    new Option('--on-coordinator-loss <policy>', 'action when the coordinator is lost; overrides the scenario')
       .choices(['terminate', 'reelect'])
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
   maxWall: flag<number | undefined>(
-    new Option('--max-wall <duration>', "end the whole run after this time, whatever happens (default: the scenario's deadline)")
+    new Option('--max-wall <duration>', "time limit for the whole run (default: the scenario's deadline)")
       .argParser(durationArgument)
       .env('QUILT_MAX_WALL'),
   ),
   with: flag<readonly string[]>(withOption()),
-  quiet: flag<true | undefined>(new Option('--quiet', 'no board, only the summary')),
-  json: flag<true | undefined>(new Option('--json', 'the summary as JSON on standard output')),
-  color: flag<boolean>(new Option('--no-color', 'no colour')),
+  quiet: flag<true | undefined>(new Option('--quiet', 'hide the live view and print only the summary')),
+  json: flag<true | undefined>(new Option('--json', 'print the summary as JSON')),
+  color: flag<boolean>(new Option('--no-color', 'disable colored output')),
 });
 
 type Table = ReturnType<typeof runFlags>;
@@ -59,7 +59,12 @@ export function addRunFlags(command: Command, about: { readonly [Name in keyof T
     option.description = about[name as keyof Table] ?? option.description;
     command.addOption(option);
   }
-  for (const option of [viewersOption(), ...consoleOptions(), ...artifactOptions(), ...outputOptions()]) command.addOption(option);
+  const shared = [
+    viewersOption(),
+    ...underHeading('Output options:', [...outputOptions(), ...artifactOptions()]),
+    ...underHeading('Web console options:', consoleOptions()),
+  ];
+  for (const option of shared) command.addOption(option);
   return command;
 }
 
@@ -67,7 +72,7 @@ function nodeLossArgument(text: string): NodeLossPolicy {
   if (text === 'reassign' || text === 'fail') return { kind: text };
   const percent = Number(/^tolerate:\s*(\d+(?:\.\d+)?)\s*%?$/.exec(text)?.[1] ?? Number.NaN);
   if (Number.isFinite(percent) && percent <= 100) return { kind: 'tolerate', percent };
-  throw new InvalidArgumentError('reassign, fail or tolerate:P% is expected.');
+  throw new InvalidArgumentError('Expected reassign, fail or tolerate:P%.');
 }
 
 /** Says what is wrong with the flags by themselves, else starts, with what --with names at hand until that is done. */

@@ -14,7 +14,8 @@ const ANY_SCHEME = /^[a-z][\w+.-]*:\/\//i;
 export const SCHEMES_HINT = 'an address begins with http, https, ws, wss, sip, sips or h323';
 
 export function scenarioArgument(text: string): string {
-  if (isAddress(text) && /\s/.test(text)) throw new InvalidArgumentError('An address has no blanks: quote it alone, and not the flags.');
+  if (isAddress(text) && /\s/.test(text))
+    throw new InvalidArgumentError('A URL cannot contain spaces. Put only the URL in quotes, not the flags.');
   return HOST.test(text) && !existsSync(text) ? `http://${text}` : text;
 }
 

@@ -8,8 +8,9 @@ export interface SourceFlags {
 }
 
 export const sourceOptions = (): Option[] => [
-  new Option('--source <name=from>', 'a metric source: prometheus=URL, atop=LOG, sensu=URL, newrelic=ACCOUNT; repeatable').argParser(
-    (text, all: string[] = []) => [...all, text],
-  ),
-  new Option('--sources <file>', 'metric sources from a YAML file, with queries of your own'),
+  new Option(
+    '--source <name=from>',
+    'external metric source: prometheus=URL, atop=LOG, sensu=URL or newrelic=ACCOUNT; repeatable',
+  ).argParser((text, all: string[] = []) => [...all, text]),
+  new Option('--sources <file>', 'YAML file with metric sources and custom queries'),
 ];
