@@ -13,8 +13,9 @@ import { given, never } from '../compliance/artifact-store.ts';
 import { startFaultProxy } from '../support/fault-proxy.ts';
 import { long } from '../support/parts.ts';
 import { openFauxqsLab, type S3Lab } from '../support/store-labs.ts';
-import { CARRIED_OUT, createSwarmKit, nodeFolder, PASSED, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectLoadMissing, expectPassed } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
 let lab: S3Lab;
@@ -48,7 +49,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
   it('has everything of everybody there, and says that nothing is missing', async () => {
     const store = join(kit.folder, 'whole-store');
     const ran = await kit.run('run', kit.scenario('kept', { holdS: 3 }), '--nodes', '2', '--json', '--artifacts', 'dir:whole-store');
-    expect(ran.code, ran.err()).toEqual(CARRIED_OUT);
+    expectPassed(ran.code, ran.out(), ran.err());
     const summary = summaryOf(ran);
     const manifest = manifestOf(store);
     expect(manifest.gaps).toEqual([]);
@@ -90,7 +91,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
       return existsSync(join(own, 'files.json')) && readFileSync(join(own, 'files.json'), 'utf8').includes('own-windows.bin');
     });
     process.kill(kit.pidOf(nodeFolder(folder, 2)), 'SIGKILL');
-    expect(await ran.ended).toEqual(CARRIED_OUT);
+    expectLoadMissing(await ran.ended, ran.out(), ran.err());
     const summary = summaryOf(ran);
     expect(idOf(summary, 'node-2')).toBe(victim);
     expect(summary.artifacts?.gaps.map(({ name }) => name)).toEqual(expect.arrayContaining(['node-2']));
@@ -134,8 +135,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
       joined[1]?.child.kill('SIGKILL');
       await kit.untilStatus(data('n1'), 'it is counted out', ({ nodes }) => nodes.some(({ state }) => state === 'lost'), true);
       const again = joinAs('n2');
-      expect(await seed.ended).toEqual(CARRIED_OUT);
-      expect([await joined[0]?.ended, await again.ended]).toEqual([CARRIED_OUT, CARRIED_OUT]);
+      for (const code of await Promise.all([seed.ended, joined[0]?.ended, again.ended])) expectLoadMissing(code, seed.out(), seed.err());
       const summary = JSON.parse(seed.out().split('\n').slice(1).join('\n')) as Summary;
       expect(summary.artifacts).toMatchObject({ gaps: [], problem: null });
       // Of both lives, in one piece.
@@ -201,7 +201,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
   it('finds it all in a bucket as well', async () => {
     const address = `s3://${lab.bucket}/some/prefix`;
     const ran = await kit.run('run', kit.scenario('bucket', { holdS: 2 }), '--nodes', '2', '--json', '--artifacts', address);
-    expect(ran.code, ran.err()).toEqual(CARRIED_OUT);
+    expectPassed(ran.code, ran.out(), ran.err());
     const summary = summaryOf(ran);
     expect(summary.artifacts).toMatchObject({ store: address, gaps: [], problem: null });
     const store: ArtifactStore = lab.open();
@@ -235,10 +235,9 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
       ran.child.kill('SIGINT');
       await until('the first is heard', () => ran.err().includes('once more leaves the rest'));
       ran.child.kill('SIGINT');
-      expect(await ran.ended).toEqual(CARRIED_OUT);
+      expectPassed(await ran.ended, ran.out(), ran.err());
       await proxy.close();
       const summary = summaryOf(ran);
-      expect(summary.verdict.verdict).toEqual(PASSED);
       expect(summary.verdict.reasons.map(({ code }) => code)).toContain('artifacts-missing');
       expect(kit.processes()).toEqual([]);
     },
@@ -266,7 +265,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(readFileSync(join(dist, 'adapters', 's3-store.mjs'), 'utf8')).toContain('ListObjectsV2Command');
     renameSync(join(dist, 'adapters'), join(dist, 'away'));
     const ran = await kit.run('run', kit.scenario('small', { holdS: 1 }), '--nodes', '1', '--json', '--artifacts', 'dir:small-store');
-    expect(ran.code, ran.err()).toEqual(CARRIED_OUT);
+    expectPassed(ran.code, ran.out(), ran.err());
     const bucket = await kit.run('doctor', '--artifacts', `s3://${lab.bucket}`);
     renameSync(join(dist, 'away'), join(dist, 'adapters'));
     expect(bucket).toMatchObject({ code: 1 });

@@ -20,8 +20,8 @@ import { arrivedUserData, ORDERED } from '../support/boot-vendors.ts';
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../support/clouds/ec2-booted.ts';
 import { needFor } from '../support/parts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
-import { CARRIED_OUT, PASSED } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
 const need = needFor(base === '' ? 'they run apart, in the step `boots`' : '');
@@ -120,11 +120,8 @@ groups:
   it('joins the launch that ordered it, carries load, and powers off with the end of the run', async () => {
     const { text, ended } = launch(scenario(3), 2);
     const code = await ended;
-    expect({ code, said: text.err, logs: logs() }).toMatchObject({
-      code: CARRIED_OUT,
-      said: expect.stringContaining('all 2 machines have ended'),
-    });
-    expect(JSON.parse(text.out) as Summary).toMatchObject({ verdict: { verdict: PASSED } });
+    expectPassed(code, text.out, `${text.err}\n${logs()}`);
+    expect(text.err).toContain('all 2 machines have ended');
     for (const machine of lab.machines) expect(machine.read(BOOT_LOG)).toContain('the end, exit 0: power off');
     expect(ec2.account.leftovers()).toEqual([]);
   });
@@ -147,11 +144,11 @@ groups:
     setTimeout(() => aws?.plug(true), 60_000);
     const code = await seed.ended;
     await served.server.close();
-    expect({ code, said: seed.text.err, logs: logs() }).toMatchObject({ code: CARRIED_OUT });
     // Any node may have been the coordinator, and only that one has the report.
     const reports = [readIfThere(join(data, SUMMARY)), ...lab.machines.map((machine) => machine.read(`${BOOT_FOLDER}/data/${SUMMARY}`))];
-    const summary = JSON.parse(reports.find((text) => text !== '') ?? '{}') as Summary;
-    expect(summary).toMatchObject({ verdict: { verdict: PASSED } });
+    const report = reports.find((text) => text !== '') ?? '';
+    expectPassed(code, report, `${seed.text.err}\n${logs()}`);
+    const summary = JSON.parse(report) as Summary;
     expect(summary.nodes.flatMap(({ labels }) => labels.vendor ?? []).sort()).toEqual(['aws', 'gce', 'openstack']);
     for (const machine of [aws, openstack]) await until('it is off', () => machine !== undefined && isOff(machine), PATIENCE_MS);
     // Google deletes machines, and none that are off.

@@ -18,8 +18,9 @@ import type {
   StartedView,
 } from '../../tools/console/protocol.ts';
 import { long } from '../support/parts.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
 let console_: Ran;
@@ -247,7 +248,7 @@ describe('a run of the terminal', () => {
     const scenario = text.replace('endpoints: 12', 'endpoints: ${vars.callers}').replace('groups:', 'variables: { callers: 12 }\ngroups:');
     writeFileSync(join(kit.folder, 'small.yaml'), scenario);
     const ran = await kit.run('run', './small.yaml', '-n', '1', '-e', 'callers=4', '--tag', 'team=blue', '--quiet');
-    expect(ran.code).toEqual(CARRIED_OUT);
+    expectPassed(ran.code, summaryIn(kit.runFolder()), ran.err());
     const [row] = await json<RunRow[]>('runs');
     const command = 'quilt-swarm run ./small.yaml -n 1 -e callers=4 --tag team=blue';
     expect(row).toMatchObject({ scenario: 'small', isKept: true });
@@ -308,6 +309,7 @@ it.skipIf(long.isMissing)(long.title('a launch goes on when its console is kille
   await console_.ended;
   // Its words have nobody to go to, which is nothing to it.
   await until('it is over', () => kit.runFolder() !== before && existsSync(join(kit.runFolder(), 'summary.json')), PATIENCE_MS);
-  expect(JSON.parse(readFileSync(join(kit.runFolder(), 'summary.json'), 'utf8'))).toMatchObject({ verdict: { exitCode: CARRIED_OUT } });
+  const summary = summaryIn(kit.runFolder());
+  expectPassed(JSON.parse(summary).verdict.exitCode, summary);
   await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0, PATIENCE_MS);
 });

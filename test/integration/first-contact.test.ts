@@ -6,8 +6,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
 beforeAll(async () => {
@@ -18,7 +19,7 @@ afterAll(() => kit.close());
 
 it('an address without its scheme gives a result, and the file that says the same', { timeout: PATIENCE_MS }, async () => {
   const ran = await kit.run('--users', '5', '--for', '2s', new URL(kit.target.url).host, '--json');
-  expect(ran.code, ran.err()).toEqual(CARRIED_OUT);
+  expectPassed(ran.code, ran.out(), ran.err());
   const { requests, thresholds, nodes } = JSON.parse(ran.out()) as Summary;
   expect(requests?.rows[0]).toMatchObject({ name: 'GET /', failed: 0 });
   expect(thresholds).toHaveLength(2);
@@ -36,7 +37,7 @@ it('the target takes anybody who has only its addresses', { timeout: PATIENCE_MS
   socket.close();
   const sip = `sip:echo@127.0.0.1:${kit.target.sipPort}`;
   const ran = await kit.run(sip, '--users', '1', '--for', '2s', '--json');
-  expect(ran.code, ran.err()).toEqual(CARRIED_OUT);
+  expectPassed(ran.code, ran.out(), ran.err());
   expect((JSON.parse(ran.out()) as Summary).requests?.rows.find(({ name }) => name === 'INVITE')).toMatchObject({ failed: 0 });
 });
 

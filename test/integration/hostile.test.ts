@@ -22,8 +22,9 @@ import type { StatusView } from '../../node/runtime/node-status.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../node/wire/message-codec.ts';
 import { signOrder } from '../../node/wire/order-codec.ts';
-import { CARRIED_OUT, createSwarmKit, PASSED, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 const RUBBISH = randomBytes(10 * 1024 * 1024);
 const SLOW_STRANGERS = 40;
@@ -212,9 +213,9 @@ it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2
   for (const what of ['malformed-message', 'malformed-gossip', 'bad-signature', 'malformed\n', 'refusedRequests', 'log broken-chain'])
     expect(counted).toContain(what);
 
-  expect(await ran.ended).toEqual(CARRIED_OUT);
+  expectPassed(await ran.ended, ran.out(), ran.err());
   const summary = JSON.parse(ran.out()) as Summary;
-  expect(summary).toMatchObject({ verdict: { verdict: PASSED }, run: { end: 'completed' } });
+  expect(summary).toMatchObject({ run: { end: 'completed' } });
   expect(summary.load.total).toMatchObject({ livesDue: 12, started: 12, finished: 12 });
   expect(summary.nodes.map(({ state }) => state)).not.toContain('lost');
   expect(summary.integrity.gaps).toEqual([]);

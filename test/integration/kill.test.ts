@@ -8,8 +8,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { long } from '../support/parts.ts';
-import { CARRIED_OUT, createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectLoadMissing, expectPassed, summaryIn } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
 beforeAll(async () => {
@@ -68,7 +69,8 @@ async function separate(
 
 describe('kill -9', () => {
   it('of an ordinary node moves its shards, and the run passes', { timeout: PATIENCE_MS * 2 }, async () => {
-    const scenario = kit.scenario('moves', { holdS: 20 });
+    // A third of the load is missing for about ten seconds, which must stay below a tenth of the planned load.
+    const scenario = kit.scenario('moves', { holdS: 55 });
     const { ran, folder } = await running(() => kit.start('run', scenario, '--nodes', '3', '--json'));
     const victim = await ordinaryNode(folder);
     process.kill(kit.pidOf(victim), 'SIGKILL');
@@ -78,7 +80,7 @@ describe('kill -9', () => {
     expect(after.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
     expect(after.shardsOwned).toBe(after.shards);
     await kit.untilStatus(seedFolder(folder), 'all endpoints are back', ({ board }) => board.endpointsActive === 12, true);
-    expect(await ran.ended).toEqual(CARRIED_OUT);
+    expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = JSON.parse(ran.out()) as Summary;
     expect(summary.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
     // What is missing ends where the node was counted out (swarm time, not this machine's), not with the run.
@@ -134,8 +136,9 @@ describe('kill -9', () => {
       await kit.untilStatus(first, 'a load node coordinates', isElsewhere);
       process.kill(seed.pid, 'SIGCONT');
     }
-    for (const ran of [seed, ...joined]) expect(await ran.ended).toEqual(CARRIED_OUT);
     const folder = join(kit.folder, 'stood-still-seed', 'report');
+    await seed.ended;
+    for (const ran of [seed, ...joined]) expectPassed(await ran.ended, summaryIn(folder), ran.err());
     const summary = JSON.parse(readFileSync(join(folder, 'summary.json'), 'utf8')) as Summary;
     const again = kit.start('report', folder, '--json');
     await again.ended;
@@ -156,7 +159,12 @@ describe('kill -9', () => {
       ({ coordinator }) => coordinator !== null && coordinator !== before?.coordinator,
     );
     expect(after.term).toBeGreaterThan(before?.term ?? 0);
-    for (const { ran } of survivors) expect(await ran.ended).toEqual(CARRIED_OUT);
+    await Promise.all(survivors.map(({ ran }) => ran.ended));
+    // Only the seed or the last coordinator has the report.
+    const summary =
+      [join(kit.folder, 'reelect-seed'), ...swarm.folders].map((folder) => summaryIn(join(folder, 'report'))).find(Boolean) ?? '';
+    const expectEnd = survivors.length === swarm.joined.length ? expectPassed : expectLoadMissing;
+    for (const { ran } of survivors) expectEnd(await ran.ended, summary, ran.err());
   });
 });
 

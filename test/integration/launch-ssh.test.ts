@@ -13,7 +13,7 @@ import { HOSTS, type SshLab, sshd, startSshLab } from '../support/clouds/sshd.ts
 import { long } from '../support/parts.ts';
 import { freePort } from '../support/peers/ports.ts';
 import { builtProgram } from '../support/shared-build.ts';
-import { CARRIED_OUT } from '../support/swarm-kit.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 const entry = await builtProgram();
 
@@ -71,7 +71,8 @@ shards: { endpoints: 1 }
     child.stdout.on('data', (bytes) => (stdout += bytes));
     child.stderr.on('data', (bytes) => (stderr += bytes));
     const code = await new Promise((done) => child.once('close', done));
-    expect({ code, stderr }).toMatchObject({ code: CARRIED_OUT, stderr: expect.stringContaining('all 3 machines have ended') });
+    expectPassed(code, stdout, stderr);
+    expect(stderr).toContain('all 3 machines have ended');
     const summary = JSON.parse(stdout) as Summary;
     const load = summary.nodes.filter(({ role }) => role === 'load');
     expect(load.map(({ labels }) => `${labels.vendor} ${labels.region}`).sort()).toEqual(['local here', 'ssh lab', 'ssh lab']);

@@ -17,8 +17,8 @@ import type { Summary } from '../../node/report/summary-types.ts';
 import { long } from '../support/parts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
 import { openFauxqsLab } from '../support/store-labs.ts';
-import { CARRIED_OUT, PASSED } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 /** The built program: from its sources each launch would build it anew (test/integration/launch-ssh.test.ts does). */
 const programFolder = mkdtempSync(join(tmpdir(), 'quilt-launch-program-'));
@@ -133,10 +133,10 @@ describe('launch', { timeout: 120_000 }, () => {
       '--json',
       '--console',
     ).ended;
-    expect({ code, stderr }).toMatchObject({ code: CARRIED_OUT, stderr: expect.stringContaining('all 3 machines have ended') });
+    expectPassed(code, stdout, stderr);
+    expect(stderr).toContain('all 3 machines have ended');
     expect(stderr).toMatch(/^console: http:\/\/127\.0\.0\.1:\d+\/login#/m);
     const summary = JSON.parse(stdout) as Summary;
-    expect(summary).toMatchObject({ verdict: { verdict: PASSED } });
     expect(summary.nodes.map(({ role, labels }) => `${role} ${labels.region ?? 'here'}`).sort()).toEqual([
       ...['load eu', 'load us', 'witness here', 'witness us'],
     ]);
@@ -167,7 +167,7 @@ describe('launch', { timeout: 120_000 }, () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(2));
     const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', 'dir:store')
       .ended;
-    expect({ code, stderr }).toMatchObject({ code: CARRIED_OUT });
+    expectPassed(code, stdout, stderr);
     expect(JSON.parse(stdout)).toMatchObject({ artifacts: { store: `dir:${join(folder, 'store')}`, gaps: [], problem: null } });
   });
 
@@ -181,9 +181,9 @@ describe('launch', { timeout: 120_000 }, () => {
       const address = `s3://${lab.bucket}`;
       const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
       await lab.close();
-      expect({ code, stderr }).toMatchObject({ code: CARRIED_OUT, stderr: expect.stringContaining('all 2 machines have ended') });
+      expectPassed(code, stdout, stderr);
+      expect(stderr).toContain('all 2 machines have ended');
       const summary = JSON.parse(stdout) as Summary;
-      expect(summary.verdict.verdict).toEqual(PASSED);
       expect(summary.artifacts?.files).toBeGreaterThan(0);
       const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
       expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());

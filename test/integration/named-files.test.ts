@@ -9,7 +9,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { call, classic } from '../support/captures.ts';
 import { needs } from '../support/parts.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 const sipp = needs('sipp');
 let kit: SwarmKit;
@@ -130,7 +131,7 @@ it.skipIf(sipp.isMissing)(sipp.title('files that are named in files are on every
   };
   write('named.yaml', JSON.stringify(scenario));
   const ran = await kit.run('run', 'named.yaml', '-n', '2', '--workers', '1', '--json');
-  expect({ code: ran.code, err: ran.err() }).toMatchObject({ code: CARRIED_OUT });
+  expectPassed(ran.code, ran.out(), ran.err());
   const summary = JSON.parse(ran.out()) as Summary;
   expect(summary.load.total).toMatchObject({ started: 8, failed: 0 });
   expect([...streams].sort()).toEqual(['0 01', '0 02', '0 03']);

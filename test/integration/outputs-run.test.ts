@@ -11,8 +11,9 @@ import { readExposition } from '../support/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../support/metrics-receiver.ts';
 import { long } from '../support/parts.ts';
 import { readWriteRequest } from '../support/remote-write-reader.ts';
-import { CARRIED_OUT, createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
 const receivers: MetricsReceiver[] = [];
@@ -123,7 +124,7 @@ describe('a run with outputs', () => {
     expect(readExposition(await open.text(), true).complaints).toEqual([]);
     expect((await fetch(new URL('/other', said()))).status).toBe(404);
 
-    expect(await ran.ended).toEqual(CARRIED_OUT);
+    expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = JSON.parse(ran.out()) as Summary;
     const requests = valuesOf(summary, 'http_reqs').sum as number;
     const sent = valuesOf(summary, 'data_sent').sum as number;
@@ -182,7 +183,7 @@ describe('a run with outputs', () => {
       const outs = urls.flatMap((url) => ['--out', `otlp=${url}`, '--out', `prometheus-rw=${url}/w`]);
       const scenario = kit.scenario('harmless', { holdS: 6 });
       const { code, out } = await kit.run('run', scenario, '--nodes', '1', '--json', ...outs, '--out', 'csv=/dev/full');
-      expect(code).toEqual(CARRIED_OUT);
+      expectPassed(code, out());
       const summary = JSON.parse(out()) as Summary;
       expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
       const log = readFileSync(join(nodeFolder(kit.runFolder(), 1), 'node.log'), 'utf8');

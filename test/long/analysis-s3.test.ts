@@ -11,6 +11,7 @@ import { DeleteObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { openFauxqsLab, type S3Lab } from '../support/store-labs.ts';
+import { exitCodeOverBudget } from '../support/verdicts.ts';
 
 const MAIN = join(import.meta.dirname, '../../node/main.ts');
 const SLOW_MS = 240_000;
@@ -86,8 +87,7 @@ describe.each(['seed', 'launch'])('a bucket with runs of run and %s', { timeout:
       : quilt(`launch s.yaml --on local:eu:c1=1 --artifacts ${store} ${flags}`));
     expect(text).toContain('first: baseline main');
     expect(text).not.toContain('without its windows');
-    // On a busy machine either run may be tainted.
-    expect(code).toBe(text.includes('is tainted') ? 116 : 99);
+    expect(code).toBe(exitCodeOverBudget([JSON.stringify(first), out], text));
     second = JSON.parse(out.trim().split('\n').at(-1)!);
   });
 

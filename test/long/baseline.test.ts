@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { baselineText } from '../../node/commands/parts/compared-run.ts';
 import { madeRun } from '../../tools/bench/regression-power/made-run.ts';
+import { exitCodeOverBudget, summaryIn } from '../support/verdicts.ts';
 
 const MAIN = join(import.meta.dirname, '../../node/main.ts');
 const SLOW = { timeout: 180_000 };
@@ -60,12 +61,12 @@ it('holds a run against the baseline beside its scenario', SLOW, async () => {
   writeFileSync(join(cwd, 'load/s.yaml'), readFileSync(join(cwd, 'runs/latest/scenario.yaml')));
   expect(await quilt('run load/s.yaml --baseline quick')).toEqual(said(104, 'no baseline quick in load/baselines'));
   await quilt('baseline save quick --force --baselines load/baselines');
+  const baseline = summaryIn(join(cwd, 'runs/latest'));
   delayMs = 300;
   const { code, text } = await quilt('run load/s.yaml --quiet --baseline quick --max-worse 10%');
   expect(text).toContain('first: baseline quick');
   expect(text).not.toContain('from counts alone');
-  // On a busy machine either run may be tainted.
-  expect(code).toBe(text.includes('is tainted') ? 116 : 99);
+  expect(code).toBe(exitCodeOverBudget([baseline, summaryIn(join(cwd, 'runs/latest'))], text));
   await quilt('baseline save slow --force');
   expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);
 });

@@ -14,8 +14,9 @@ import { endpointCompliance } from '../compliance/endpoint.ts';
 import { createHarness } from '../compliance/endpoint-harness.ts';
 import { type NastyServer, startNastyServer } from '../compliance/nasty-server.ts';
 import { needs } from '../support/parts.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const type = endpointType as EndpointType<unknown>;
 const need = needs('chromium');
@@ -152,7 +153,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     }, values['group.name']);`;
     writeFileSync(join(kit.folder, 'join.mjs'), script);
     const ran = startRun({ script: './join.mjs', camera: './camera.y4m' }, '10s');
-    expect(await ran.ended, ran.err() + ran.out()).toEqual(CARRIED_OUT);
+    expectPassed(await ran.ended, summaryIn(kit.runFolder()), ran.err() + ran.out());
     const summary: Summary = JSON.parse(readFileSync(join(kit.runFolder(), 'summary.json'), 'utf8'));
     expect(summary.errors.causes).toEqual([]);
     expect(summary.requests?.rows.map(({ name }) => name).sort()).toEqual(['open', 'script']);

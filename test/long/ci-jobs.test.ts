@@ -12,7 +12,8 @@ import { SaxesParser } from 'saxes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { blocksOf } from '../support/docs.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { exitCodeOverBudget, expectPassed, summaryIn } from '../support/verdicts.ts';
 
 interface GitHubStep {
   readonly run?: string;
@@ -86,7 +87,8 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
     if (run.includes(' compare ')) copyFileSync(join(kit.folder, 'runs', 'latest', 'summary.json'), join(kit.folder, 'baseline.json'));
     const summary = join(kit.folder, `step-${index}.md`);
     const { status, shown } = await bash(run, { GITHUB_STEP_SUMMARY: summary });
-    expect(status, `${run}: ${shown}`).toEqual(CARRIED_OUT);
+    if (run.includes('quilt-swarm ')) expectPassed(status, summaryIn(join(kit.folder, 'runs', 'latest')), `${run}: ${shown}`);
+    else expect(status, `${run}: ${shown}`).toBe(0);
     if (existsSync(summary)) summaries.push(readFileSync(summary, 'utf8'));
   }
   expect(summaries).toHaveLength(2);
@@ -103,8 +105,8 @@ it('the GitLab job fails by its budget when the service has become slow, and say
   const { script, artifacts } = gitlab.load;
   const { status, shown } = await bash(script.join('\n'));
   const [run = '', compared = ''] = artifacts.reports.junit;
-  // 116: this machine was too busy for a measurement, which no budget forgives either.
-  expect([99, 116], shown).toContain(status);
+  const summaries = [readFileSync(join(kit.folder, 'baseline.json'), 'utf8'), summaryIn(join(kit.folder, 'runs', 'latest'))];
+  expect(status, shown).toBe(exitCodeOverBudget(summaries, shown));
   expect(failedIn(run).tests).toBe(2);
   expect(failedIn(compared).failed).toContain('list p(95) <+50%');
   expect(shown).toMatch(/(FAIL|TAINTED) .*\n[\s\S]*✗ +list p\(95\) +<\+50%/);

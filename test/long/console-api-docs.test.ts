@@ -11,8 +11,9 @@ import type { StartedRun } from '../../tools/console/protocol.ts';
 import { summary } from '../../tools/console/schemas/summary.ts';
 import { blocksOf } from '../support/docs.ts';
 import { needs } from '../support/parts.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { exitCodeFor, expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../tools/console/API.md', import.meta.url)), 'utf8');
 const examples = (language: string): string[] => blocksOf(page).flatMap((block) => (block.language === language ? [block.text] : []));
@@ -62,11 +63,11 @@ describe.skipIf(curl.isMissing)(curl.title('the examples with curl'), () => {
     expect(blocks.length).toBe(4);
     const script = blocks.join('').replace('http://127.0.0.1:7717', origin);
     const { code, out, err } = await run('bash', ['-c', script]);
-    expect([code, err], out).toEqual([CARRIED_OUT, expect.any(String)]);
+    expectPassed(code, summaryIn(kit.folder), out + err);
     expect(out).toContain('"command":"quilt-swarm run my-service.yaml -n 2"');
     expect(out).toMatch(/"command":"quilt-swarm scale /);
     const report = summary.parse(JSON.parse(readFileSync(join(kit.folder, 'summary.json'), 'utf8')));
-    expect([report.run.scenario, report.verdict.verdict]).toEqual(['my-service', 'pass']);
+    expect(report.run.scenario).toBe('my-service');
   });
 });
 
@@ -89,11 +90,13 @@ describe('the scripts', () => {
     await until('the run was started: until then the socket tells of the one before', isRunning, PATIENCE_MS);
     const watched = run(process.execPath, [script('watch.mjs', watch), origin]);
     const judged = await judging;
-    expect([judged.code, judged.err]).toEqual([expect.toBeOneOf([EXIT.thresholdFailed, EXIT.generatorOverloaded]), '']);
+    const exitCode = exitCodeFor(summaryIn(kit.runFolder()), EXIT.thresholdFailed, ['threshold-failed'], judged.err);
+    expect([judged.code, judged.err]).toEqual([exitCode, '']);
     expect(judged.out).toMatch(/^\d+ endpoints, 7 s\nquilt-swarm run strict\.yaml -n 2\n/);
     expect(judged.out, 'the report').toContain('http_req_failed');
     const { code, out } = await watched;
-    expect([code, out]).toEqual([0, expect.stringMatching(/running: 12 active\n(.*\n)*fail\n$/)]);
+    const verdict = exitCode === EXIT.thresholdFailed ? 'fail' : 'tainted';
+    expect([code, out]).toEqual([0, expect.stringMatching(new RegExp(`running: 12 active\\n(.*\\n)*${verdict}\\n$`))]);
   });
 
   it('say what is wrong with a scenario, and with a token', async () => {

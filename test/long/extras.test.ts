@@ -9,7 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { long } from '../support/parts.ts';
-import { CARRIED_OUT, createSwarmKit, PASSED, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 const probe = fileURLToPath(new URL('../../node/endpoints/examples/probe.sh', import.meta.url));
 let kit: SwarmKit;
@@ -45,23 +46,22 @@ thresholds:
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-const passed = (text: string): void => {
-  const summary = JSON.parse(text) as Summary;
-  expect(summary).toMatchObject({ verdict: { verdict: PASSED }, load: { total: { started: 2, failed: 0 } } });
+const passed = ({ code, out, err }: Awaited<ReturnType<SwarmKit['run']>>): void => {
+  expectPassed(code, out(), err());
+  const summary = JSON.parse(out()) as Summary;
+  expect(summary).toMatchObject({ load: { total: { started: 2, failed: 0 } } });
 };
 
 describe('a build that is named', { timeout: PATIENCE_MS * 2 }, () => {
   it('is used as it lies, by nodes on this computer', async () => {
     const ran = await kit.run('run', 'probes.yaml', '-n', '2', '--with', `sim=${build}`, '--json');
-    expect({ code: ran.code, err: ran.err() }).toMatchObject({ code: CARRIED_OUT });
-    passed(ran.out());
+    passed(ran);
   });
 
   it.skipIf(long.isMissing)(long.title('is used as it was at a revision, by machines of a launch'), async () => {
     writeFileSync(join(build, 'bin', 'probe.sh'), '#!/bin/sh\nexit 1\n');
     const ran = await kit.run('launch', 'probes.yaml', '--on', 'local:eu:c1=1', '--with', `sim=${build}#HEAD`, '--json');
-    expect({ code: ran.code, err: ran.err() }).toMatchObject({ code: CARRIED_OUT });
-    passed(ran.out());
+    passed(ran);
     expect(readFileSync(join(build, 'bin', 'probe.sh'), 'utf8')).toContain('exit 1');
   });
 

@@ -11,6 +11,7 @@ import { type Notice, type NoticeVendor, watchNotices } from '../../node/adapter
 import type { Summary } from '../../node/report/summary-types.ts';
 import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 /** Both services on one port. `notice`: what is answered to whoever asks whether the machine goes. */
 let service: { server: Server; url: string; host: string; notice: string | null; isBroken: boolean; asked: string[] };
@@ -154,8 +155,7 @@ describe('a run', () => {
     service.notice = '{"action": "terminate", "time": "2040-01-15T08:01:50Z"}';
     expect(await spot).toBe(105);
     await kit.untilStatus(data, 'the others carry all of it', ({ board }) => board.endpointsActive === 12 && board.nodesLive === 2, true);
-    // 116 is a busy test machine, not a failure of the hand-over.
-    expect([0, 116]).toContain(await seed.ended);
+    expectPassed(await seed.ended, seed.out(), seed.err());
     await Promise.all(others);
     const summary = JSON.parse(seed.out().slice(ticket.length)) as Summary;
     expect(summary.run.end).toBe('completed');

@@ -10,6 +10,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import { needsNetworkLab } from '../support/network-lab.ts';
 import { until } from '../support/until.ts';
+import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const need = needsNetworkLab();
 const script = fileURLToPath(new URL('../../tools/lab/outage/demo.ts', import.meta.url));
@@ -41,7 +42,8 @@ describe.skipIf(need.isMissing)(need.title('the demo of an outage'), { timeout: 
   it('ends with what the store and the zone did to callers', async () => {
     const demo = startDemo();
     const [exitCode] = await demo.ended;
-    expect([EXIT.pass, EXIT.generatorOverloaded], demo.text).toContain(exitCode);
+    const report = readdirSync(demo.folder).find((name) => name.endsWith('-report')) ?? '';
+    expectPassed(exitCode, summaryIn(join(demo.folder, report)), demo.text);
     expect(demo.text).toContain('no rule is left on either host');
     expect(demo.text).toMatch(/felt by .*visitors/);
     expect(demo.text.slice(-800)).toMatch(/store-gone .* 0 of 20 .*\n +zone-gone .* 10 of 20 +10 /);

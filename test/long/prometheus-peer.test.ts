@@ -7,8 +7,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { needs } from '../support/parts.ts';
 import { type Prometheus, startPrometheus } from '../support/peers/prometheus.ts';
-import { CARRIED_OUT, createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 const prometheus = needs('prometheus');
 
@@ -43,7 +44,7 @@ describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () 
       PATIENCE_MS,
     );
     expect(await peer.query('sum(quilt_node_coordinator{job="scraped"})')).toMatchObject([{ value: 1 }]);
-    expect(await ran.ended).toEqual(CARRIED_OUT);
+    expectPassed(await ran.ended, ran.out(), ran.err());
 
     const summary = JSON.parse(ran.out()) as Summary;
     const values = (metric: string) => summary.categories.flatMap(({ metrics }) => metrics).find((each) => each.metric === metric)?.values;

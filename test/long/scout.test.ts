@@ -7,7 +7,8 @@ import type { Summary, TimelineReport } from '../../node/report/summary-types.ts
 import { bootId } from '../../node/scout/journal.ts';
 import { ALL, History } from '../../tools/console/page/src/history.ts';
 import { hostCharts } from '../../tools/console/page/src/host-charts.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { expectPassed } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
 beforeAll(async () => {
@@ -20,7 +21,7 @@ afterAll(() => kit.close());
 it('measures for thresholds and the summary, and leaves with the run', { timeout: PATIENCE_MS }, async () => {
   const scenario = kit.scenario('watched', { holdS: 3, threshold: "rate<0.01\n  'host_memory_available{role:media}': med>1MB" });
   const { code, out, err } = await kit.run('run', scenario, '--scout', 'scout.yaml', '--json');
-  expect(code, err()).toEqual(CARRIED_OUT);
+  expectPassed(code, out(), err());
   const summary = JSON.parse(out()) as Summary;
   expect(summary.hosts).toContainEqual(expect.objectContaining({ host: 'one' }));
   const timeline = JSON.parse(readFileSync(join(kit.runFolder(), 'timeline.json'), 'utf8')) as TimelineReport;

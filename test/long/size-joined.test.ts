@@ -6,8 +6,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { Sizing } from '../../node/report/size/types.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { CARRIED_OUT, createSwarmKit, PATIENCE_MS } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
+import { exitCodeFor, summaryIn } from '../support/verdicts.ts';
 
 const SLOW = { timeout: 300_000 };
 const LOOPBACK = ['--listen', '/ip4/127.0.0.1/tcp/0'];
@@ -25,10 +26,12 @@ it('searches on the nodes that join, and leaves nothing behind', SLOW, async () 
   const { kit, size, line } = await startSearch();
   const nodes = ['a', 'b'].map((name) => kit.start('join', line(0), '--data', name, '--workers', '1', ...LOOPBACK));
   const code = await size.ended;
-  expect(code, size.err()).toEqual(CARRIED_OUT);
   const sizing = JSON.parse(line(1)) as Sizing;
   expect(sizing.steps[0]?.load).toBe(8);
-  if (code === EXIT.pass) expect(sizing.carries?.load).toBe(16);
+  // The search ends its run by stopping it. Apart from that, the run may only have met a busy machine.
+  exitCodeFor(summaryIn(kit.runFolder()), EXIT.stoppedByOperator, ['stopped'], size.err());
+  if (sizing.limit?.outcome === 'generator') expect(code, size.err()).toBe(EXIT.generatorOverloaded);
+  else expect([code, sizing.carries?.load], size.err()).toEqual([EXIT.pass, 16]);
   const written = (name: string): unknown => JSON.parse(readFileSync(join(kit.runFolder(), name), 'utf8'));
   expect(written('size.json')).toEqual(sizing);
   expect((written('summary.json') as Summary).nodes.filter(({ started }) => (started ?? 0) > 0)).toHaveLength(2);

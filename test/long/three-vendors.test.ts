@@ -3,13 +3,14 @@
 // and the machines behind the NAT stay in. Real processes in network namespaces.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { CARRIED_OUT, createSwarmKit, PASSED, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { needVendorLab, onRouter, openVendorLab, type Vendor, type VendorLab } from '../support/vendor-lab.ts';
+import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const need = needVendorLab();
 const PORT = 4001;
@@ -96,9 +97,11 @@ describe.skipIf(need.isMissing)(need.title('three vendors'), () => {
     expect(coordinator?.labels.vendor).not.toBe('alder');
     for (const { labels, state } of after.nodes) expect(state).toBe(labels.vendor === 'alder' ? 'lost' : 'live');
 
-    for (const machine of [second, ...birch, ...cedar]) expect(await machine.ended, machine.folder).toEqual(CARRIED_OUT);
-    const summary = JSON.parse(readFileSync(join(second.folder, 'report', 'summary.json'), 'utf8')) as Summary;
-    expect(summary).toMatchObject({ run: { end: 'completed' }, verdict: { verdict: PASSED } });
+    const codes = await Promise.all([second, ...birch, ...cedar].map(({ ended }) => ended));
+    const report = summaryIn(join(second.folder, 'report'));
+    for (const code of codes) expectPassed(code, report);
+    const summary = JSON.parse(report) as Summary;
+    expect(summary).toMatchObject({ run: { end: 'completed' } });
     expect(summary.nodes.filter(({ state }) => state === 'lost').map(({ labels }) => labels.vendor)).toEqual(['alder', 'alder']);
   });
 });

@@ -10,11 +10,12 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { EXIT } from '../../node/base/errors.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { letOthersGoFirst } from '../support/courtesy.ts';
 import { foldersOfPath, olderNode } from '../support/older-node.ts';
 import { linkProgram } from '../support/shared-build.ts';
-import { CARRIED_OUT } from '../support/swarm-kit.ts';
+import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));
@@ -48,7 +49,9 @@ async function run(node: string, folder: string, command: string, ...args: strin
   const child = spawn(command, args, { cwd: folder, env: environmentOn(node), stdio: ['ignore', 'pipe', 'pipe'], timeout: MS_MAX });
   const ended = new Promise((resolve, reject) => child.once('close', resolve).once('error', reject));
   const [stdout, stderr, status] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
-  expect(status, `${command} ${args.join(' ')}: ${stderr}`).toEqual(CARRIED_OUT);
+  const output = `${command} ${args.join(' ')}: ${stderr}`;
+  if (status === EXIT.generatorOverloaded) expectPassed(status, summaryIn(join(folder, 'runs', 'latest')), output);
+  else expect(status, output).toBe(0);
   return { stdout, stderr };
 }
 

@@ -6,7 +6,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect } from 'vitest';
 import { askControl, socketPathOf } from '../../node/runtime/control.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { startTarget, type Target } from '../../tools/target/target.ts';
@@ -15,13 +14,6 @@ import { until } from './until.ts';
 
 /** For things that take seconds on an idle machine: only says when to give up. */
 export const PATIENCE_MS = 90_000;
-
-/**
- * How a run ends that did what was planned. On a machine that is busy with other tests the program may say that its own
- * load was late (116, tainted). It is right, and only run.test.ts, which has the machine to itself, is about that.
- */
-export const CARRIED_OUT: unknown = expect.toBeOneOf([0, 116]);
-export const PASSED: unknown = expect.toBeOneOf(['pass', 'tainted']);
 
 export interface Ran {
   readonly child: ChildProcess;
