@@ -1,13 +1,12 @@
 // The program as a rented machine needs it, in one archive: the built node (dist/, with the console's page), the
 // runtime that it runs on, and simulator builds that the operator names, each a folder or a git revision of one. Equal
 // content gives equal bytes, whoever packs it: sorted, without times and owners, so that the hash says what runs and
-// machines of a run can be told apart from strangers by it. `tar` and `git` of the system do what they do best. How the
+// machines of a run can be told apart from strangers by it. The runtime is chosen by bundle-runtime.ts. How the
 // archive gets to a machine is bundle-server.ts or the artifact store, how it is checked and unpacked there is
 // cloud-init.ts.
 
-import { spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import {
   constants,
   copyFileSync,
@@ -26,11 +25,13 @@ import {
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type Readable, Transform } from 'node:stream';
+import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
 import { createGzip } from 'node:zlib';
 import { childEnvironment } from '../node/adapters/environment.ts';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
+import { packFolder, unpackInto } from './tar-archive.ts';
 
 /** A simulator build or data that scenarios use under `extras/NAME`. */
 export interface BundleExtra {
@@ -72,7 +73,7 @@ here=$(dirname "$(readlink -f "$0")")
 exec "$here/runtime/node" "$here/dist/quilt-swarm.mjs" "$@"
 `;
 
-/** Problems: QUILT_BUNDLE_PART (something named is not there), _TOOL (tar or git failed), _OUT (it cannot be written). */
+/** Problems: QUILT_BUNDLE_PART (something named is not there), _TOOL (git failed), _OUT (it cannot be written). */
 export async function packProgram({ distFolder, runtimePath, extras, outPath }: PackProgramInit): Promise<Result<ProgramBundle>> {
   const missing = missingParts(distFolder, runtimePath, extras);
   if (missing.length > 0) return fail(...missing);
@@ -82,7 +83,6 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
     addMediaAddons(distFolder, join(staging, 'dist'));
     writeFileSync(join(staging, 'quilt-swarm'), LAUNCHER, { mode: 0o755 });
     mkdirSync(join(staging, 'runtime'));
-    // No hard link: tar gives up when another launch on this machine changes the number of links meanwhile.
     copyFileSync(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
     for (const extra of extras) {
       const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
@@ -146,6 +146,8 @@ function addMediaAddons(distFolder: string, staged: string): void {
   }
 }
 
+const REASON_LENGTH_MAX = 500;
+
 async function stageExtra({ folder, revision }: BundleExtra, to: string): Promise<Problem | null> {
   mkdirSync(to, { recursive: true });
   if (revision === null) {
@@ -154,48 +156,24 @@ async function stageExtra({ folder, revision }: BundleExtra, to: string): Promis
     cpSync(realpathSync(folder), to, { recursive: true, verbatimSymlinks: true });
     return null;
   }
-  const packing = tool('git', ['-C', folder, 'archive', '--format=tar', revision]);
-  const unpacking = tool('tar', ['-xf', '-', '-C', to], packing.output);
-  return (await packing.problem()) ?? (await unpacking.problem());
+  const archivePath = resolve(`${to}.tar`);
+  const args = ['-C', folder, 'archive', '--format=tar', `--output=${archivePath}`, revision];
+  try {
+    await promisify(execFile)('git', args, { env: childEnvironment({ LC_ALL: 'C' }) });
+    await unpackInto(archivePath, to);
+    return null;
+  } catch (error) {
+    const { stderr, message } = error as Error & { stderr?: string };
+    const reason = (stderr?.trim() || message).slice(0, REASON_LENGTH_MAX);
+    return { code: 'QUILT_BUNDLE_TOOL', message: `git cannot export revision ${revision} of ${folder}: ${reason}` };
+  } finally {
+    rmSync(archivePath, { force: true });
+  }
 }
-
-interface RunningTool {
-  readonly output: Readable;
-  /** Null when it ended well. Its standard error is the reason otherwise. */
-  readonly problem: () => Promise<Problem | null>;
-}
-
-const REASON_LENGTH_MAX = 500;
-
-function tool(name: string, args: readonly string[], input?: Readable): RunningTool {
-  const child = spawn(name, args, { stdio: ['pipe', 'pipe', 'pipe'], env: childEnvironment({ LC_ALL: 'C' }) });
-  let reason = '';
-  child.stderr.on('data', (bytes: Buffer) => {
-    reason = (reason + bytes.toString()).slice(0, REASON_LENGTH_MAX);
-  });
-  const ended = Promise.race([
-    once(child, 'close').then(([code]) => (code === 0 ? null : reason.trim() || `exit ${code}`)),
-    once(child, 'error').then(([error]) => (error as Error).message),
-  ]);
-  // A tool that ends early closes its input; its exit code says why.
-  child.stdin.on('error', () => {});
-  if (input === undefined) child.stdin.end();
-  else input.pipe(child.stdin);
-  return {
-    output: child.stdout,
-    async problem() {
-      const why = await ended;
-      return why === null ? null : { code: 'QUILT_BUNDLE_TOOL', message: `${name} ${args.join(' ')}: ${why}` };
-    },
-  };
-}
-
-const REPRODUCIBLE = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner', '--mode=u+rwX,go+rX,go-w', '--format=gnu'];
 
 async function archive(staging: string, outPath: string): Promise<Result<ProgramBundle>> {
   mkdirSync(dirname(resolve(outPath)), { recursive: true });
   const part = `${outPath}.part`;
-  const packing = tool('tar', [...REPRODUCIBLE, '-cf', '-', '-C', staging, '.']);
   const hash = createHash('sha256');
   let sizeBytes = 0;
   const counted = new Transform({
@@ -208,18 +186,14 @@ async function archive(staging: string, outPath: string): Promise<Result<Program
   // No time in the header: the same bytes everywhere. Level 6 would take three times as long for a tenth of the bytes,
   // while somebody waits for the launch.
   try {
-    await pipeline(packing.output, createGzip({ level: 1 }), counted, createWriteStream(part, { mode: 0o644 }));
+    await pipeline(await packFolder(staging), createGzip({ level: 1 }), counted, createWriteStream(part, { mode: 0o644 }));
   } catch (error) {
+    rmSync(part, { force: true });
     return fail({
       code: 'QUILT_BUNDLE_OUT',
       message: `cannot write ${outPath}: ${(error as Error).message}`,
       hint: 'choose another place',
     });
-  }
-  const problem = await packing.problem();
-  if (problem !== null) {
-    rmSync(part, { force: true });
-    return fail(problem);
   }
   renameSync(part, outPath);
   return ok({ path: outPath, sha256: hash.digest('hex'), sizeBytes });

@@ -34,7 +34,7 @@ function newestSourceMs(path) {
 }
 
 /** Node does not strip types below node_modules, and an archive holds no sources. */
-const hasSources = existsSync(sourcePath) && !rootPath.split(/[\\/]/).includes('node_modules');
+const hasSources = existsSync(sourcePath) && !rootPath.split('/').includes('node_modules');
 
 function isBundleCurrent() {
   if (!existsSync(bundlePath)) return false;
@@ -58,11 +58,10 @@ function hasPackages() {
  */
 function findRuntime() {
   const { platform, arch } = process;
-  const isWindows = platform === 'win32';
   const prefix = platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node';
   try {
-    const manifestPath = createRequire(selfPath).resolve(`${prefix}-${isWindows ? 'win' : platform}-${arch}/package.json`);
-    const found = join(dirname(manifestPath), 'bin', isWindows ? 'node.exe' : 'node');
+    const manifestPath = createRequire(selfPath).resolve(`${prefix}-${platform}-${arch}/package.json`);
+    const found = join(dirname(manifestPath), 'bin', 'node');
     return existsSync(found) ? found : undefined;
   } catch {
     return undefined;
@@ -107,6 +106,11 @@ function runOn(runtimePath) {
 function giveUp(message) {
   process.stderr.write(`quilt-swarm: ${message}\n`);
   process.exit(1);
+}
+
+// The control socket and the permission check of key files need POSIX.
+if (process.platform === 'win32') {
+  giveUp('native Windows is not supported: install and run quilt-swarm inside WSL 2 (https://learn.microsoft.com/windows/wsl/install)');
 }
 
 const launchedBy = process.env[launchedVariable];

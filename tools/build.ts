@@ -116,7 +116,7 @@ const onlyScout: Plugin = {
 };
 
 /** Whose store addons travel: an archive packed on one kind of machine is installed on others, and 0.5 MB each is little. */
-const PLATFORMS = /^(linux|darwin|win32-x64)/;
+const PLATFORMS = /^(linux|darwin)/;
 
 /** What koffi loads of itself; the rest of the package is its source. */
 const koffiLoader = ['package.json', 'LICENSE.txt', 'index.cjs', 'src/koffi/index.cjs', 'src/koffi/src/static.cjs'];

@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Command } from 'commander';
+import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
 import { type ProgramBundle, packProgram } from '../../bootstrap/program-bundle.ts';
 import { childEnvironment } from '../adapters/environment.ts';
 import { out, tell } from '../adapters/terminal.ts';
@@ -40,13 +41,15 @@ export function builtProgram(scratchFolder: string): Result<string> {
 }
 
 async function bundle(flags: Flags): Promise<void> {
+  const runtime = chooseRuntime();
+  if (!runtime.ok) return finishWithProblems(runtime.problems);
   const extras = await openExtras(flags.with);
   if (!extras.ok) return finishWithProblems(extras.problems);
   const scratch = mkdtempSync(join(tmpdir(), 'quilt-build-'));
   try {
     const built = builtProgram(scratch);
     const packed = built.ok
-      ? await packProgram({ distFolder: built.value, runtimePath: process.execPath, extras: extras.value.parts, outPath: flags.out })
+      ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })
       : built;
     if (!packed.ok) return finishWithProblems(packed.problems);
     tellBundle(packed.value, flags.json === true);
@@ -58,7 +61,7 @@ async function bundle(flags: Flags): Promise<void> {
 
 function tellBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean): void {
   if (isJson) out(JSON.stringify({ path, sha256, sizeBytes }));
-  else tell(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  sha256 ${sha256}`);
+  else tell(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${process.platform}-${process.arch}  sha256 ${sha256}`);
 }
 
 export function command(): Command {

@@ -8,6 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
+import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
 import type { BundleServer } from '../../bootstrap/bundle-server.ts';
 import type { Instance } from '../../bootstrap/cloud.ts';
 import { launchFleet } from '../../bootstrap/fleet.ts';
@@ -92,6 +93,7 @@ interface Launch {
   /** From the first call to the last machine's kill timer. */
   readonly lifeMs: number;
   readonly runFolder: string;
+  readonly runtimePath: string;
   readonly extras: Extras;
   readonly gate: RunGate;
   readonly steered: Steered | undefined;
@@ -115,6 +117,8 @@ export async function launch(
   const wrong = [...[requests, prepared, clouds].flatMap((result) => (result.ok ? [] : result.problems)), ...foreign];
   if (!requests.ok || !prepared.ok || !clouds.ok || foreign.length > 0) return finishWithProblems([...new Set(wrong)]);
   const far = isFar(requests.value);
+  const runtime = chooseRuntime(!far);
+  if (!runtime.ok) return finishWithProblems(runtime.problems);
   const flags: Flags = { ...written, meshPort: written.meshPort ?? (written.host === undefined ? 0 : MESH_PORT) };
   if (far && flags.host === undefined) return finishWithProblems([NO_HOST]);
   if (far && flags.artifacts?.startsWith('dir:')) return finishWithProblems([FAR_FOLDER]);
@@ -170,6 +174,7 @@ export async function launch(
       written,
       lifeMs: cost.lifeMs,
       runFolder: started.value,
+      runtimePath: runtime.value,
       extras,
     },
     isInterrupted,
@@ -206,7 +211,7 @@ async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<v
   const outPath = join(plan.runFolder, 'program.tar.gz');
   const built = builtProgram(plan.runFolder);
   const packed = built.ok
-    ? await packProgram({ distFolder: built.value, runtimePath: process.execPath, extras: plan.extras.parts, outPath })
+    ? await packProgram({ distFolder: built.value, runtimePath: plan.runtimePath, extras: plan.extras.parts, outPath })
     : built;
   if (!packed.ok) return finishWithProblems(packed.problems);
   if (isInterrupted()) {

@@ -119,8 +119,8 @@ export class DgramNetwork implements PacketNetwork {
       callback(null, host, family);
     const socket = createSocket(family === 4 ? { type: 'udp4', lookup } : { type: 'udp6', ipv6Only: true, lookup });
     await bound(socket, init);
-    socket.setRecvBufferSize(init.receiveBufferBytes ?? BUFFER_BYTES);
-    socket.setSendBufferSize(init.sendBufferBytes ?? BUFFER_BYTES);
+    setLargestBuffer((bytes) => socket.setRecvBufferSize(bytes), init.receiveBufferBytes ?? BUFFER_BYTES);
+    setLargestBuffer((bytes) => socket.setSendBufferSize(bytes), init.sendBufferBytes ?? BUFFER_BYTES);
     socket.on('error', (error: NodeJS.ErrnoException) => this.#failed(-1, error.code));
     socket.on('message', (bytes, { address, port }) => {
       if (!this.#open.has(socket)) return;
@@ -194,4 +194,19 @@ function rtpPacket(
   packet.writeUInt32BE(ssrc >>> 0, 8);
   packet.set(store.bytes.subarray(start, end), 12);
   return packet;
+}
+
+/**
+ * Halves a socket buffer until the system accepts it. Linux silently caps a request that is too large, but macOS before
+ * 14.4 and the BSDs reject it with ENOBUFS. If no size is accepted, the socket keeps the system's default.
+ */
+function setLargestBuffer(setSize: (bytes: number) => void, wantedBytes: number): void {
+  let bytes = wantedBytes;
+  do {
+    try {
+      return setSize(bytes);
+    } catch {
+      bytes = Math.floor(bytes / 2);
+    }
+  } while (bytes >= PACKET_BYTES_MAX);
 }

@@ -1,13 +1,24 @@
-// The program bundle with the system's tar and git, and its server with a real client: the same content packs to the
+// The program bundle with the system's git, and its server with a real client: the same content packs to the
 // same bytes, what is named and not there is told before anything is written, a broken download goes on where it was,
 // and strangers get nothing.
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { serveBundle } from '../../bootstrap/bundle-server.ts';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/program-bundle.ts';
 import { builtProgram } from '../../node/commands/bundle.ts';
@@ -96,6 +107,33 @@ describe('the program bundle', () => {
     expect(spawnSync(at('there', 'runtime', 'node'), { encoding: 'utf8' }).stdout).toBe('runtime\n');
     expect(readFileSync(at('there', 'extras', 'old', 'phone.sh'), 'utf8')).toBe('old\n');
     expect(readFileSync(at('there', 'extras', 'lying', 'phone.sh'), 'utf8')).toBe('new\n');
+  });
+
+  it('is packed without a tar program, and keeps long names and links', async () => {
+    const longName = `${'é'.repeat(100)}.txt`;
+    mkdirSync(at('sim'));
+    writeFileSync(at('sim', longName), 'long\n');
+    symlinkSync(longName, at('sim', 'link'));
+    vi.stubEnv('PATH', at('nowhere'));
+    const { path } = await packed('all.tar.gz', [`sim=${at('sim')}`]).finally(() => vi.unstubAllEnvs());
+    mkdirSync(at('there'));
+    expect(spawnSync('tar', ['-xzf', path, '-C', at('there')], { encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+    expect(readlinkSync(at('there', 'extras', 'sim', 'link'))).toBe(longName);
+    expect(readFileSync(at('there', 'extras', 'sim', 'link'), 'utf8')).toBe('long\n');
+  });
+
+  it('keeps the symbolic links of a git revision, also those that point outside it', async () => {
+    mkdirSync(at('sim'));
+    symlinkSync('/usr/share/sounds', at('sim', 'absolute'));
+    symlinkSync('../other/data', at('sim', 'relative'));
+    git('init', '-q');
+    git('add', '.');
+    git('commit', '-qm', 'first');
+    const { path } = await packed('all.tar.gz', [`sim=${at('sim')}#HEAD`]);
+    mkdirSync(at('there'));
+    expect(spawnSync('tar', ['-xzf', path, '-C', at('there')]).status).toBe(0);
+    const links = ['absolute', 'relative'].map((name) => readlinkSync(at('there', 'extras', 'sim', name)));
+    expect(links).toEqual(['/usr/share/sounds', '../other/data']);
   });
 
   it('tells everything that is not there, and leaves no archive', async () => {

@@ -86,6 +86,12 @@ function answersAsAlways(executable: string, path: () => string): void {
 
 letOthersGoFirst();
 describe('the entry on the pinned runtime', () => {
+  it('tells users of native Windows to use WSL', () => {
+    const asWindows = "data:text/javascript,Object.defineProperty(process, 'platform', { value: 'win32' })";
+    const { status, stderr } = start(process.execPath, '--import', asWindows, entryPath, '--version');
+    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining('inside WSL 2') });
+  });
+
   it('is what tests themselves run on', () => {
     expect(Number.parseInt(process.versions.node, 10)).toBeGreaterThanOrEqual(24);
   });

@@ -16,8 +16,15 @@ it.each([
   expect(problems.map(({ message }) => message)).toEqual(told.map((words) => expect.stringContaining(words)));
 });
 
-it('from another system than theirs', async () => {
-  const requests = parseLaunchRequests(['aws:us-east-1:c7g.large=1']);
+it('accepts the local cloud on any system', async () => {
+  const requests = parseLaunchRequests(['local:eu:c1=1']);
+  expect(requests.ok && (await foreignMachines(requests.value, { platform: 'darwin', arch: 'arm64' }))).toEqual([]);
+});
+
+const REMOTE = ['aws:us-east-1:c7g.large=1', 'ssh:lab:c1=1', 'openstack:one:m1.small=1', 'rackspace:ord:general1-1=1'];
+
+it.each(REMOTE)('refuses %s from another system than Linux', async (on) => {
+  const requests = parseLaunchRequests([on]);
   const problems = await foreignMachines(requests.ok ? requests.value : [], { platform: 'darwin', arch: 'arm64' });
   expect(problems).toMatchObject([{ message: expect.stringContaining('is for darwin'), hint: expect.stringContaining('Linux') }]);
 });

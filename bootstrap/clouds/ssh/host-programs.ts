@@ -160,3 +160,6 @@ export const lookProgram = (folder: string): string => `main() {
 }
 main
 `;
+
+/** Answers the host's system and architecture, such as `Linux x86_64`. */
+export const PLATFORM_PROGRAM = `echo "${ANSWER_MARK}$(uname -s) $(uname -m)"\n`;

@@ -8,6 +8,7 @@ import { ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { Cloud, CloudFinding, CloudType, Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
 import { callHost, type HostAnswer } from './host-call.ts';
+import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
 import { endProgram, listProgram, lookProgram, markOf, startProgram } from './host-programs.ts';
 import { type Host, type Inventory, readInventory } from './inventory.ts';
 
@@ -19,15 +20,28 @@ const WORD = /^[A-Za-z0-9-]{1,40}$/;
 
 type Call = (host: Host, program: string) => Promise<HostAnswer>;
 
-function createSshCloud(inventory: Inventory, call: Call): Cloud {
+export function createSshCloud(inventory: Inventory, call: Call): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
+  const checkPlatform = createPlatformCheck(call);
+  /** The hosts that fit an order and can run the program, and a refusal for each one that fits but cannot. */
+  const usableFor = async (order: LaunchOrder): Promise<{ candidates: Map<Host, string>; mismatches: Refusal[] }> => {
+    const candidates = candidatesFor(order, hostsOf(order.region));
+    const checked = await pooled([...candidates.keys()], async (host) => ({ host, mismatch: await checkPlatform(host) }));
+    for (const { host, mismatch } of checked) if (mismatch !== null) candidates.delete(host);
+    return { candidates, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
+  };
   return {
-    validate: async (order) => wrongIn(order, inventory),
+    async validate(order) {
+      const refusals = wrongIn(order, inventory);
+      if (refusals.length > 0) return refusals;
+      const { candidates, mismatches } = await usableFor(order);
+      return candidates.size < order.count ? mismatches : [];
+    },
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
       notes: [`one machine on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, ${CALLS_MAX} calls at once`],
     }),
-    launch: (order, signal) => launch(order, candidatesFor(order, hostsOf(order.region)), call, signal),
+    launch: async (order, signal) => launch(order, (await usableFor(order)).candidates, call, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {
       if (!WORD.test(runId)) return { ended: [], refusals: [wrong(`'${runId}' is no run id`, 'letters, digits and -')] };
@@ -48,7 +62,7 @@ function createSshCloud(inventory: Inventory, call: Call): Cloud {
         ]),
       };
     },
-    check: (region) => check(hostsOf(region), region, call),
+    check: (region) => check(hostsOf(region), region, call, checkPlatform),
   };
 }
 
@@ -198,12 +212,13 @@ const notEnded = (host: Host, line: string): Refusal => ({
   cause: 'vendor',
 });
 
-async function check(hosts: readonly Host[], region: string, call: Call): Promise<readonly CloudFinding[]> {
+async function check(hosts: readonly Host[], region: string, call: Call, checkPlatform: PlatformCheck): Promise<readonly CloudFinding[]> {
   if (hosts.length === 0)
     return [{ name: region, isOk: false, detail: 'the inventory has no such group', remedy: 'add it to the file in QUILT_SSH_HOSTS' }];
   return pooled(hosts, async (host) => {
-    const { lines, refusal } = await call(host, lookProgram(host.folder));
+    const [{ lines, refusal }, mismatch] = await Promise.all([call(host, lookProgram(host.folder)), checkPlatform(host)]);
     const { name } = host;
+    if (mismatch !== null) return { name, isOk: false, detail: mismatch.message, remedy: mismatch.hint ?? '' };
     if (lines.length > 0) return { name, isOk: false, detail: lines.join(', '), remedy: 'install it on the host' };
     if (refusal !== null) return { name, isOk: false, detail: refusal.message, remedy: refusal.hint ?? '' };
     return { name, isOk: true, detail: 'answers, and has what a machine needs' };

@@ -17,8 +17,8 @@ const vendorsName = (arch: string): string => (arch === 'x64' ? 'amd64' : arch);
 
 const otherSystem = (platform: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
-  message: `rented machines run Linux, and the program that they would get from here is for ${platform}`,
-  hint: 'launch from a Linux computer, or from a container',
+  message: `remote machines must run Linux, but the program that they would receive from this computer is for ${platform}`,
+  hint: 'launch from a Linux computer, or from the container (bootstrap/Dockerfile)',
 });
 const otherProcessor = (cloud: string, type: string, theirs: string, here: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
@@ -34,8 +34,9 @@ export async function foreignMachines(
   const found = new Map<string, Problem>();
   for (const { cloud, machineTypes } of requests) {
     const type = await loadCloudType(cloud);
-    if (!type.ok || type.value.architectureOf === undefined) continue;
+    if (!type.ok || cloud === 'local') continue;
     if (platform !== 'linux') found.set(platform, otherSystem(platform));
+    if (type.value.architectureOf === undefined) continue;
     for (const machineType of machineTypes) {
       const theirs = type.value.architectureOf(machineType);
       if (theirs !== here) found.set(`${cloud} ${machineType}`, otherProcessor(cloud, machineType, theirs, here));

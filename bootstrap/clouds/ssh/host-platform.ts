@@ -1,0 +1,29 @@
+// Checks that an ssh host can run the program bundle, whose runtime and addons are built for Linux on this computer's
+// architecture.
+
+import { machine } from 'node:os';
+import type { Refusal } from '../../cloud.ts';
+import type { HostAnswer } from './host-call.ts';
+import { PLATFORM_PROGRAM } from './host-programs.ts';
+import type { Host } from './inventory.ts';
+
+/** Resolves to null if the host matches. An unreachable host also gives null: the next call to it reports that failure. */
+export type PlatformCheck = (host: Host) => Promise<Refusal | null>;
+
+/** Each host is asked once, because a launch validates its request twice before it starts anything. */
+export function createPlatformCheck(call: (host: Host, program: string) => Promise<HostAnswer>): PlatformCheck {
+  const expected = `Linux ${machine()}`;
+  const responses = new Map<Host, Promise<HostAnswer>>();
+  return async (host) => {
+    const response = responses.get(host) ?? call(host, PLATFORM_PROGRAM);
+    responses.set(host, response);
+    const [platform = expected] = (await response).lines;
+    if (platform === expected) return null;
+    return {
+      code: 'QUILT_SSH_PLATFORM',
+      message: `${host.name} is ${platform.replace(/\p{Cc}/gu, '')}, but the program from this computer is for ${expected}`,
+      hint: 'launch from a Linux computer with the architecture of the host, or remove the host from QUILT_SSH_HOSTS',
+      cause: 'invalid',
+    };
+  };
+}
