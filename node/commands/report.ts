@@ -26,7 +26,7 @@ import {
   writeReportFile,
   writeUsualPage,
 } from './parts/report-files.ts';
-import { showSummary } from './parts/run-report.ts';
+import { type SummaryMode, showSummary, summaryModeOption } from './parts/run-report.ts';
 import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
 import { openSources } from './parts/sources.ts';
 import { isStoreAddress } from './parts/stored-report.ts';
@@ -38,6 +38,7 @@ interface Flags extends OpenFlags, SourceFlags {
   readonly timeline?: boolean;
   readonly raw?: boolean;
   readonly schema?: boolean;
+  readonly summaryMode: SummaryMode;
   readonly color: boolean;
 }
 
@@ -68,7 +69,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows are taken from a checkpoint: --raw reads them again`);
   for (const { text } of flawsOf(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
-  else showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color) });
+  else showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode, writesHtml: true });
 
   const { out: files = [], mark: marks = [] } = flags;
   const wantsUsualPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
@@ -90,6 +91,7 @@ export function command(): Command {
       new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
     )
     .option('--of <run>', 'run to select if the artifact store holds several')
+    .addOption(summaryModeOption())
     .option('--json', 'print the summary as JSON')
     .option('--timeline', 'print per-second metrics as JSON columns')
     .option('--out <format=file>', 'write the analysis to a file as html, json, csv or hlog; repeatable', fileArgument)

@@ -109,5 +109,6 @@ export function requestsOf(aggregate: Aggregate, types: readonly TypeMetrics[], 
   return {
     rows: [...bounded(whole, null), ...bounded(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
     leftOut: Math.max(0, whole.length - REQUESTS_MAX),
+    total: summaryOf(together(whole, { name: 'all', type: '', group: null }), durationMs),
   };
 }

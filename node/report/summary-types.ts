@@ -120,6 +120,8 @@ export interface RequestsSummary {
   readonly rows: readonly RequestSummary[];
   /** Requests that are only in the row of the others. */
   readonly leftOut: number;
+  /** All requests together, with percentiles of the merged histograms. Absent in the summaries of earlier releases. */
+  readonly total?: RequestSummary;
 }
 
 export interface RequestSummary {

@@ -18,8 +18,8 @@ import { builtProgram } from '../support/shared-build.ts';
 
 const folder = resolve(import.meta.dirname, 'released');
 const entry = await builtProgram();
-/** It is made, and the fixtures stay as they are. */
-const NO_PAGE = ['--out', 'html=/dev/null'];
+/** Prints the whole summary and discards the HTML page, so that the fixtures stay as they are. */
+const FULL_TEXT = ['--summary-mode', 'full', '--out', 'html=/dev/null'];
 
 /** Answers what a user would see, and fails with it when the program does. */
 function quilt(cwd: string, ...args: string[]): string {
@@ -45,12 +45,12 @@ describe.each(readdirSync(folder))('release %s', (release) => {
   const read = (...names: string[]): string => readFileSync(path(...names), 'utf8');
 
   it('left a run folder whose report is the same', () => {
-    expect(quilt(path(), 'report', 'run', ...NO_PAGE)).toBe(read('report.txt'));
+    expect(quilt(path(), 'report', 'run', ...FULL_TEXT)).toBe(read('report.txt'));
     expect(JSON.parse(quilt(path(), 'report', 'run', '--json'))).toMatchObject(JSON.parse(read('run', 'summary.json')));
   });
 
   it('left an artifact store whose report is the same', () => {
-    const report = quilt(path(), 'report', 'dir:evidence', ...NO_PAGE);
+    const report = quilt(path(), 'report', 'dir:evidence', ...FULL_TEXT);
     expect(report.replaceAll(path('evidence'), 'evidence')).toBe(read('report-evidence.txt'));
   });
 

@@ -45,7 +45,7 @@ describe.skipIf(need.isMissing)(need.title('the demo of an outage'), { timeout: 
     const report = readdirSync(demo.folder).find((name) => name.endsWith('-report')) ?? '';
     expectPassed(exitCode, summaryIn(join(demo.folder, report)), demo.text);
     expect(demo.text).toContain('no rule is left on either host');
-    expect(demo.text).toMatch(/felt by .*visitors/);
+    expect(demo.text).toMatch(/ affected .*visitors/);
     expect(demo.text.slice(-800)).toMatch(/store-gone .* 0 of 20 .*\n +zone-gone .* 10 of 20 +10 /);
     await until('its processes are gone', () => isAllGone(demo.folder));
   });

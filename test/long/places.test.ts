@@ -110,7 +110,7 @@ describe('regions and vendors', () => {
     const folder = join(kit.folder, 'placed-seed', 'report');
     const report = await kit.run('report', folder, '--json');
     expect((JSON.parse(report.out()) as Summary).places).toEqual(places);
-    expect((await kit.run('report', folder)).out()).toMatch(/PLACES[\s\S]*vendor +gce [\s\S]*region +eu /);
+    expect((await kit.run('report', folder, '--summary-mode', 'full')).out()).toMatch(/LOCATIONS[\s\S]*vendor +gce [\s\S]*region +eu /);
   });
 
   it('that nobody has are said before the start', { timeout: PATIENCE_MS }, async () => {

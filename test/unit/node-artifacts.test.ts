@@ -174,7 +174,7 @@ describe('a summary with artifacts', () => {
       { code: 'artifacts-missing', level: 'note', message: 'artifacts are missing in dir:/x: 10 gaps, of n0, n1, n2 and 5 more nodes' },
     ]);
     expect(again.verdict.exit).toBe(summary.verdict.exit);
-    expect(shown({ ...whole, gaps, gapsLeftOut: 2 })).toContain('… 4 more in artifacts.json there');
+    expect(shown({ ...whole, gaps, gapsLeftOut: 2 })).toContain("… 4 more in the store's artifacts.json");
   });
 
   it('says that it is unknown when nobody could look', () => {

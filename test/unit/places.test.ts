@@ -74,8 +74,8 @@ describe('places', () => {
 
   it('stand in the summary that people read', () => {
     const text = renderSummary(summary, { color: false, columns: 120 }).join('\n');
-    expect(text).toMatch(/PLACES/);
-    expect(text).toMatch(/vendor {2}aws +2 +5 .*30\.\d ms +1 of 2/);
+    expect(text).toMatch(/LOCATIONS/);
+    expect(text).toMatch(/vendor {2}aws +2 +5 .*30\.\d ms +1 window/);
   });
 
   it('say nothing of a run in one place, or of nodes without labels', () => {

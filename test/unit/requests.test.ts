@@ -143,6 +143,7 @@ describe('the summary by request', () => {
         { name: 'search', type: 'http', group: 'visitors', count: 10, ratePerS: 5, failed: 0, ...all(20) },
       ],
       leftOut: 0,
+      total: { name: 'all', type: '', group: null, count: 64, ratePerS: 32, failed: 4, ...all(20) },
     });
   });
 

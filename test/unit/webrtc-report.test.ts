@@ -84,7 +84,7 @@ it.each([
   const { summary, text } = reportOf([statistics.snapshot().series]);
   const remark = summary.verdict.reasons.find(({ code }) => code === 'remarks')?.message;
   expect(remark?.split('differ in ')[1] ?? null).toBe(unlike);
-  expect(text).toContain(unlike === null ? 'the light ones agree' : 'the light ones are not to be believed');
+  expect(text).toContain(unlike === null ? 'simulated participants match' : 'simulated participants do not match');
 });
 
 it('says why connections took the fallback', () => {

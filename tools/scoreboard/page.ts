@@ -1,5 +1,6 @@
 // What every section of a summary is drawn with: the width, the colours, and the line above it.
 
+import { plural } from '../../node/report/units.ts';
 import { createStyle, type Style } from './style.ts';
 import { spread } from './text.ts';
 
@@ -29,3 +30,11 @@ export function createPage({ color, columns, isEndless }: PageFormat, columnsMax
 
 export const heading = (title: string, note: string, { width, style }: Page): string =>
   spread(`  ${style.bold(title)}`, `${style.dim(note)}  `, width).trimEnd();
+
+/** The line that counts what a list leaves out; none if it leaves out nothing. */
+export const more = (count: number, what: string, { style }: Page): string[] =>
+  count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${what}`)} in summary.json`)];
+
+/** Puts an empty line before each section that has content. */
+export const joinSections = (sections: readonly (readonly string[])[]): string[] =>
+  sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines]));

@@ -2,7 +2,7 @@
 // below it; and the hosts that scouts watched. The words are report/impact/words.ts.
 
 import { clean } from '../../node/base/clean-text.ts';
-import type { PlaySummary } from '../../node/report/impact/types.ts';
+import type { FaultsSummary, PlaySummary } from '../../node/report/impact/types.ts';
 import {
   HOST_TITLES,
   hostRows,
@@ -15,16 +15,16 @@ import {
 } from '../../node/report/impact/words.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { formatDuration } from '../../node/report/units.ts';
-import { heading, type Page } from './page.ts';
-import { more } from './summary-health.ts';
+import { heading, more, type Page } from './page.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 import { padRight, wrap } from './text.ts';
 
 const PLAYS_SHOWN = 40;
+const COMPACT_PLAYS_SHOWN = 6;
 const HOSTS_SHOWN = 16;
-const LABEL_WIDTH = 12;
+const LABEL_WIDTH = 13;
 /** Columns that a narrow page does without, the last first. */
-const OPTIONAL: readonly string[] = ['failed starts', 'felt after', 'for', 'errors', 'came back', 'counted', 'in max', 'out max'];
+const OPTIONAL: readonly string[] = ['failed starts', 'first effect', 'for', 'errors', 'reconnected', 'counted', 'in max', 'out max'];
 
 /** Commands are neither cut nor wrapped: they are there to be pasted. */
 export const stuckLines = (summary: Summary, { style, edge }: Page): string[] =>
@@ -64,13 +64,35 @@ function playLines(play: PlaySummary, { style, edge }: Page): string[] {
   return details.length === 0 ? [] : ['', ...title, ...details];
 }
 
+const impactHeading = ({ stepMs }: FaultsSummary, page: Page): string =>
+  heading('FAULT IMPACT', `recovery is timed from the end of the fault · ±${formatDuration(stepMs + 1000)}`, page);
+
+const isUnhealed = ({ hosts }: PlaySummary): boolean => hosts.some(({ state }) => state === 'stuck' || state === 'unconfirmed');
+
+/** Sorts what the reader needs most to the top: no recovery before slow recovery. */
+function severityOf(play: PlaySummary): number {
+  const { impact } = play;
+  if (isUnhealed(play)) return Number.MAX_SAFE_INTEGER;
+  if (impact?.outcome === 'not-recovered') return Number.MAX_SAFE_INTEGER - 1;
+  return impact === null || impact.outcome === 'unknown' ? Number.MAX_SAFE_INTEGER - 2 : (impact.recoveryMs ?? -1);
+}
+
+/** The table alone, in time order. Of many faults it lists the worst, and every one that was not healed. */
+export function compactImpactLines({ faults }: Summary, page: Page): string[] {
+  if (faults === undefined || faults.plays.length === 0) return [];
+  const { plays } = faults;
+  const worst = new Set(plays.toSorted((left, right) => severityOf(right) - severityOf(left)).slice(0, COMPACT_PLAYS_SHOWN));
+  const rows = plays.filter((play) => worst.has(play) || isUnhealed(play)).map((play) => playRow(play, page));
+  return [impactHeading(faults, page), ...tableOf(IMPACT_TITLES, rows, page), ...more(plays.length - rows.length, 'fault', page)];
+}
+
 export function impactLines({ faults }: Summary, page: Page): string[] {
   if (faults === undefined) return [];
   const shown = faults.plays.slice(0, PLAYS_SHOWN);
   const rows = shown.map((play) => playRow(play, page));
   const method = wrap(clean(faults.method), page.width - 6).map((line) => `    ${page.style.dim(line)}`);
   return [
-    heading('IMPACT', `recovery counts from the healing · ±${formatDuration(faults.stepMs + 1000)}`, page),
+    impactHeading(faults, page),
     ...tableOf(IMPACT_TITLES, rows, page),
     ...more(faults.plays.length - shown.length, 'fault', page),
     ...shown.flatMap((play) => playLines(play, page)),
@@ -82,7 +104,7 @@ export function hostLines({ hosts = [] }: Summary, page: Page): string[] {
   const rows = hosts.slice(0, HOSTS_SHOWN).flatMap((host) => hostRows(host).map((texts) => namedRow(texts, page)));
   if (rows.length === 0) return [];
   return [
-    heading('HOSTS', 'as scouts saw them', page),
+    heading('HOSTS', 'measured by scouts', page),
     ...tableOf(HOST_TITLES, rows, page),
     ...more(hosts.length - HOSTS_SHOWN, 'host', page),
   ];

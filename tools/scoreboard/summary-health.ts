@@ -2,18 +2,69 @@
 // say how much was left out.
 
 import { clean } from '../../node/base/clean-text.ts';
-import type { EventSummary, NodeSummary, Summary } from '../../node/report/summary-types.ts';
-import { formatCount, formatMs, formatPercent, plural } from '../../node/report/units.ts';
-import { heading, type Page } from './page.ts';
+import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../node/report/summary-types.ts';
+import { firstFew, formatCount, formatMs, formatPercent, plural } from '../../node/report/units.ts';
+import { heading, more, type Page } from './page.ts';
 import { type Cell, renderTable } from './table.ts';
-import { truncate } from './text.ts';
+import { displayWidth, truncate, wrap } from './text.ts';
 
 const CAUSES_SHOWN = 12;
+const COMPACT_CAUSES_SHOWN = 4;
+const GROUPS_SHOWN = 3;
 const NODES_SHOWN = 12;
 const EVENTS_SHOWN = 16;
 
-export const more = (count: number, what: string, { style }: Page): string[] =>
-  count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${what}`)} in summary.json`)];
+function errorHeading({ targetTotal, generatorTotal }: ErrorsSummary, page: Page): string {
+  const totals = [
+    targetTotal > 0 ? `${formatCount(targetTotal)} from the target` : '',
+    generatorTotal > 0 ? `${formatCount(generatorTotal)} from the load generator` : '',
+  ];
+  return heading('ERRORS', totals.filter((text) => text !== '').join(', '), page);
+}
+
+interface Cause {
+  readonly side: 'target' | 'generator';
+  readonly cause: string;
+  readonly example: string;
+  readonly groups: string[];
+  count: number;
+}
+
+/** Adds up the groups of each cause, the most frequent cause first. The example is that of the group with most errors. */
+function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
+  const merged = new Map<string, Cause>();
+  for (const { side, group, cause, count, example } of causes) {
+    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, groups: [], count: 0 };
+    merged.set(`${side} ${cause}`, found);
+    found.count += count;
+    found.groups.push(group);
+  }
+  return [...merged.values()].sort((left, right) => right.count - left.count);
+}
+
+/** Each cause has a line, and its example stands below it, where a narrow terminal still has room for it. */
+export function compactErrorLines({ errors, load }: Summary, page: Page): string[] {
+  if (errors.targetTotal + errors.generatorTotal === 0) return [];
+  const { style, edge } = page;
+  const causes = causesOverGroups(errors);
+  const shown = causes.slice(0, COMPACT_CAUSES_SHOWN);
+  const countWidth = formatCount(shown[0]?.count ?? 0).length;
+  const room = edge - countWidth - 8;
+  const lines = shown.flatMap(({ side, cause, example, groups, count }) => {
+    const name = truncate(clean(cause), room);
+    const inGroups = load.groups.length > 1 ? ` in ${firstFew(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
+    const where = truncate(clean(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
+    const [first = '', ...rest] = wrap(clean(example), room);
+    const exampleLines = [first, truncate(rest.join(' '), room)].filter((line) => line !== '');
+    return [
+      `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${where}`,
+      ...exampleLines.map((line) => `    ${' '.repeat(countWidth)}  ${style.dim(line)}`),
+    ];
+  });
+  // summary.json lists a limited number of causes by group; the totals count all errors.
+  const hidden = errors.targetTotal + errors.generatorTotal - shown.reduce((sum, { count }) => sum + count, 0);
+  return [errorHeading(errors, page), ...lines, ...more(hidden, 'error', page)];
+}
 
 export function errorLines({ errors }: Summary, page: Page): string[] {
   if (errors.targetTotal + errors.generatorTotal === 0) return [];
@@ -26,12 +77,8 @@ export function errorLines({ errors }: Summary, page: Page): string[] {
     { text: clean(group), paint: style.name },
     { text: clean(example), paint: style.dim },
   ]);
-  const totals = [
-    errors.targetTotal > 0 ? `${formatCount(errors.targetTotal)} by the target` : '',
-    errors.generatorTotal > 0 ? `${formatCount(errors.generatorTotal)} by the generator` : '',
-  ];
   return [
-    heading('ERRORS', totals.filter((text) => text !== '').join(', '), page),
+    errorHeading(errors, page),
     ...renderTable(
       {
         columns: [
@@ -55,14 +102,13 @@ export function errorLines({ errors }: Summary, page: Page): string[] {
 function stateText({ state, role, isCoordinator, isScout }: NodeSummary): string {
   const words = [
     isCoordinator ? 'coordinator' : '',
-    isScout ? 'scout' : role === 'witness' && !isCoordinator ? 'witness' : '',
+    isScout ? 'scout' : role === 'witness' ? (isCoordinator ? 'no load' : 'witness') : '',
     state === 'finished' ? '' : state,
   ];
   return words.filter((word) => word !== '').join(', ');
 }
 
 function nodeRow(node: NodeSummary, { style }: Page): Cell[] {
-  const loudWhen = (isLoud: boolean): Partial<Cell> => (isLoud ? { paint: style.warn } : {});
   return [
     { text: truncate(clean(node.name), 20), paint: node.state === 'lost' ? style.bad : style.name },
     { text: stateText(node), paint: node.state === 'lost' ? style.bad : style.dim },
@@ -72,7 +118,7 @@ function nodeRow(node: NodeSummary, { style }: Page): Cell[] {
     { text: node.windows === 0 ? '' : formatMs(node.loopDelayMsMax) },
     { text: node.windows === 0 ? '' : formatMs(node.latenessMsP99Max) },
     { text: node.socketDrops === 0 ? '' : formatCount(node.socketDrops), paint: style.warn },
-    { text: node.windowsTainted === 0 ? '' : `${formatCount(node.windowsTainted)} of ${formatCount(node.windows)}`, ...loudWhen(true) },
+    { text: node.windowsTainted === 0 ? '' : plural(node.windowsTainted, 'window'), paint: style.warn },
   ];
 }
 
@@ -97,14 +143,15 @@ function integrityNotes({ integrity }: Summary, { style, edge }: Page): string[]
   const reasons = Object.entries(integrity.taintedReasons);
   if (reasons.length > 0)
     notes.push(
-      `tainted ${formatPercent(integrity.taintedShare)} of windows with load: ${reasons.map(([reason, count]) => `${reason} ${count} s`).join(', ')}`,
+      `${formatPercent(integrity.taintedShare)} of the windows with load are tainted: ${reasons.map(([reason, count]) => `${reason} (${count})`).join(', ')}`,
     );
-  if (integrity.discardedWindows > 0) notes.push(`not counted, under claims that lost: ${formatCount(integrity.discardedWindows)} windows`);
+  if (integrity.discardedWindows > 0)
+    notes.push(`${plural(integrity.discardedWindows, 'window')} not counted: another node owned the same shard`);
   const { series, errors, outOfRange } = integrity.overflow;
-  if (series > 0) notes.push(`${formatCount(series)} samples went to {overflow:true}: too many distinct tags`);
+  if (series > 0) notes.push(`${formatCount(series)} samples are counted under {overflow:true}: too many distinct tags`);
   if (errors > 0) notes.push(`${formatCount(errors)} errors are counted under "other": too many causes`);
-  if (outOfRange > 0) notes.push(`${formatCount(outOfRange)} values were below 0 or no numbers, and count as 0`);
-  return notes.map((note) => `    ${style.warn('!')} ${truncate(clean(note), edge - 8)}`);
+  if (outOfRange > 0) notes.push(`${formatCount(outOfRange)} values were negative or not numbers and are counted as 0`);
+  return notes.flatMap((note) => wrap(clean(note), edge - 8).map((line, index) => `    ${index === 0 ? style.warn('!') : ' '} ${line}`));
 }
 
 export function nodeLines(summary: Summary, page: Page): string[] {
@@ -115,7 +162,7 @@ export function nodeLines(summary: Summary, page: Page): string[] {
   const shown = [...chosen].sort(byRoleAndName);
   const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
   return [
-    heading('NODES', `${formatCount(integrity.windows)} windows${skew}`, page),
+    heading('NODES', `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${skew}`, page),
     ...renderTable(
       {
         columns: [
@@ -125,8 +172,8 @@ export function nodeLines(summary: Summary, page: Page): string[] {
           { title: 'cores avg/max', align: 'right', optional: 1 },
           { title: 'memory', align: 'right', optional: 3 },
           { title: 'loop delay', align: 'right', optional: 2 },
-          { title: 'late p99', align: 'right' },
-          { title: 'drops', align: 'right' },
+          { title: 'lateness p99', align: 'right', optional: 0 },
+          { title: 'UDP drops', align: 'right' },
           { title: 'tainted', align: 'right' },
         ],
         width: page.edge - 2,

@@ -4,7 +4,7 @@
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { GroupSummary, Summary } from '../../node/report/summary-types.ts';
-import { formatCount, formatPercent } from '../../node/report/units.ts';
+import { formatCount, formatPercent, formatUsd, plural } from '../../node/report/units.ts';
 import { heading, type Page } from './page.ts';
 import type { Style } from './style.ts';
 import { type Cell, renderTable } from './table.ts';
@@ -59,8 +59,8 @@ export function loadLines(summary: Summary, page: Page): string[] {
   // Lives of a node that is gone start again elsewhere, so more may have started than were planned.
   const again = load.total.livesDue === 0 ? 0 : Math.max(0, load.total.started - load.total.livesDue);
   const notes = [
-    again === 0 ? '' : `${formatCount(again)} started again`,
-    load.meetingsPlanned === 0 ? '' : `${formatCount(load.meetingsProvisioned)} of ${formatCount(load.meetingsPlanned)} meetings`,
+    again === 0 ? '' : `${formatCount(again)} restarted`,
+    load.meetingsPlanned === 0 ? '' : `${formatCount(load.meetingsProvisioned)} of ${formatCount(load.meetingsPlanned)} meetings created`,
   ];
   return [
     heading('LOAD', notes.filter((note) => note !== '').join(' · '), page),
@@ -74,7 +74,7 @@ export function loadLines(summary: Summary, page: Page): string[] {
           { title: '', align: 'right', optional: 4 },
           { title: 'failed', align: 'right' },
           { title: 'peak planned', align: 'right', optional: 1 },
-          { title: 'owned', align: 'right', optional: 2 },
+          { title: 'assigned', align: 'right', optional: 2 },
           { title: 'active', align: 'right' },
         ],
         width: page.edge - 2,
@@ -86,4 +86,11 @@ export function loadLines(summary: Summary, page: Page): string[] {
     ),
     ...curveLines(summary, page),
   ];
+}
+
+/** Null if no machine has a price. Summaries of the first release lack the field. */
+export function costText({ spending }: Summary): string | null {
+  if (spending === null || spending === undefined) return null;
+  const limit = spending.limitUsd === null ? '' : ` of at most ${formatUsd(spending.limitUsd)}`;
+  return `${formatUsd(spending.usd)}${limit} · ${plural(spending.machines, 'machine')} · estimated from price tables`;
 }

@@ -32,7 +32,7 @@ function placeRow(place: PlaceSummary, metrics: readonly string[], { style }: Pa
       const found = byName.get(metric);
       return { text: found === undefined ? '' : figure(found.unit, found.values) };
     }),
-    { text: place.windowsTainted === 0 ? '' : `${formatCount(place.windowsTainted)} of ${formatCount(place.windows)}`, paint: style.warn },
+    { text: place.windowsTainted === 0 ? '' : plural(place.windowsTainted, 'window'), paint: style.warn },
   ];
 }
 
@@ -41,7 +41,7 @@ export function placeLines({ places }: Summary, page: Page): string[] {
   if (places === undefined || places.length === 0) return [];
   const metrics = [...new Set(places.flatMap((place) => place.metrics.map(({ metric }) => metric)))];
   return [
-    heading('PLACES', 'trends as p50 / p95', page),
+    heading('LOCATIONS', 'latencies as p50 / p95', page),
     ...renderTable(
       {
         columns: [
@@ -61,7 +61,7 @@ export function placeLines({ places }: Summary, page: Page): string[] {
       places.slice(0, PLACES_SHOWN).map((place) => placeRow(place, metrics, page)),
     ),
     ...(places.length > PLACES_SHOWN
-      ? [page.style.dim(`    … ${plural(places.length - PLACES_SHOWN, 'more place')} in summary.json`)]
+      ? [page.style.dim(`    … ${plural(places.length - PLACES_SHOWN, 'more location')} in summary.json`)]
       : []),
   ];
 }

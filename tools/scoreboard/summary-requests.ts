@@ -10,6 +10,9 @@ import { type Cell, type Column, type Row, renderTable } from './table.ts';
 import { failedShare } from './two-runs.ts';
 
 const ROWS_SHOWN = 20;
+/** These keep the compact summary within 30 lines for one group and 60 lines for several. */
+const COMPACT_ROWS_SHOWN_ONE_GROUP = 8;
+const COMPACT_ROWS_SHOWN = 14;
 
 const COLUMNS: readonly Column[] = [
   { title: '', align: 'left', isFlexible: true },
@@ -22,6 +25,20 @@ const COLUMNS: readonly Column[] = [
   { title: 'p95', align: 'right' },
   { title: 'p99', align: 'right', optional: 1 },
   { title: 'max', align: 'right', optional: 2 },
+];
+
+/** The same cells; a narrow terminal drops the maximum and p99 first, and always keeps the request rate. */
+const COMPACT_COLUMNS: readonly Column[] = [
+  { title: '', align: 'left', isFlexible: true },
+  { title: '', align: 'left', optional: 3 },
+  { title: 'count', align: 'right' },
+  { title: 'per s', align: 'right' },
+  { title: 'failed', align: 'right' },
+  { title: '', align: 'right', optional: 1 },
+  { title: 'p50', align: 'right', optional: 2 },
+  { title: 'p95', align: 'right' },
+  { title: 'p99', align: 'right', optional: 4 },
+  { title: 'max', align: 'right', optional: 5 },
 ];
 
 function requestRow(request: RequestSummary, name: Cell, { style }: Page): Row {
@@ -62,6 +79,34 @@ function foldedRow(hidden: readonly RequestSummary[], leftOut: number): RequestS
   };
 }
 
+const tableLines = (rows: readonly Row[], { edge, style }: Page, columns: readonly Column[]): string[] =>
+  renderTable({ columns, width: edge - 2, indent: 4, paintTitle: style.dim, hasTitles: true }, rows);
+
+/** A request without any response is slower than all others. */
+const slowness = ({ p95 }: RequestSummary): number => p95 ?? Number.MAX_VALUE;
+
+/** One row per request over all groups: failing requests first, then the slowest, and the rest added up in one row. */
+export function compactRequestLines({ requests, load }: Summary, page: Page): string[] {
+  if (requests === undefined || requests.rows.length === 0) return [];
+  const whole = requests.rows.filter(({ group }) => group === null);
+  const named = whole
+    .filter(({ type }) => type !== '')
+    .sort((left, right) => right.failed - left.failed || slowness(right) - slowness(left));
+  const rowsMax = load.groups.length > 1 ? COMPACT_ROWS_SHOWN : COMPACT_ROWS_SHOWN_ONE_GROUP;
+  const shown = whole.length > rowsMax ? named.slice(0, rowsMax - 1) : named;
+  const hidden = whole.filter((request) => !shown.includes(request));
+  const hasTypes = new Set(named.map(({ type }) => type)).size > 1;
+  const rows = shown.map((request) => requestRow(hasTypes ? request : { ...request, type: '' }, { text: clean(request.name) }, page));
+  if (hidden.length > 0) {
+    const others = foldedRow(hidden, requests.leftOut);
+    rows.push(requestRow(others, { text: others.name, paint: page.style.dim }, page));
+  }
+  return [
+    heading('REQUESTS', whole.length > 1 ? 'most failures first, then the slowest' : '', page),
+    ...tableLines(rows, page, COMPACT_COLUMNS),
+  ];
+}
+
 export function requestLines({ requests }: Summary, page: Page): string[] {
   // Runs of earlier versions have no such field.
   if (requests === undefined || requests.rows.length === 0) return [];
@@ -87,10 +132,9 @@ export function requestLines({ requests }: Summary, page: Page): string[] {
     const others = foldedRow(whole.slice(shown.length), requests.leftOut);
     rows.push(requestRow(others, { text: others.name, paint: style.dim }, page));
   }
-  const table = { columns: COLUMNS, width: page.edge - 2, indent: 4, paintTitle: style.dim, hasTitles: true };
   return [
     heading('REQUESTS', whole.length > 1 ? 'most failures first, then the most frequent' : '', page),
-    ...renderTable(table, rows),
+    ...tableLines(rows, page, COLUMNS),
     ...(hiddenGroups === 0 ? [] : [style.dim(`    … ${plural(hiddenGroups, 'more line')} by group in summary.json`)]),
   ];
 }

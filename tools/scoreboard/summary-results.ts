@@ -91,7 +91,7 @@ function linesOf(metric: MetricSummary, page: Page): { name: Cell; values: Metri
 const hasLow = ({ values }: MetricSummary): boolean => values.kind === 'trend' && values.low !== undefined;
 
 /** All categories with their columns in the same places. */
-export function categoryLines({ categories }: Summary, page: Page): string[][] {
+export function categoryLines({ categories }: Pick<Summary, 'categories'>, page: Page): string[][] {
   const trends: Cell[][][] = [];
   const lows: Cell[][][] = [];
   const plain: Cell[][][] = [];

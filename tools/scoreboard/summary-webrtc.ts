@@ -1,4 +1,4 @@
-// WebRTC in a summary: light participants beside real browsers, and who got the worst of whom.
+// WebRTC in a summary: simulated participants compared with real browsers, and the streams with the lowest scores.
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
@@ -11,8 +11,8 @@ const BROWSER_COLUMNS: readonly Column[] = [
   { title: '', align: 'left' },
   { title: '', align: 'left', isFlexible: true },
   { title: 'browsers', align: 'right' },
-  { title: 'light', align: 'right' },
-  { title: 'may differ by', align: 'right' },
+  { title: 'simulated', align: 'right' },
+  { title: 'tolerance', align: 'right' },
 ];
 const PAIR_COLUMNS: readonly Column[] = [
   { title: 'publisher', align: 'left', isFlexible: true },
@@ -34,8 +34,10 @@ export function browserLines({ webrtc }: Summary, page: Page): string[] {
     { text: formatValue(light, unit) },
     { text: formatValue(differenceMax, unit), paint: style.dim },
   ]);
-  const note = webrtc.besideBrowsers.every(({ isAlike }) => isAlike) ? 'the light ones agree' : 'the light ones are not to be believed';
-  return [heading('BESIDE BROWSERS', note, page), ...tableLines(BROWSER_COLUMNS, rows, page)];
+  const note = webrtc.besideBrowsers.every(({ isAlike }) => isAlike)
+    ? 'simulated participants match'
+    : 'simulated participants do not match';
+  return [heading('BROWSER COMPARISON', note, page), ...tableLines(BROWSER_COLUMNS, rows, page)];
 }
 
 export function pairLines({ webrtc }: Summary, page: Page): string[] {
@@ -46,5 +48,5 @@ export function pairLines({ webrtc }: Summary, page: Page): string[] {
     { text: clean(media), paint: page.style.dim },
     { text: formatValue(score, 'mos') },
   ]);
-  return [heading('WORST PAIRS', 'by their worst five seconds, 1 to 5', page), ...tableLines(PAIR_COLUMNS, rows, page)];
+  return [heading('WORST STREAMS', 'lowest score in any 5 s, from 1 (bad) to 5', page), ...tableLines(PAIR_COLUMNS, rows, page)];
 }

@@ -2,7 +2,7 @@
 // the optional columns go (highest `optional` first), then the flexible column is cut with an ellipsis. Lines never
 // exceed the width.
 
-import { displayWidth, padLeft, padRight, truncate } from './text.ts';
+import { displayWidth, padLeft, padRight, splitAtWidth, truncate } from './text.ts';
 
 export interface Column {
   readonly title: string;
@@ -26,6 +26,8 @@ export interface TableInit {
   readonly hasTitles: boolean;
   /** The flexible column is at least this wide where there is room: for tables that stand below one another. */
   readonly flexibleWidthMin?: number;
+  /** Text that does not fit in the flexible column continues on the next line instead of being truncated. */
+  readonly isWrapped?: boolean;
 }
 export type Row = readonly Cell[];
 
@@ -70,13 +72,21 @@ function renderRow(init: TableInit, plan: Plan, cellAt: (index: number) => Cell)
   return (' '.repeat(init.indent) + parts.join(' '.repeat(GAP))).trimEnd();
 }
 
+function renderWrappedRow(init: TableInit, plan: Plan, row: Row): string[] {
+  const flexible = plan.find(({ index }) => init.columns[index]!.isFlexible);
+  const cellAt = (index: number): Cell => row[index] ?? { text: '' };
+  if (!init.isWrapped || flexible === undefined) return [renderRow(init, plan, cellAt)];
+  const cell = cellAt(flexible.index);
+  return splitAtWidth(cell.text, flexible.width).map((text, line) =>
+    renderRow(init, plan, (index) => (index === flexible.index ? { ...cell, text } : line === 0 ? cellAt(index) : { text: '' })),
+  );
+}
+
 /** Several tables with the same columns in the same places, so that the eye can run down over all of them. */
 export function renderTables(init: TableInit, tables: readonly (readonly Row[])[]): string[][] {
   const plan = layout(init, tables.flat());
   const titles = init.hasTitles ? [renderRow(init, plan, (index) => ({ text: init.columns[index]!.title, paint: init.paintTitle }))] : [];
-  return tables.map((rows) =>
-    rows.length === 0 ? [] : [...titles, ...rows.map((row) => renderRow(init, plan, (index) => row[index] ?? { text: '' }))],
-  );
+  return tables.map((rows) => (rows.length === 0 ? [] : [...titles, ...rows.flatMap((row) => renderWrappedRow(init, plan, row))]));
 }
 
 export const renderTable = (init: TableInit, rows: readonly Row[]): string[] => renderTables(init, [rows])[0]!;

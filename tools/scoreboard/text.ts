@@ -39,18 +39,29 @@ export function spread(left: string, right: string, width: number): string {
   return room >= 2 ? left + ' '.repeat(room) + right : left;
 }
 
-/** Words broken into lines of at most `width` columns. */
-export function wrap(text: string, width: number): string[] {
+function fill(parts: readonly string[], separator: string, width: number): string[] {
   const lines: string[] = [];
-  let line = '';
-  for (const word of text.split(' ')) {
-    const longer = line === '' ? word : `${line} ${word}`;
-    if (displayWidth(longer) <= width || line === '') line = longer;
-    else {
-      lines.push(line);
-      line = word;
-    }
+  for (const part of parts) {
+    const last = lines.at(-1);
+    if (last === '') lines[lines.length - 1] = part;
+    else if (last !== undefined && displayWidth(last + separator + part) <= width) lines[lines.length - 1] += separator + part;
+    else lines.push(part);
   }
-  lines.push(line);
-  return lines.map((one) => truncate(one, width));
+  return lines.map((line) => truncate(line, width));
+}
+
+/** Words broken into lines of at most `width` columns. */
+export const wrap = (text: string, width: number): string[] => fill(text.split(' '), ' ', width);
+
+/** Items separated by dots, in lines of at most `width` columns. An item is never split over two lines. */
+export const wrapItems = (items: readonly string[], width: number): string[] => fill(items, ' · ', width);
+
+/** Uncolored text split into lines of at most `width` columns at any character, so that nothing is lost. */
+export function splitAtWidth(text: string, width: number): string[] {
+  const lines = [''];
+  for (const character of text) {
+    if (displayWidth(lines.at(-1) + character) > width) lines.push(character);
+    else lines[lines.length - 1] += character;
+  }
+  return lines;
 }

@@ -122,7 +122,7 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
     await closeConsole();
     if (prepared === null) return err(`left: ${message} (${exitWords(exit)})`);
     const summary = node.report()?.summary ?? (await madeAgain(folder));
-    showSummary(summary, message, { json: flags.json === true, color });
+    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode });
     if (summary !== null) writeOut(summary, flags);
   };
   // What costs money ends first, and however long that takes, the result is there.

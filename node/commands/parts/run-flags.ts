@@ -11,6 +11,7 @@ import { finishWithProblems, nameValue, underHeading } from './finish.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './node-console.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, variableOption, viewersOption } from './node-options.ts';
 import { type OutputFlags, outputOptions } from './outputs.ts';
+import { type SummaryMode, summaryModeOption } from './run-report.ts';
 
 /** `Value` is what commander makes of it; it stands in the type alone. */
 interface Flag<Value> {
@@ -45,6 +46,7 @@ export const runFlags = () => ({
   ),
   with: flag<readonly string[]>(withOption()),
   quiet: flag<true | undefined>(new Option('--quiet', 'hide the live view and print only the summary')),
+  summaryMode: flag<SummaryMode>(summaryModeOption()),
   json: flag<true | undefined>(new Option('--json', 'print the summary as JSON')),
   color: flag<boolean>(new Option('--no-color', 'disable colored output')),
 });

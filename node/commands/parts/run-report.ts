@@ -1,21 +1,41 @@
-// The end of a run on the terminal: the summary, always, also after an abort; as JSON when a machine reads. Without a
-// coordinator's report (it was lost before it could judge) the reason stands alone.
+// Prints the summary at the end of a run, also after an abort: compact, full, or as JSON. If the coordinator was lost
+// before it wrote a report, only the reason is printed.
 
+import { Option } from 'commander';
 import { renderSummary } from '../../../tools/scoreboard/summary.ts';
+import { renderCompactSummary } from '../../../tools/scoreboard/summary-compact.ts';
 import { columns, err, isTty, out, write } from '../../adapters/terminal.ts';
 import type { Summary } from '../../report/summary-types.ts';
 
-/** Width of the copy that is kept as a file. */
+/** Width of summary.txt. */
 const FILE_COLUMNS = 110;
 
+const RENDERERS = { compact: renderCompactSummary, full: renderSummary } as const;
+export type SummaryMode = keyof typeof RENDERERS;
+
+export const summaryModeOption = (): Option =>
+  new Option('--summary-mode <mode>', 'how much the summary shows; summary.txt is always full')
+    .choices(Object.keys(RENDERERS))
+    .default('compact')
+    .env('QUILT_SUMMARY_MODE');
+
+/** The content of summary.txt, which is always the full summary. */
 export const summaryText = (summary: Summary): string =>
   `${renderSummary(summary, { color: false, columns: FILE_COLUMNS, isEndless: true }).join('\n')}\n`;
 
-export function showSummary(summary: Summary | null, message: string, { json, color }: { json: boolean; color: boolean }): void {
+interface SummaryOptions {
+  readonly json: boolean;
+  readonly color: boolean;
+  readonly mode?: SummaryMode;
+  /** The command writes the HTML report after the summary. */
+  readonly writesHtml?: boolean;
+}
+
+export function showSummary(summary: Summary | null, message: string, { json, mode = 'compact', ...format }: SummaryOptions): void {
   if (json) {
     out(JSON.stringify(summary ?? { verdict: null, message }));
     return;
   }
   if (summary === null) err(`no report: ${message}`);
-  else write(`${renderSummary(summary, { color, columns: columns(), isEndless: !isTty() }).join('\n')}\n`);
+  else write(`${RENDERERS[mode](summary, { ...format, columns: columns(), isEndless: !isTty() }).join('\n')}\n`);
 }

@@ -21,12 +21,22 @@ const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms)
 const share = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
 
 function recoveryText({ impact, atMs }: PlaySummary): string {
-  if (impact === null) return atMs === null ? 'never came' : 'not applied';
-  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'at once' : seconds(impact.recoveryMs ?? 0);
-  return { unfelt: 'not felt', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
+  if (impact === null) return atMs === null ? 'not reached' : 'not applied';
+  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : seconds(impact.recoveryMs ?? 0);
+  return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
 }
 
-export const IMPACT_TITLES = ['fault', 'at', 'for', 'felt after', 'dropped', 'came back', 'failed starts', 'errors', 'recovery'] as const;
+export const IMPACT_TITLES = [
+  'fault',
+  'at',
+  'for',
+  'first effect',
+  'dropped',
+  'reconnected',
+  'failed starts',
+  'errors',
+  'recovery',
+] as const;
 
 export function impactCells(play: PlaySummary): string[] {
   const { atMs, forMs, impact } = play;
@@ -76,23 +86,26 @@ function impactDetails(impact: Impact): Detail[] {
   const { damages, cascade, overlaps, outcome } = impact;
   const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${moveText(step)}`);
   return [
-    ...labelled('unknown', outcome === 'unknown' ? ['too little load before, under or after it to say all that it did'] : []),
-    ...labelled('felt by', whoText(impact, 'felt')),
-    ...labelled('spared', whoText(impact, 'spared')),
+    ...labelled(
+      'unknown',
+      outcome === 'unknown' ? ['there was too little load before, during or after the fault to measure its full impact'] : [],
+    ),
+    ...labelled('affected', whoText(impact, 'felt')),
+    ...labelled('unaffected', whoText(impact, 'spared')),
     ...KINDS.flatMap((kind) => {
       const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${moveText(damage)}`);
       return labelled(kind, firstOf(texts, DAMAGES_SHOWN));
     }),
-    ...labelled('came back', backText(impact)),
+    ...labelled('reconnected', backText(impact)),
     ...labelled('cascade', firstOf(steps, STEPS_SHOWN)),
-    ...labelled('overlaps', overlaps.length === 0 ? [] : [`${listOf(overlaps)}: what happened meanwhile counts for each`]),
+    ...labelled('overlaps', overlaps.length === 0 ? [] : [`${listOf(overlaps)}: effects during the overlap count for each fault`]),
   ];
 }
 
 /** What was broken, and where. */
 export function playText({ text, hosts, isByHand }: PlaySummary): string {
   const names = hosts.filter(({ state }) => state !== 'refused').map(({ name }) => name);
-  return `${text}${names.length === 0 ? '' : `, on ${listOf(names)}`}${isByHand ? ', by hand' : ''}`;
+  return `${text}${names.length === 0 ? '' : `, on ${listOf(names)}`}${isByHand ? ', started manually' : ''}`;
 }
 
 export function playDetails({ type, skipped, hosts, impact, settled }: PlaySummary): Detail[] {
@@ -100,20 +113,19 @@ export function playDetails({ type, skipped, hosts, impact, settled }: PlaySumma
   const steady =
     settled === null
       ? []
-      : [settled.isSteady ? `held again at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not back: ${settled.why}`];
+      : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
   return [
     ...labelled('skipped', skipped === null ? [] : [skipped.why]),
     ...labelled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
     ...(impact === null ? [] : impactDetails(impact)),
-    ...labelled('load', type === 'lose-node' && impact !== null ? ["the node's own endpoints went with it, and count as no drops"] : []),
+    ...labelled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
     ...labelled('steady', steady),
   ];
 }
 
 export function searchText({ name, survived, broke }: SearchFinding): string {
   const told = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : seconds(forMs)} on ${plural(hosts, 'host')}`;
-  if (survived === null)
-    return `${name}: ${broke === null ? 'no round was seen to its end' : `the service did not recover from ${told(broke)}`}`;
+  if (survived === null) return `${name}: ${broke === null ? 'no round was completed' : `the service did not recover from ${told(broke)}`}`;
   return `${name}: the service recovered from ${told(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${told(broke)}`}`;
 }
 

@@ -170,23 +170,24 @@ export const webrtc = z
   })
   .describe('the ten worst pairs, and light participants beside browsers; left out where nobody received media by WebRTC');
 
+const requestRow = z.strictObject({
+  name: text('of the request, as the scenario has it'),
+  type: text('endpoint type that made it'),
+  group: maybe(text('endpoint group; null = all groups together')),
+  count: count('how many'),
+  ratePerS: figure('a second'),
+  failed: count('of these, failed'),
+  judged: count('of how many it is known whether they failed; left out where that is all').optional(),
+  p50: maybe(ms('median of their latency')),
+  p95: maybe(ms('95th percentile')),
+  p99: maybe(ms('99th percentile')),
+  max: maybe(ms('slowest')),
+});
+
 export const requests = z
   .strictObject({
-    rows: z.array(
-      z.strictObject({
-        name: text('of the request, as the scenario has it'),
-        type: text('endpoint type that made it'),
-        group: maybe(text('endpoint group; null = all groups together')),
-        count: count('how many'),
-        ratePerS: figure('a second'),
-        failed: count('of these, failed'),
-        judged: count('of how many it is known whether they failed; left out where that is all').optional(),
-        p50: maybe(ms('median of their latency')),
-        p95: maybe(ms('95th percentile')),
-        p99: maybe(ms('99th percentile')),
-        max: maybe(ms('slowest')),
-      }),
-    ),
+    rows: z.array(requestRow),
     leftOut: count('rows that there were beyond these'),
+    total: requestRow.optional().describe('all requests together; absent in the summaries of earlier releases'),
   })
   .describe('figures by request; left out where no endpoint made requests');

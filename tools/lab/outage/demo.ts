@@ -42,7 +42,17 @@ async function play(kit: SwarmKit, network: LabNetwork): Promise<number> {
     await Promise.all([startTarget(kit, a, a), startTarget(kit, b, a)]);
     say(`zone a (${a.address}) has a server and the store, zone b (${b.address}) a server; about a minute of calls`);
     const scouts = Object.entries({ a, b }).map(([zone, on]) => ({ on, labels: { host: `server-${zone}`, zone } }));
-    const flags = ['--scenario', beside('outage.yaml'), '-e', `a=${a.address}`, '-e', `b=${b.address}`, ...process.argv.slice(2)];
+    const flags = [
+      '--scenario',
+      beside('outage.yaml'),
+      '-e',
+      `a=${a.address}`,
+      '-e',
+      `b=${b.address}`,
+      '--summary-mode',
+      'full',
+      ...process.argv.slice(2),
+    ];
     const swarm = await startScoutedSwarm(kit, network.hub, scouts, flags);
     const keptFolder = `${kit.folder}-report`;
     await show(swarm, keptFolder);

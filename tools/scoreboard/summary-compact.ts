@@ -1,0 +1,81 @@
+// Renders the default summary of a run. The tables come first and the verdict last, followed by the totals and the
+// location of the report, so that these stay on the screen. Every list has a limit and counts what it leaves out, except
+// for thresholds that are not met, reasons for the verdict, and faults that were not healed.
+
+import { words } from '../../node/base/shell-words.ts';
+import { firstReason } from '../../node/report/first-reason.ts';
+import { qualityValues } from '../../node/report/quality-metrics.ts';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { createPage, heading, joinSections, more, type Page, type PageFormat } from './page.ts';
+import { qualityLines } from './quality-lines.ts';
+import { compactImpactLines, stuckLines } from './summary-faults.ts';
+import { compactErrorLines } from './summary-health.ts';
+import { compactRequestLines } from './summary-requests.ts';
+import { categoryLines } from './summary-results.ts';
+import { thresholdLines } from './summary-thresholds.ts';
+import { labeled, totalLines } from './summary-totals.ts';
+import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
+
+const COLUMNS_MAX = 100;
+const THRESHOLDS_SHOWN = 10;
+const PROGRAM_METRICS_SHOWN = 6;
+/** Categories whose metrics the user's own program defines, so that no other section can stand in for them. */
+const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
+
+export interface CompactFormat extends PageFormat {
+  /** The caller writes the HTML report itself, so the summary does not print the command for it. */
+  readonly writesHtml?: boolean;
+}
+
+function mediaLines({ categories }: Summary, page: Page): string[] {
+  const quality = categories
+    .map(({ category, metrics }) => ({
+      type: category,
+      values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
+    }))
+    .filter(({ values }) => values.length > 0);
+  if (quality.length === 0) return [];
+  return [heading('QUALITY', '', page), ...qualityLines(quality, page.width - 6, page.style).map((line) => `    ${line}`)];
+}
+
+function programMetricLines(summary: Summary, page: Page): string[] {
+  const all = summary.categories.filter(({ category }) => PROGRAM_CATEGORIES.includes(category)).flatMap(({ metrics }) => metrics);
+  if (all.length === 0) return [];
+  const metrics = all.slice(0, PROGRAM_METRICS_SHOWN).map((metric) => ({ ...metric, groups: [] }));
+  return [
+    ...categoryLines({ categories: [{ category: 'metrics', metrics }] }, page).flat(),
+    ...more(all.length - metrics.length, 'metric', page),
+  ];
+}
+
+function verdictLines(summary: Summary, page: Page): string[] {
+  const { text } = firstReason(summary);
+  const others = summary.verdict.reasons.filter(({ message }) => !text.includes(message));
+  return [headline(summary, page), ...mainReasonLines(summary, page), ...others.flatMap((reason) => reasonLines(reason, page))];
+}
+
+function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, page: Page): string[] {
+  const path = reportPath(summary);
+  if (path === null) return [];
+  return [
+    ...labeled('report', [path], page),
+    ...(writesHtml ? [] : labeled('HTML page', [words('quilt-swarm', 'report', path)], page)),
+    ...labeled('details', ['summary.txt in the run folder, or --summary-mode full'], page),
+  ];
+}
+
+/** Returns the lines without line endings. */
+export function renderCompactSummary(summary: Summary, format: CompactFormat): string[] {
+  const page = createPage(format, COLUMNS_MAX);
+  return joinSections([
+    stuckLines(summary, page),
+    compactRequestLines(summary, page),
+    programMetricLines(summary, page),
+    mediaLines(summary, page),
+    compactImpactLines(summary, page),
+    compactErrorLines(summary, page),
+    thresholdLines(summary, page, THRESHOLDS_SHOWN),
+    verdictLines(summary, page),
+    [...totalLines(summary, page), ...reportLines(summary, format, page)],
+  ]).map((line) => line.trimEnd());
+}
