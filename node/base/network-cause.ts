@@ -2,6 +2,8 @@
 // OpenSSL. The cause is what reports group by, so there are few; the example beside it keeps the detail. Exhaustion of
 // the generator's own sockets is told apart from everything that the target or the network does (P8).
 
+import type { ErrorFields } from './error-fields.ts';
+
 export interface NetworkCause {
   readonly side: 'target' | 'generator';
   readonly cause: string;
@@ -54,11 +56,35 @@ export function networkCause(error: { readonly code?: unknown; readonly name?: s
 }
 
 /** Without Node's own advice about certificates, whose flag our commands do not take. */
-export const withoutAdvice = (message: string): string => message.replace(/; if the root CA is installed locally.*/, '');
+const withoutAdvice = (message: string): string => message.replace(/; if the root CA is installed locally.*/, '');
 
 /** What the system said, without the place at its end, which stands beside it already. */
 export function networkDetail(error: { readonly code?: unknown; readonly message?: string }, place: string): string {
   const whole = withoutAdvice(error.message ?? '');
   const said = whole.endsWith(` ${place}`) ? whole.slice(0, -place.length - 1) : whole;
   return said || (typeof error.code === 'string' ? error.code : 'no reason given');
+}
+
+/** The codes of the two TLS failures that need another fix than trusting the certificate. */
+export const TLS_CODES = { notTls: 'ERR_SSL_WRONG_VERSION_NUMBER', wrongName: 'ERR_TLS_CERT_ALTNAME_INVALID' } as const;
+/** Node's and OpenSSL's messages for a server that does not use TLS. Their codes vary, and may be just EPROTO. */
+const NOT_TLS = /wrong version|packet length|unknown protocol|http request|before secure TLS connection was established/i;
+/** OpenSSL surrounds its message with a thread id, an error number and a source position. */
+const OPENSSL_FRAME = /^[\dA-F]+:error:[\dA-F]+:[^:]*:(.*?):[^: ]+:\d+:\s*$/s;
+
+interface SystemError {
+  readonly code?: unknown;
+  readonly message?: string;
+}
+
+export function tlsFields({ code: given, message = '' }: SystemError): ErrorFields {
+  const code = NOT_TLS.test(message) ? TLS_CODES.notTls : /altnames/i.test(message) ? TLS_CODES.wrongName : given;
+  const tlsError = withoutAdvice(message).replace(OPENSSL_FRAME, '$1');
+  return { ...(typeof code === 'string' && { code }), ...(tlsError !== '' && { tlsError }) };
+}
+
+/** The fields that a system error contributes to an error sample. */
+export function networkFields(error: SystemError): ErrorFields {
+  if (typeof error.code !== 'string') return {};
+  return networkCause(error).cause === 'tls' ? tlsFields(error) : { code: error.code };
 }

@@ -303,11 +303,15 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   /** The one failure of this call; what follows from it is not told again. */
-  #fail(cause: string, detail: string, { side, retryAfterMs }: Pick<CallFailure, 'side' | 'retryAfterMs'> = OF_THE_CALL): void {
+  #fail(
+    cause: string,
+    detail: string,
+    { side, fields, retryAfterMs }: Pick<CallFailure, 'side' | 'fields' | 'retryAfterMs'> = OF_THE_CALL,
+  ): void {
     if (this.#end !== null) return;
     this.#end = { kind: 'failed', retryAfterMs };
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
-    tell({ cause, detail, side }, this.#group.series, this.#context);
+    tell({ cause, detail, fields, side }, this.#group.series, this.#context);
   }
 
   #over(): void {

@@ -9,10 +9,10 @@ import type { Trouble } from './types.ts';
 /** An answer takes milliseconds: who leaves within this time has not been kept waiting. */
 export const UNANSWERED_MS = 2_000;
 
-export function tell({ cause, detail, side }: Trouble, series: CallSeries, context: EndpointContext): void {
+export function tell({ cause, detail, fields, side }: Trouble, series: CallSeries, context: EndpointContext): void {
   series.failure(cause);
   if (side === 'generator') context.broken(cause, detail);
-  else context.fail(cause, detail);
+  else context.fail(cause, detail, fields);
 }
 
 /** The template's text; null, and told, when a name in it has no value. */

@@ -4,6 +4,8 @@
 // it. A call has a moment when somebody takes it (`answered`) and one when media can flow (`opened`). Often they are
 // the same; but there may be channels to open in between (H.323), or paths to check and keys to agree on (WebRTC).
 
+import type { ErrorFields } from '../base/error-fields.ts';
+
 /** What a participant calls and is called with: a phone, a terminal, a browser's tab. */
 export interface Signalling<C extends Call = Call> {
   /** Null: nobody has to know where the participant is before it calls. */
@@ -110,6 +112,7 @@ export interface Trouble {
   /** One word of a small set. */
   readonly cause: string;
   readonly detail: string;
+  readonly fields?: ErrorFields | undefined;
   /** Whose fault it is; the generator's own spoils the run. */
   readonly side: 'target' | 'generator';
 }

@@ -36,7 +36,7 @@ export const emptyAssignment = (plan: Plan): Assignment => ({
   unplaceable: [],
 });
 
-function canRun(shard: Shard, capabilities: Capabilities): boolean {
+export function canRun(shard: Shard, capabilities: Capabilities): boolean {
   if (!capabilities.types.includes(shard.type)) return false;
   for (const [label, wanted] of Object.entries(shard.constraints)) if (capabilities.labels[label] !== wanted) return false;
   return true;

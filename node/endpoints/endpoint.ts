@@ -5,6 +5,7 @@
 
 import type { ZodType } from 'zod';
 import type { Clock } from '../base/clock.ts';
+import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Mile } from '../media/mile.ts';
@@ -165,8 +166,8 @@ export interface EndpointContext {
   readonly mile?: Mile;
   /** Tags of the group, to be put on every sample by the recorder already. */
   readonly tags: Tags;
-  /** The target did something wrong: counted with its cause; `stage` e.g. 'join', 'request'. */
-  readonly fail: (cause: string, example: string) => void;
+  /** Counts an error of the target. The report's diagnosis comes from the cause and the fields, never from the example. */
+  readonly fail: ReportError;
   /** The generator itself did something wrong. */
   readonly broken: (cause: string, example: string) => void;
   /** The endpoint is in (joined, connected): drives ep_join_duration and the active/joined counts. */

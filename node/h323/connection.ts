@@ -131,8 +131,12 @@ export class Connection implements PipeReader, Sleeper {
 
   onEnd(code: string | null): void {
     if (this.#owner === null) return this.destroy();
-    const place = this.#to === null ? 'the peer' : addressText(this.#to);
-    this.#lose(code === null ? targetFailure('reset', `${place} has closed the connection`) : socketFailure(code, place));
+    const address = this.#to === null ? null : addressText(this.#to);
+    this.#lose(
+      code === null
+        ? targetFailure('reset', `${address ?? 'the peer'} has closed the connection`)
+        : socketFailure(code, address, 'the peer'),
+    );
   }
 
   onWake(): void {

@@ -160,7 +160,7 @@ export class ControlPath implements ConnectionOwner {
       this.#own = 'bound';
       this.#owner.onPathChange();
     } catch (error) {
-      if (this.isBinding) this.onLost(socketFailure((error as NodeJS.ErrnoException).code ?? '', 'listening'));
+      if (this.isBinding) this.onLost(socketFailure((error as NodeJS.ErrnoException).code ?? '', null, 'listening'));
     }
   }
 

@@ -75,8 +75,12 @@ export function releaseFailure({ reason, cause }: Partial<Release>): H323Failure
   return targetFailure(byReason ?? words.get(cause) ?? 'rejected', detail);
 }
 
-/** `code` is the system's. */
-export function socketFailure(code: string, place: string): H323Failure {
+/** `code` is the system's error code. `address` is the peer's; where it is null, `name` describes the socket. */
+export function socketFailure(code: string, address: string | null, name: string): H323Failure {
   // We ask for no port by number: none is left.
-  return { ...networkCause({ code: code === 'EADDRINUSE' ? 'EADDRNOTAVAIL' : code }), detail: `${place}: ${code}` };
+  return {
+    ...networkCause({ code: code === 'EADDRINUSE' ? 'EADDRNOTAVAIL' : code }),
+    detail: `${address ?? name}: ${code}`,
+    fields: { code, ...(address !== null && { address }) },
+  };
 }

@@ -3,6 +3,7 @@
 // session. Everything is told through plain callbacks, never within a call of ours. Nothing throws for what a peer does.
 
 import type { Clock } from '../base/clock.ts';
+import type { ErrorFields } from '../base/error-fields.ts';
 import type { UdpNetwork } from '../media/udp.ts';
 import type { Address, Alias } from './addresses.ts';
 import type { Channel, ControlEvent, LocalMedia } from './control/types.ts';
@@ -132,6 +133,7 @@ export interface H323Failure {
   readonly cause: string;
   /** With the peer's own reason and Q.850 cause. */
   readonly detail: string;
+  readonly fields?: ErrorFields;
   readonly side: 'target' | 'generator';
 }
 

@@ -1,9 +1,11 @@
 // A player's channel over HTTP: each wish is a GET with the viewer's own headers and cookies. What every request came to
 // is counted, and told when it failed.
 
+import type { ReportError } from '../base/error-fields.ts';
 import { HttpClient } from '../http/client.ts';
-import { complaintOf } from '../http/complaint.ts';
+import { complaintOf, describeResponse } from '../http/complaint.ts';
 import type { CookieJar } from '../http/cookies.ts';
+import { cookieSecrets } from '../http/excerpt.ts';
 import { REDIRECTS } from '../http/redirect.ts';
 import type { SlowLine } from '../http/slow-line.ts';
 import type { Transport } from '../http/transport.ts';
@@ -24,7 +26,7 @@ export interface Viewer {
   readonly line: SlowLine | null;
   readonly delayMs: number;
   readonly memory: SharedMemory;
-  readonly fail: (cause: string, example: string) => void;
+  readonly fail: ReportError;
   readonly broken: (cause: string, example: string) => void;
 }
 
@@ -121,17 +123,19 @@ export class HttpChannel implements Channel {
   }
 
   #complain(name: string, answer: HttpAnswer, flaw: Flaw | null): void {
-    const { series, fail, broken } = this.#viewer;
+    const { series, cookies, fail, broken } = this.#viewer;
     if (answer.ended === 'refused') {
       const { origin } = answer.request;
       series.error('target-refused');
       return fail('target-refused', `${name}: the stream leads to ${origin}, which is not among the run's targets: list it there`);
     }
     const what = `${name} ${withoutQuery(answer.request.path).slice(0, PATH_CHARACTERS)}`;
-    const { side, cause, example } =
-      flaw === null ? complaintOf(what, answer) : { side: 'target', cause: flaw.cause, example: `${what}: ${flaw.why}` };
+    const { side, cause, example, fields } =
+      flaw === null
+        ? complaintOf(what, answer, () => describeResponse(answer, () => cookieSecrets(cookies, answer)))
+        : { side: 'target', cause: flaw.cause, example: `${what}: ${flaw.why}`, fields: {} };
     series.error(cause);
-    if (side === 'target') fail(cause, example);
+    if (side === 'target') fail(cause, example, { ...fields, request: name });
     else broken(cause, example);
   }
 }
@@ -154,7 +158,7 @@ function flawOf({ name, isRead, isClear }: Wish, answer: HttpAnswer, isPlaylist:
   if (!isContent(status)) return null;
   if (isRead && answer.bodyProblem !== null) return { cause: 'body-unreadable', why: answer.bodyProblem };
   // Subtitles are empty while nobody speaks.
-  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty answer' };
+  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty response' };
   return isClear === true && isPage(answer) ? { cause: 'not-media', why: `a page of ${bodyBytes} bytes` } : null;
 }
 

@@ -2,6 +2,7 @@
 // the scenario wants them. A group's viewers share connections' figures and what was read of playlists.
 
 import type { Clock } from '../base/clock.ts';
+import type { ErrorFields } from '../base/error-fields.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Link } from '../http/link.ts';
@@ -186,9 +187,9 @@ export class Watching {
     this.#outage = null;
   }
 
-  readonly #fail = (cause: string, example: string): void => {
+  readonly #fail = (cause: string, example: string, fields?: ErrorFields): void => {
     this.#hasFailed = true;
-    this.#init.context.fail(cause, example);
+    this.#init.context.fail(cause, example, fields);
   };
 
   #complain(cause: string, example: string): void {

@@ -3,7 +3,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { TextDecoder } from 'node:util';
-import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from 'node:zlib';
+import { brotliDecompressSync, constants, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from 'node:zlib';
 
 export interface BodyText {
   readonly text: string;
@@ -11,7 +11,7 @@ export interface BodyText {
   readonly problem: string | null;
 }
 
-type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Buffer;
+type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number; readonly finishFlush?: number }) => Buffer;
 
 /** Of what is unpacked: a small answer may hold gigabytes of zeros. */
 const TEXT_BYTES_MAX = 32 * 1024 * 1024;
@@ -41,10 +41,7 @@ const codings: Readonly<Record<string, Unpack>> = {
 
 export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {
   let body = bytes;
-  const written = headers['content-encoding'] ?? '';
-  for (const name of written.toLowerCase().split(',').reverse()) {
-    const coding = name.trim();
-    if (coding === '' || coding === 'identity') continue;
+  for (const coding of codingsOf(headers)) {
     const unpack = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
     if (unpack === undefined) return { text: '', problem: `its content-encoding ${coding.slice(0, 40)} is not known` };
     try {
@@ -55,6 +52,36 @@ export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText 
   }
   return { text: decoderFor(headers['content-type']).decode(body), problem: null };
 }
+
+/** These flush modes make a decoder return what it has when the input is cut off. */
+const PARTIAL_FLUSH: Readonly<Record<string, number>> = { br: constants.BROTLI_OPERATION_FLUSH, zstd: constants.ZSTD_e_flush };
+const START_BYTES_MAX = 256 * 1024;
+
+/** Decodes the first `bytesMax` bytes of a body, which may be incomplete. Empty when they cannot be decompressed. */
+export function bodyStart(bytes: Uint8Array, headers: IncomingHttpHeaders, bytesMax: number): string {
+  let body: Buffer = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, bytesMax));
+  try {
+    for (const coding of codingsOf(headers)) {
+      const unpack = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
+      if (unpack === undefined) return '';
+      // The cache of `gunzip` is for complete bodies.
+      const options = { maxOutputLength: START_BYTES_MAX, finishFlush: PARTIAL_FLUSH[coding] ?? constants.Z_SYNC_FLUSH };
+      body = (unpack === gunzip ? gunzipSync : unpack)(body, options);
+    }
+  } catch {
+    return '';
+  }
+  return decoderFor(headers['content-type']).decode(body.subarray(0, bytesMax));
+}
+
+/** In the order in which they are undone. */
+const codingsOf = (headers: IncomingHttpHeaders): string[] =>
+  String(headers['content-encoding'] ?? '')
+    .toLowerCase()
+    .split(',')
+    .map((name) => name.trim())
+    .filter((coding) => coding !== '' && coding !== 'identity')
+    .reverse();
 
 const utf8 = new TextDecoder();
 const decoders = new Map<string, TextDecoder>();

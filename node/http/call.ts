@@ -9,6 +9,7 @@ import { compileTemplate, joinTemplates, type Template } from '../plan/template.
 import type { Recorder } from '../report/stats-types.ts';
 import { compileBody, compileForm, type FileReader } from './bodies.ts';
 import { type Capture, type Check, compileCapture, compileCheck } from './checks.ts';
+import { ResponseDescriptions } from './complaint.ts';
 import { authorizationOf, type DigestLogin, digestLoginOf } from './login.ts';
 import { LongestAnswer } from './longest-answer.ts';
 import type { HttpAnswer, HttpRequest, HttpTerms, Place, RequestBody } from './types.ts';
@@ -43,7 +44,7 @@ export interface CallPlace {
    * client to a login page has not done what it was asked for.
    */
   readonly redirectsMax?: number;
-  /** Their beginning is kept, so that messages can quote answers: for calls that are few. */
+  /** Keeps the beginning of expected responses too, for the examples of failed checks and captures. Meant for rare calls. */
   readonly quotesAnswers: boolean;
   readonly figuresOf?: (name: string, method: string) => CallFigures;
   /** Where checks are counted; without it, one that does not hold is told as a failure and no more. */
@@ -74,6 +75,7 @@ export interface Call {
   readonly figures: CallFigures | undefined;
   /** Whoever made the call. */
   readonly longest: LongestAnswer;
+  readonly descriptions: ResponseDescriptions;
 }
 
 /** What a call is known by in every table and threshold. */
@@ -109,6 +111,7 @@ export function compileCall(written: CallOptions, around: CallPlace): Call {
       timeoutMs: written.timeout ?? around.timeoutMs,
       redirectsMax: around.redirectsMax ?? 0,
       body: needsBody ? 'text' : around.quotesAnswers ? 'beginning' : 'count',
+      expect,
     },
     expect,
     retries: written.retries ?? around.retries ?? 0,
@@ -117,6 +120,7 @@ export function compileCall(written: CallOptions, around: CallPlace): Call {
     captures,
     figures: around.figuresOf?.(name, method),
     longest: new LongestAnswer(),
+    descriptions: new ResponseDescriptions(),
   };
 }
 

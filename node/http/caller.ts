@@ -2,14 +2,17 @@
 // each request, asks the checks and takes the captures, which later calls may use. Failures of the target are told to
 // the participant's context and answered as an outcome; nothing here throws for them.
 
+import type { ReportError } from '../base/error-fields.ts';
 import type { Rng } from '../base/rng.ts';
 import { isStatusIn } from '../plan/option-shapes.ts';
 import type { Values } from '../plan/template.ts';
+import { secretsAmong } from '../report/secrets.ts';
 import type { Call } from './call.ts';
 import { type Answer, lazyJson } from './checks.ts';
 import { HttpClient } from './client.ts';
-import { complaintOf, quoted } from './complaint.ts';
+import { complaintOf } from './complaint.ts';
 import type { CookieJar } from './cookies.ts';
+import { cookieSecrets } from './excerpt.ts';
 import { Digests } from './login.ts';
 import { renderCall } from './render.ts';
 import { retryAfterMs } from './retry-after.ts';
@@ -21,7 +24,7 @@ export interface CallerContext {
   /** What templates know besides captures. */
   readonly values: Values;
   /** The target did something wrong. */
-  readonly fail: (cause: string, example: string) => void;
+  readonly fail: ReportError;
   /** The generator did. */
   readonly broken: (cause: string, example: string) => void;
   /** Aborts when the participant is to leave: nothing is waited for any more. */
@@ -37,6 +40,7 @@ const RETRY_MS_FIRST = 1000;
 const BUSY: ReadonlySet<number> = new Set([429, 503]);
 /** Before the end, a request has time: this long it may take whatever others took. */
 const OVERDUE_MS_MIN = 5000;
+const BEFORE_HINT_LENGTH_MAX = 150;
 
 export class Caller implements RequestObserver {
   /** When the last call was over, whatever its outcome. */
@@ -155,7 +159,7 @@ export class Caller implements RequestObserver {
 
   #judge(call: Call, answer: HttpAnswer): Outcome {
     const isWhole = this.#examine(call, answer);
-    if (call.terms.body !== 'count') this.#client.forgetBody();
+    if (call.terms.body !== 'count' || !this.#isExpected) this.#client.forgetBody();
     return isWhole && this.#isExpected ? 'ok' : 'failed';
   }
 
@@ -174,7 +178,7 @@ export class Caller implements RequestObserver {
         : this.#againMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, call.expect));
     call.figures?.add(answer, this.#againMs === null ? this.#isExpected : null);
     if (redirection === 'too-many') {
-      const example = `${call.name}: ${answer.redirects} redirects, and the answer from ${answer.request.path} is another one`;
+      const example = `${call.name}: still redirected after ${answer.redirects} redirects, at ${answer.request.path}`;
       this.#context.fail('redirect-limit', example);
     } else if (!this.#isExpected) this.#complain(call, answer);
   }
@@ -198,12 +202,22 @@ export class Caller implements RequestObserver {
     return endMs + (this.retryAfterMs || waitMs);
   }
 
-  #complain({ name }: Call, answer: HttpAnswer): void {
-    const { side, cause, example } = complaintOf(name, answer);
+  #complain(call: Call, answer: HttpAnswer): void {
+    const { side, cause, example, fields } = complaintOf(call.name, answer, () => this.#describe(call, answer));
     const { fail, broken } = this.#context;
-    const said = answer.ended === 'answered' ? `${example}${this.#hint(answer)}` : example;
-    if (side === 'target') fail(cause, said);
-    else broken(cause, said);
+    const hint = answer.ended === 'answered' ? this.#hint(answer) : '';
+    // A long body must not push the hint beyond the length that a report keeps.
+    if (side === 'target') fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
+    else broken(cause, example);
+  }
+
+  /** The status and the start of the body, without this endpoint's cookies and secret variables. */
+  #describe({ descriptions, digest }: Call, answer: HttpAnswer): string {
+    return descriptions.of(answer, () => {
+      const { values } = this.#context;
+      const password = digest?.password.render(values, this.#captured) ?? '';
+      return [...cookieSecrets(this.#cookies, answer), ...secretsAmong({ ...values, ...this.#captured, password })];
+    });
   }
 
   /** The commonest reason of those who log in by a form. */
@@ -219,7 +233,8 @@ export class Caller implements RequestObserver {
   }
 
   /** The answer through checks and captures; false when a capture found nothing, because later calls would miss it. */
-  #examine({ name, checks, captures, terms }: Call, answer: HttpAnswer): boolean {
+  #examine(call: Call, answer: HttpAnswer): boolean {
+    const { name, checks, captures, terms } = call;
     if (checks.length === 0 && captures.length === 0) return true;
     const { status, endMs, dueMs } = answer;
     const isRead = terms.body === 'text';
@@ -237,10 +252,11 @@ export class Caller implements RequestObserver {
     for (const check of checks) {
       const holds = check.holds(seen);
       check.series?.add(holds);
-      if (!holds && !(check.needsBody && problem !== null)) this.#context.fail(`check-failed:${check.name}`, `${name} ${quoted(answer)}`);
+      if (!holds && !(check.needsBody && problem !== null))
+        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, answer)}`, { request: name });
     }
     // What is not in the text may well have been in the answer.
-    if (problem !== null) this.#context.fail('body-unreadable', `${name}: the answer's body cannot be checked: ${problem}`);
+    if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
     let foundAll = true;
     for (const capture of captures) {
       const value = capture.take(seen);
@@ -248,9 +264,10 @@ export class Caller implements RequestObserver {
         delete this.#captured[capture.key];
         if (capture.isOptional && problem === null) continue;
         foundAll = false;
-        const example = `${name}: nothing at ${capture.says} for '${capture.name}'; it ${quoted(answer)}`;
         // After another status than expected that is no wonder, and no fault of its own.
-        if (problem === null && this.#isExpected) this.#context.fail(`capture-failed:${capture.name}`, example);
+        if (problem !== null || !this.#isExpected) continue;
+        const example = `${name}: no value at ${capture.says} for '${capture.name}'; the request ${this.#describe(call, answer)}`;
+        this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
       } else {
         this.#captured[capture.key] = value;
       }

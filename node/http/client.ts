@@ -50,7 +50,7 @@ export class HttpClient implements ExchangeOwner {
     });
   }
 
-  #start(request: HttpRequest, dueMs: number, redirects: number, { timeoutMs, firstByteMsMax, body, memory }: HttpTerms): void {
+  #start(request: HttpRequest, dueMs: number, redirects: number, { timeoutMs, firstByteMsMax, body, expect, memory }: HttpTerms): void {
     const { transport, cookies } = this.#init;
     const { origin } = request;
     this.#request = request;
@@ -60,7 +60,7 @@ export class HttpClient implements ExchangeOwner {
     const deadlineMs = Math.min(timeoutAtMs, this.#leaveByMs);
     exchange.isLeaving = deadlineMs < timeoutAtMs;
     exchange.beginByMs = dueMs + (firstByteMsMax ?? Number.POSITIVE_INFINITY);
-    const terms = { nowMs: transport.clock.nowMs(), dueMs, deadlineMs, redirects, body, memory: memory ?? null };
+    const terms = { nowMs: transport.clock.nowMs(), dueMs, deadlineMs, redirects, body, expect, memory: memory ?? null };
     if (!transport.isAdmitted(origin)) return exchange.refuse(request, terms);
     transport.sweeper.add(exchange);
     const headers = cookies === null ? request.headers : withCookies(request.headers, request, cookies, terms.nowMs);

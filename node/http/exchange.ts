@@ -6,14 +6,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../base/clock.ts';
 import { CUT } from '../base/network-cause.ts';
+import { isStatusIn } from '../plan/option-shapes.ts';
 import { type BodyText, bodyText } from './body.ts';
+import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import type { HttpAnswer, HttpRequest, HttpTerms, RequestEnd, SharedMemory } from './types.ts';
 
 /** Body bytes kept; the rest of a longer body is counted, not kept. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
-
-/** Of a body that is only quoted. */
-const QUOTED_BYTES_MAX = 2048;
 
 /** What carries requests: a connection (wire.ts), or many (wire-pool.ts). */
 export interface Wire {
@@ -26,6 +25,7 @@ export interface ExchangeTerms {
   readonly deadlineMs: number;
   readonly redirects: number;
   readonly body: HttpTerms['body'];
+  readonly expect?: HttpTerms['expect'];
   readonly memory: SharedMemory | null;
 }
 
@@ -77,6 +77,7 @@ export class Exchange implements HttpAnswer {
   /** Of the chunks, once it was asked for. */
   #text: BodyText | null = null;
   #body: HttpTerms['body'] = 'count';
+  #expect: HttpTerms['expect'];
   #memory: SharedMemory | null = null;
   /** Of it, what the chunks take. */
   #bytesKept = 0;
@@ -108,7 +109,7 @@ export class Exchange implements HttpAnswer {
     this.#end('refused', terms.nowMs);
   }
 
-  #begin(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, memory }: ExchangeTerms): void {
+  #begin(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeTerms): void {
     this.forgetBody();
     this.#memory = memory;
     this.request = request;
@@ -124,6 +125,7 @@ export class Exchange implements HttpAnswer {
     this.endMs = Number.NaN;
     this.deadlineMs = deadlineMs;
     this.#body = body;
+    this.#expect = expect;
     this.#carrier = null;
     this.#fields = noFields;
   }
@@ -192,13 +194,15 @@ export class Exchange implements HttpAnswer {
     this.status = status;
     this.#fields = fields;
     this.firstByteMs = atMs;
+    if (this.#body === 'count' && (this.#expect === undefined ? status >= 400 : !isStatusIn(status, this.#expect)))
+      this.#body = 'beginning';
   }
   take(bytes: Buffer): void {
     if (this.isSpent) return;
     this.leadByte ??= bytes[0];
     this.bodyBytes += bytes.length;
     if (this.#body === 'count') return;
-    const room = (this.#body === 'text' ? BODY_BYTES_MAX : QUOTED_BYTES_MAX) - (this.bodyBytes - bytes.length);
+    const room = (this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES) - (this.bodyBytes - bytes.length);
     // A copy: the bytes are the connection's.
     if (room <= 0) return;
     const kept = Math.min(room, bytes.length);

@@ -3,6 +3,7 @@
 // what it means by latency.
 
 import type { IncomingHttpHeaders } from 'node:http';
+import type { StatusRange } from '../plan/option-shapes.ts';
 
 /** Where a request goes: what connections are kept by, and what stands in the request line. url.ts makes them. */
 export interface Place {
@@ -29,8 +30,10 @@ export interface HttpTerms {
   readonly firstByteMsMax?: number | undefined;
   /** Redirects followed. With 0 a redirect is an answer like others. */
   readonly redirectsMax: number;
-  /** What is kept of the answer's body: all of it for text(), enough to quote it in a message, or nothing. */
+  /** What is kept of the response body: all of it for text(), enough for an error example, or nothing. */
   readonly body: 'text' | 'beginning' | 'count';
+  /** Of a response with another status, the beginning is kept even with `count`. Default: all below 400. */
+  readonly expect?: readonly StatusRange[];
   /** What the bodies of many participants may take. Undefined: they are short, or few. */
   readonly memory?: SharedMemory;
 }

@@ -7,6 +7,7 @@
 import { addNumber, createNumberSet, hasNumber, highestNumber, type NumberSet } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
 import { isLoadLevel, METRIC } from './builtin-metrics.ts';
+import { keptSample } from './error-sample.ts';
 import { createHistogram, type Histogram, mergeEncoded } from './histogram.ts';
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { traceRegion, traceSession } from './impact/traces.ts';
@@ -271,9 +272,8 @@ function absorbError(aggregate: Aggregate, window: Window, error: ErrorCount): v
     key = `${error.side}\u001f${error.group}\u001fother`;
   }
   const found = aggregate.errors.get(key);
-  // The lowest example in text order: any rule would do that does not depend on arrival.
-  const example = found === undefined || error.example < found.example ? error.example : found.example;
-  aggregate.errors.set(key, { side: error.side, group: error.group, cause, count: (found?.count ?? 0) + error.count, example });
+  const sample = found === undefined ? error : keptSample(found, error);
+  aggregate.errors.set(key, { ...sample, side: error.side, group: error.group, cause, count: (found?.count ?? 0) + error.count });
 }
 
 /** A node that stood still ran nothing meanwhile: its levels hold for the rest of the window. */

@@ -1,7 +1,8 @@
-// What a person needs to know first when a run is over: one sentence, and what to do about it. The verdict's reasons are
-// complete and in order of precedence; but that a threshold is not met says little when nothing answered at all.
+// Chooses the one sentence and hint that close a run's summary. The verdict lists all reasons in order of precedence, but
+// a failed threshold explains little when the target never responded, so the errors are consulted too.
 
 import { keptOutBy, type Trouble, troubleOf } from './cause-words.ts';
+import { legacyReasonCause } from './legacy-error-fields.ts';
 import type { Reason, Summary } from './summary-types.ts';
 import { formatCount } from './units.ts';
 
@@ -18,8 +19,8 @@ const WORTH_A_WORD: ReadonlySet<string> = new Set(['fault-unconfirmed', 'fault-s
 
 const MORE_NODES = 'use more nodes or machines (`quilt-swarm join`, `launch`), or put fewer endpoints on each';
 const REMEDIES: Readonly<Record<string, string>> = {
-  'fault-stuck': 'run the commands at the top of this report on those hosts, or `quilt-swarm heal` there',
-  'fault-not-applied': '`quilt-swarm plan` shows the timetable, and what the hosts allow',
+  'fault-stuck': 'on those hosts, run `quilt-swarm heal` or the commands at the top of this report',
+  'fault-not-applied': '`quilt-swarm plan` shows the fault schedule and which faults the hosts allow',
   tainted: MORE_NODES,
   'load-short': MORE_NODES,
   'capacity-never-reached': 'start the missing nodes sooner, or allow them more time (--join-within)',
@@ -35,10 +36,11 @@ interface Counted extends Trouble {
 function troublesOf({ errors, requests }: Summary): Counted[] {
   const failures = (requests?.rows ?? []).filter(({ group, failed }) => group === null && failed > 0);
   const found = new Map<string, Counted>();
-  for (const { side, cause, count, example } of errors.causes) {
+  for (const error of errors.causes) {
+    const { side, count } = error;
     if (side !== 'target') continue;
-    const trouble = troubleOf({ cause, example });
-    const ofOne = failures.find(({ name }) => example.startsWith(`${name} at `));
+    const trouble = troubleOf(error);
+    const ofOne = trouble.place === null ? undefined : failures.find(({ name }) => name === trouble.request);
     const isPlaceOfOne = ofOne !== undefined && ofOne.failed < count;
     const key = `${trouble.text} at ${trouble.place}`;
     const known = found.get(key);
@@ -79,15 +81,15 @@ function byTarget(summary: Summary, reason: Reason): FirstReason | null {
   const total = errors.targetTotal;
   if (isAllFailed(summary)) {
     const isSilent = troubles.every((trouble) => trouble.isSilence);
+    const allFailed = requests?.rows.length ? 'every request failed' : 'every endpoint failed';
     if (isSilent && troubles.filter(isNoticeable).length === 1 && !worst.isPlaceOfOne)
-      return { text: `nothing answered${whereOf(worst)}: ${text}, ${formatCount(count)} of ${formatCount(total)}`, remedy: deadRemedy };
-    return { text: `nothing ${isSilent ? 'answered' : 'succeeded'}: ${listed(troubles, total)}`, remedy: isSilent ? deadRemedy : remedy };
+      return {
+        text: `no response${worst.place === null ? '' : ` from ${worst.place}`}: ${text}, ${formatCount(count)} of ${formatCount(total)} errors`,
+        remedy: deadRemedy,
+      };
+    return { text: `${isSilent ? 'no response' : allFailed}: ${listed(troubles, total)}`, remedy: isSilent ? deadRemedy : remedy };
   }
-  if (reason.code === 'stopped-answering') {
-    // Its own words are of a target that says nothing, and this one may say that it is broken.
-    const [, since = reason.message] = /^[^:]*: (.*)$/s.exec(reason.message) ?? [];
-    return { text: `${since}: ${listed(troubles, total)}`, remedy: deadRemedy };
-  }
+  if (reason.code === 'stopped-answering') return { text: `${reason.message}: ${listed(troubles, total)}`, remedy: deadRemedy };
   if (reason.code === 'not-in') {
     const cause = keptOutBy(errors.causes.filter(({ side }) => side === 'target'));
     return { text: reason.message, remedy: cause === null ? remedy : troubleOf(cause).remedy };
@@ -104,11 +106,11 @@ export function firstReason(summary: Summary): FirstReason {
     const met = thresholds.length === 1 ? 'the threshold is met' : 'all thresholds are met';
     const [first] = verdict.reasons;
     const remarks = verdict.reasons.find(({ code }) => WORTH_A_WORD.has(code));
-    const text = thresholds.length > 0 ? met : (first?.message ?? 'the plan was carried out');
+    const text = thresholds.length > 0 ? met : (first?.message ?? 'the run completed as planned');
     return { text: remarks === undefined || text === remarks.message ? text : `${text}; ${remarks.message}`, remedy: null };
   }
   const found = BY_TARGET.has(decisive.code) ? byTarget(summary, decisive) : null;
-  // What cannot be placed may also miss a type or a label, and then more of the same do not help.
-  const isTooSmall = decisive.code === 'unplaceable' && decisive.message.includes('millicores');
+  // More nodes do not help when none has the endpoint type or label that a group needs.
+  const isTooSmall = (decisive.cause ?? legacyReasonCause(decisive)) === 'capacity';
   return found ?? { text: decisive.message, remedy: isTooSmall ? MORE_NODES : (REMEDIES[decisive.code] ?? null) };
 }

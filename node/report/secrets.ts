@@ -16,6 +16,37 @@ export const secretsAmong = (variables: Readonly<Record<string, string>>): strin
 
 const longestFirst = (texts: Iterable<string>): string[] => [...new Set(texts)].sort((left, right) => right.length - left.length);
 
+/** `"name": value` in JSON (also in JSON quoted within JSON), `name=value` in a query or form, and `<name>value` in XML. */
+const FIELD =
+  /(\\?["']([\w.-]{1,64})\\?["']\s*:\s*\\?["']?)((?<=\\")[^\\]*|(?<=")(?:[^"\\]|\\.)*|(?<=')[^']*|\d+)|((?<![\w.-])([\w.-]{1,64})=["']?)([^\s&;,"'<]+)|(<([\w.:-]{1,64})>)([^<]+)/g;
+const TOKEN = /\b(Bearer |Basic )(?=[a-z]*[^a-z\s])[\w.~+/=-]{8,}|\beyJ[\w-]{8,}\.[\w.-]*/g;
+
+/** Replaces the value of each field that has a secret name. Other values are searched in turn, since they may hold fields. */
+function replaceSecretFields(text: string, replace: (value: string) => string, depthMax = 4): string {
+  return text.replace(FIELD, (...match: (string | undefined)[]) => {
+    const [start = '', name = '', value = ''] = match.slice(1, 10).filter((part) => part !== undefined);
+    if (SECRET_NAME.test(name) || /cookie/i.test(name)) return start + replace(value);
+    return start + (depthMax === 0 ? value : replaceSecretFields(value, replace, depthMax - 1));
+  });
+}
+
+/** The values of the fields with secret names in a query, form or JSON text, as written and decoded. */
+export function secretFieldValues(text: string): string[] {
+  const values: string[] = [];
+  replaceSecretFields(text, (value) => {
+    values.push(value, value.replace(/\\(.)/g, '$1'), new URLSearchParams(`value=${value}`).get('value') ?? '');
+    return value;
+  });
+  return values;
+}
+
+/** Masks the given values, fields with secret names, bearer tokens and JWTs in text that the target sent. */
+export function maskCredentials(text: string, secrets: readonly string[]): string {
+  const spellings = secrets.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]);
+  const withoutValues = longestFirst(spellings).reduce((rest, value) => rest.replaceAll(value, '...'), text);
+  return replaceSecretFields(withoutValues.replace(TOKEN, '$1...'), () => '...');
+}
+
 /** For the texts of one run. Requests that only a hidden value told apart are numbered, or one would stand for all. */
 export function hiderOf({ requests }: Summary, secrets: readonly string[]): (text: string) => string {
   const values = longestFirst(secrets);

@@ -2,6 +2,8 @@
 // the coordinator. stats.ts folds, encodes and merges them. Latencies are milliseconds as floats at the API and are
 // counted from when a thing was DUE (P8).
 
+import type { ErrorFields } from '../base/error-fields.ts';
+
 /**
  * trend = histogram; counter = sum; rate = share of true among all; gauge = last/min/max of a level (summed over nodes,
  * never averaged).
@@ -96,6 +98,8 @@ export interface ErrorCount {
   readonly count: number;
   /** One sample message, at most 200 characters. */
   readonly example: string;
+  /** Of the same sample. Missing in generator errors and in the data of earlier releases. */
+  readonly fields?: ErrorFields;
 }
 
 /** P8: the ruler measures itself. */

@@ -3,6 +3,7 @@
 // 12 to 25 ns. Everything is bounded: series a worker, causes a group, characters an example; what overflows is still
 // counted, under {overflow:true} or the cause "other", and shown.
 
+import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { createHistogram, encode, extremesOf, type Histogram, record, recordFinely, reset } from './histogram.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
@@ -34,7 +35,7 @@ export interface Statistics extends Recorder {
   /** A recorder that puts these tags on everything, e.g. { group: 'viewers' }; tags given later win. */
   readonly tagged: (tags: Tags) => Recorder;
   /** Counts an error under its group, side and short stable cause. */
-  readonly error: (side: ErrorCount['side'], group: string, cause: string, example: string) => void;
+  readonly error: (side: ErrorCount['side'], group: string, cause: string, example: string, fields?: ErrorFields) => void;
   /**
    * Everything since the last snapshot; trends, counters, rates and errors start again from nothing, gauges keep their
    * level.
@@ -179,7 +180,7 @@ function take(cell: Cell): SeriesData | null {
   }
 }
 
-function countError(store: Store, side: ErrorCount['side'], group: string, cause: string, example: string): void {
+function countError(store: Store, side: ErrorCount['side'], group: string, cause: string, example: string, fields?: ErrorFields): void {
   let causes = store.errors.get(group);
   if (causes === undefined) {
     causes = new Map();
@@ -194,7 +195,10 @@ function countError(store: Store, side: ErrorCount['side'], group: string, cause
   }
   const found = causes.get(key);
   if (found !== undefined) found.count += 1;
-  else causes.set(key, { side, group, cause: shownCause, count: 1, example: example.slice(0, store.bounds.exampleLengthMax) });
+  else {
+    const sample = { example: example.slice(0, store.bounds.exampleLengthMax), ...(fields && { fields: boundedFields(fields) }) };
+    causes.set(key, { side, group, cause: shownCause, count: 1, ...sample });
+  }
 }
 
 function takeAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
@@ -250,7 +254,7 @@ export function createStatistics(bounds: Partial<StatisticsBounds> = {}): Statis
       for (const { name, kind, unit } of metrics) if (kind === 'trend' && unit !== 'ms') store.untimed.add(name);
     },
     tagged: (tags) => recorderOf(store, tags),
-    error: (side, group, cause, example) => countError(store, side, group, cause, example),
+    error: (side, group, cause, example, fields) => countError(store, side, group, cause, example, fields),
     snapshot: () => takeAll(store),
     seriesCount: () => store.cells.size + store.overflowCells.size,
   };

@@ -9,7 +9,7 @@ import type { ScaleOrder } from '../plan/plan-types.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Note } from './notes.ts';
 import type { Tags, TypeMetrics } from './stats-types.ts';
-import type { ArtifactsSummary, FileSummary } from './summary-types.ts';
+import type { ArtifactsSummary, FileSummary, Reason } from './summary-types.ts';
 import type { Threshold } from './threshold-syntax.ts';
 
 export interface GroupFacts {
@@ -56,6 +56,8 @@ export interface SummaryFacts {
   readonly plannedDurationMs: number;
   readonly end: EndReason;
   readonly endMessage: string;
+  /** Of a run that ended as `unplaceable`. */
+  readonly endCause?: Reason['cause'];
   readonly onNodeLoss: NodeLossPolicy;
   readonly groups: readonly GroupFacts[];
   readonly meetingsPlanned: number;

@@ -3,6 +3,7 @@
 // the name says wall; percentiles come from merged histograms. Additions keep the version; a changed meaning or a
 // removed field raises it.
 
+import type { ErrorFields } from '../base/error-fields.ts';
 import type { ExitCode, ExitName } from '../base/errors.ts';
 import type { EndReason } from '../core/messages.ts';
 import type { FaultsSummary, HostColumn, HostSummary } from './impact/types.ts';
@@ -73,6 +74,8 @@ export interface Reason {
   readonly message: string;
   /** note: worth knowing, changes nothing. */
   readonly level: 'fail' | 'taint' | 'note';
+  /** Of `unplaceable`: whether the nodes were too small, or none had the endpoint type and labels of a group. */
+  readonly cause?: 'capacity' | 'constraints';
 }
 
 export interface ThresholdResult {
@@ -209,6 +212,7 @@ export interface ErrorsSummary {
     readonly cause: string;
     readonly count: number;
     readonly example: string;
+    readonly fields?: ErrorFields;
   }[];
 }
 

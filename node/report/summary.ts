@@ -274,6 +274,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
   const verdict = judge({
     end: facts.end,
     endMessage: facts.endMessage,
+    endCause: facts.endCause,
     madeAloneBy: facts.madeAloneBy,
     piecedFrom: facts.piecedFrom,
     thresholds,

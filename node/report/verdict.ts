@@ -52,6 +52,7 @@ export interface GroupVerdictFacts {
 export interface VerdictFacts {
   readonly end: EndReason;
   readonly endMessage: string;
+  readonly endCause?: Reason['cause'];
   readonly madeAloneBy?: string | undefined;
   readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
@@ -162,8 +163,8 @@ const under = (fault: string | undefined): string => (fault === undefined ? '' :
 
 function stalledText(group: GroupVerdictFacts): string {
   const outage = lastOutage(group);
-  if (outage === undefined) return `${plural(group.unanswered, 'endpoint')} of ${group.group} left without the answer they waited for`;
-  return `nothing of ${group.group} succeeded after ${formatDuration(outage.fromMs)}${under(outage.fault)} (${formatCount(outage.failures)} failed)`;
+  if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'endpoint')} stopped while waiting for a response)`;
+  return `group ${group.group} after ${formatDuration(outage.fromMs)}${under(outage.fault)} (${formatCount(outage.failures)} failed)`;
 }
 
 /** Groups that the target did not answer for a while, and then did. */
@@ -321,7 +322,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => stalledGroups(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
-    message: (facts) => `the target had stopped answering: ${each(stalledGroups(facts), stalledText)}`,
+    message: (facts) => `the target stopped serving ${each(stalledGroups(facts), stalledText)}`,
   },
   {
     code: 'tainted',
@@ -461,7 +462,14 @@ export function judge(facts: VerdictFacts): Verdict {
   const rows = VERDICT_TABLE.filter((row) => row.when(facts));
   const decisive = rows.find(({ level }) => level !== 'note');
   // Reasons in table order; the decisive row is the first that is not a note, and rows of notes come last in the table.
-  const reasons = rows.map((row): Reason => ({ code: row.code, message: row.message(facts), level: row.level }));
+  const reasons = rows.map(
+    (row): Reason => ({
+      code: row.code,
+      message: row.message(facts),
+      level: row.level,
+      ...(row.code === facts.end && facts.endCause && { cause: facts.endCause }),
+    }),
+  );
   const verdict = decisive === undefined ? 'pass' : decisive.level === 'taint' ? 'tainted' : 'fail';
   const exit = decisive?.exit ?? 'pass';
   return { verdict, exit, exitCode: EXIT[exit], reasons };

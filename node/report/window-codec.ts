@@ -2,9 +2,11 @@
 // strangers: everything is checked for type, range and bound before any of it is used, and the answer to doubt is a
 // problem, never an exception. The histogram bytes are passed through, but walked once, so that whoever merges them may
 // trust them and their count. The layers of a histogram are rows of their own behind it: release 0.1.0 refuses a window
-// with longer histograms, but takes a trend more, of a metric that it shows nowhere.
+// with longer histograms, but takes a trend more, of a metric that it shows nowhere. For the same reason the fields of an
+// error are a second error row with a count of zero: released decoders refuse a window whose rows are longer.
 
 import * as dagCbor from '@ipld/dag-cbor';
+import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { encodedCount, isLayer, joinBytes, splitLayers } from './histogram.ts';
@@ -69,13 +71,20 @@ const loadRow = (load: GroupLoad): unknown[] => [
   load.failed,
   load.claims,
 ];
-const errorRow = (error: ErrorCount): unknown[] => [
-  SIDES.indexOf(error.side),
-  clip(error.group),
-  clip(error.cause),
-  error.count,
-  clip(error.example),
-];
+
+/** Starts the text of a row of fields. It sorts after the example, so a release that merges both rows keeps the example. */
+const fieldsMarker = (example: string): string => (example < '\x7f' ? '\x7f' : '\uffff');
+
+function errorRows({ side, group, cause, count, example, fields }: ErrorCount): unknown[][] {
+  const key = [SIDES.indexOf(side), clip(group), clip(cause)];
+  const row = [...key, count, clip(example)];
+  if (fields === undefined) return [row];
+  const text = JSON.stringify(fields);
+  // Escapes can make even bounded fields too long. The two that decide the diagnosis always fit.
+  const fitting = text.length < BOUNDS.textLengthMax ? text : JSON.stringify({ stage: fields.stage, code: fields.code });
+  return [row, [...key, 0, clip(fieldsMarker(example) + fitting)]];
+}
+
 const healthRow = (health: GeneratorHealth): unknown[] => [
   finite(health.cpuCores),
   finite(health.memoryMb),
@@ -92,7 +101,7 @@ export function encodeWindow(window: Window): Uint8Array {
     window.startMs,
     window.durationMs,
     window.series.flatMap(seriesRows),
-    window.errors.map(errorRow),
+    window.errors.flatMap(errorRows),
     healthRow(window.health),
     window.load.map(loadRow),
   ]);
@@ -181,6 +190,28 @@ function readError(row: unknown): ErrorCount | null {
   return { side, group, cause, count, example };
 }
 
+/** The fields that `row` holds for `error`, the row before it; null when it is an error of its own. */
+function fieldsIn(row: ErrorCount, error: ErrorCount): ErrorFields | null {
+  const isSameKey = row.side === error.side && row.group === error.group && row.cause === error.cause;
+  if (row.count !== 0 || !isSameKey || !row.example.startsWith(`${fieldsMarker(error.example)}{`)) return null;
+  try {
+    return boundedFields(JSON.parse(row.example.slice(1)) as Record<string, unknown>);
+  } catch {
+    return null;
+  }
+}
+
+function joinFields(rows: readonly ErrorCount[]): ErrorCount[] {
+  const errors: ErrorCount[] = [];
+  for (const row of rows) {
+    const before = errors.at(-1);
+    const fields = before === undefined ? null : fieldsIn(row, before);
+    if (before === undefined || fields === null) errors.push(row);
+    else errors[errors.length - 1] = { ...before, fields };
+  }
+  return errors;
+}
+
 function readHealth(row: unknown): GeneratorHealth | null {
   if (!Array.isArray(row) || row.length !== 6) return null;
   const [cpuCores, memoryMb, loopDelayMsMax, latenessMsP99, socketDrops, tainted] = row as unknown[];
@@ -220,16 +251,16 @@ export function decodeWindow(bytes: Uint8Array): Result<Window> {
     return refuse('not dag-cbor');
   }
   if (!Array.isArray(fields) || fields.length !== 8) return refuse('not a list of 8 fields');
-  const [version, number, startMs, durationMs, rows, errorRows, health, loadRows] = fields as unknown[];
+  const [version, number, startMs, durationMs, rows, rowsOfErrors, health, loadRows] = fields as unknown[];
   if (version !== WINDOW_VERSION) return refuse(`version ${String(version)}, expected ${WINDOW_VERSION}`);
   if (!isCount(number) || number === 0 || !isNumber(startMs) || !isLevel(durationMs)) return refuse('its number or times');
   const series = readRows(joinLayers(rows), readSeries);
   if (series === null) return refuse('its series');
-  const errors = readRows(errorRows, readError);
+  const errors = readRows(rowsOfErrors, readError);
   if (errors === null) return refuse('its errors');
   const readableHealth = readHealth(health);
   if (readableHealth === null) return refuse('its health');
   const load = readRows(loadRows, readLoad);
   if (load === null) return refuse('its load');
-  return ok({ number, startMs, durationMs, series, errors, health: readableHealth, load });
+  return ok({ number, startMs, durationMs, series, errors: joinFields(errors), health: readableHealth, load });
 }

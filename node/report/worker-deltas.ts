@@ -1,6 +1,7 @@
 // The node folds its workers' deltas of one second into one window. Gauges are levels of different endpoints, so they
 // are summed over workers; everything else merges as it does over time. The order of the deltas does not matter.
 
+import { keptSample } from './error-sample.ts';
 import { createHistogram, encode, extremesOf, mergeEncoded } from './histogram.ts';
 import { mergeData, seriesKey } from './series.ts';
 import type { ErrorCount, GroupLoad, Series, SeriesData } from './stats-types.ts';
@@ -63,7 +64,7 @@ function mergeErrors(all: readonly ErrorCount[]): ErrorCount[] {
       key,
       found === undefined
         ? error
-        : { ...found, count: found.count + error.count, example: found.example < error.example ? found.example : error.example },
+        : { side: error.side, group: error.group, cause: error.cause, count: found.count + error.count, ...keptSample(found, error) },
     );
   }
   return [...byKey.values()];

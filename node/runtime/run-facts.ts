@@ -2,6 +2,7 @@
 // log, the plan and the scenario. Nothing is decided here; how it is judged and drawn is report/summary.ts and
 // report/board-view.ts.
 
+import { canRun } from '../core/assign.ts';
 import type { MissingWindows } from '../core/events.ts';
 import { hasLeft } from '../core/leader.ts';
 import { meetingsIn } from '../core/meetings.ts';
@@ -138,6 +139,12 @@ export function plannedOf(state: NodeState, { scenario }: LoadedRun): PlannedAt 
   return (group, atMs) => (atMs < 0 || atMs >= endMs ? 0 : plannedActive(scenario, group, atMs, scales));
 }
 
+/** More nodes of the same kind help only if each shard has a node with its endpoint type and labels. */
+function unplaceableCause({ chain }: NodeState, { plan }: LoadedRun): SummaryFacts['endCause'] {
+  const nodes = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && !chain.down.has(node));
+  return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
+}
+
 export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const { state, run, aggregate } = init;
   const { scenario, plan, manifest } = run;
@@ -164,6 +171,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedDurationMs: plan.durationMs,
     end: init.end,
     endMessage: init.endMessage,
+    ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, run) }),
     onNodeLoss: manifest.onNodeLoss,
     groups: scenario.groups.map((group) => groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs)),
     meetingsPlanned: plan.meetingCount,

@@ -30,7 +30,7 @@ import {
   timerHeaders,
 } from './session-timer.ts';
 import { transmit, withPath } from './transmit.ts';
-import type { CallEvent, CallListener, PeerOffer, SessionTimerWish, SipCall } from './types.ts';
+import type { CallEvent, CallListener, NoResponseCause, PeerOffer, SessionTimerWish, SipCall } from './types.ts';
 
 /** Of a session that the peer required and we did not ask for. */
 const PEERS_WISH: SessionTimerWish = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
@@ -245,11 +245,12 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.#leaveIfGone(request, status, atMs);
   }
 
-  onNoResponse(request: OutgoingRequest, cause: 'timeout' | 'transport' | 'overload', detail: string, atMs: number): void {
+  onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (this.phase === 'over') return;
     if (request.method === 'BYE') return this.finish(this.endEvent(atMs, null));
     if (request === this.#offer) this.#offer = null;
-    if (!request.isRefresh) this.emit({ ...responseFields(request, atMs), status: null, cause, sdp: null });
+    if (!request.isRefresh)
+      this.emit({ ...responseFields(request, atMs), status: null, cause: cause === 'not-admitted' ? 'transport' : cause, sdp: null });
     if (cause === 'timeout') this.#lost(`${request.method}: ${detail}`, atMs, false);
   }
 

@@ -23,13 +23,13 @@ import {
   wakeAtMs,
 } from './machine.ts';
 import type { Path } from './path.ts';
-import type { SipCountKind, SipTimers } from './types.ts';
+import type { NoResponseCause, SipCountKind, SipTimers } from './types.ts';
 
 export interface ClientOwner {
   /** Provisional and final ones; of an INVITE also repeated and forked 2xx. */
   onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void;
   /** Instead of a final response. */
-  onNoResponse(request: OutgoingRequest, cause: 'timeout' | 'transport' | 'overload', detail: string, atMs: number): void;
+  onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void;
 }
 
 /** A request as its owner sees it: what is the same in all attempts to get it answered. */

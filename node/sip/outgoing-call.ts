@@ -21,7 +21,7 @@ import { newRequest } from './outgoing-request.ts';
 import { headerLine, headerLines } from './request-text.ts';
 import { sessionLines, sessionOfAnswer } from './session-timer.ts';
 import { type Hop, transmit } from './transmit.ts';
-import type { InviteInit, OutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
+import type { InviteInit, NoResponseCause, OutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
 
 const REDIRECTS_MAX = 5;
 /** Branches of one call whose descriptions are kept; more are a peer's rubbish. */
@@ -113,7 +113,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     else this.#onRefusal(request, response, atMs);
   }
 
-  override onNoResponse(request: OutgoingRequest, cause: 'timeout' | 'transport' | 'overload', detail: string, atMs: number): void {
+  override onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (request.method === 'CANCEL' || this.#early?.isPrack(request) === true) return;
     if (request !== this.#invite) return super.onNoResponse(request, cause, detail, atMs);
     if (this.phase !== 'early') return;

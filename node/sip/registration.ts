@@ -14,7 +14,7 @@ import type { Identity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { Path } from './path.ts';
 import { type Hop, transmit } from './transmit.ts';
-import type { RegisterInit, Registration, SipFailure } from './types.ts';
+import type { NoResponseCause, RegisterInit, Registration, SipFailure } from './types.ts';
 
 const REFRESH_SHARE = 0.8;
 /** Redirects and 423 together, for one attempt. */
@@ -192,7 +192,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     return Math.max(1, binding?.expiresSeconds ?? (typeof header === 'number' ? header : this.#expiresS));
   }
 
-  onNoResponse(request: OutgoingRequest, cause: 'timeout' | 'transport' | 'overload', detail: string, atMs: number): void {
+  onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (request !== this.#pending || request.isDropped) return;
     this.#pending = null;
     if (this.#state === 'unregistering') return this.#gone(atMs, atMs - request.startedAtMs, null);

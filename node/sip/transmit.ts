@@ -6,6 +6,7 @@ import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
 import type { Core } from './core.ts';
 import type { Path, Port } from './path.ts';
 import { type Correspondence, requestText } from './request-text.ts';
+import type { NoResponseCause } from './types.ts';
 
 export interface Hop extends Correspondence {
   /** URI that the packet goes to: route, proxy or target. */
@@ -18,18 +19,25 @@ const LARGE_BYTES = 1300;
 const PATHS_MAX = 10_000;
 
 /** Calls back with a path, at once where the hop is known; else with what is wrong. */
-export function withPath(core: Core, port: Port, hopUri: string, done: (path: Path | null, detail: string) => void): void {
+export function withPath(
+  core: Core,
+  port: Port,
+  hopUri: string,
+  done: (path: Path | null, detail: string, cause?: NoResponseCause) => void,
+): void {
   const known = knownPath(core, port, hopUri);
   if (known !== null) return done(known, '');
   core.destinations.resolve(hopUri, (destination, detail) => {
     if (destination === null) return done(null, detail);
     let path: Path;
+    let cause: NoResponseCause = 'not-admitted';
     try {
       core.admit(destination.host, destination.port);
+      cause = 'transport';
       path = port.pathTo(destination.transport, destination.host, destination.port);
     } catch (error) {
       // Nobody invited us there, the table of addresses is full, or the family is not that of the socket.
-      return done(null, error instanceof Error ? error.message : String(error));
+      return done(null, error instanceof Error ? error.message : String(error), cause);
     }
     remember(core, port, hopUri, path);
     done(path, '');
@@ -55,9 +63,9 @@ function remember(core: Core, port: Port, hopUri: string, path: Path): void {
 export function transmit(core: Core, port: Port, hop: Hop, request: OutgoingRequest, credentials: string, owner: ClientOwner): void {
   const known = knownPath(core, port, hop.hopUri);
   if (known !== null) return start(core, known, hop, request, credentials, owner);
-  withPath(core, port, hop.hopUri, (path, detail) => {
+  withPath(core, port, hop.hopUri, (path, detail, cause = 'transport') => {
     if (core.isClosed || request.isDropped) return;
-    if (path === null) failLater(core, request, 'transport', detail, owner);
+    if (path === null) failLater(core, request, cause, detail, owner);
     else start(core, path, hop, request, credentials, owner);
   });
 }
@@ -82,7 +90,7 @@ function start(core: Core, path: Path, hop: Hop, request: OutgoingRequest, crede
     failLater(core, request, 'overload', 'too many transactions', owner);
 }
 
-function failLater(core: Core, request: OutgoingRequest, cause: 'transport' | 'overload', detail: string, owner: ClientOwner): void {
+function failLater(core: Core, request: OutgoingRequest, cause: NoResponseCause, detail: string, owner: ClientOwner): void {
   const nowMs = core.clock.nowMs();
   core.clock.at(nowMs, () => {
     if (!core.isClosed && !request.isDropped) owner.onNoResponse(request, cause, detail, core.clock.nowMs());

@@ -88,7 +88,7 @@ export interface SipStackInit {
   readonly lookup: (host: string) => Promise<string>;
   /**
    * Asked once for each next hop (target, redirect, route, a peer's Contact) before anything is sent there; it throws,
-   * with the reason, for where nobody invited us, and the request then fails with 'transport'. Responses go back to
+   * with the reason, for where nobody invited us, and the request then fails with 'not-admitted'. Responses go back to
    * where their requests came from, unasked. Absent: all go.
    */
   readonly admit?: (host: string, port: number) => void;
@@ -168,6 +168,8 @@ export type SipFailureCause =
   | 'timeout'
   /** Could not be sent: connection refused, name unknown. */
   | 'transport'
+  /** Was not sent, because `admit` refused the destination. */
+  | 'not-admitted'
   /** A second challenge for credentials that were already answered, or 403 to them, or none to give. */
   | 'auth-rejected'
   | 'cancelled'
@@ -183,6 +185,8 @@ export type SipFailureCause =
   | 'protocol'
   /** Our own limits. */
   | 'overload';
+
+export type NoResponseCause = Extract<SipFailureCause, 'timeout' | 'transport' | 'not-admitted' | 'overload'>;
 
 export interface SipFailure {
   readonly cause: SipFailureCause;

@@ -2,10 +2,9 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { networkDetail } from '../base/network-cause.ts';
-import { retryAfterMs } from '../http/retry-after.ts';
 import { splitUrl, withLogin } from '../http/url.ts';
 import { requestHead, type UpgradeAnswer } from '../wire/http1.ts';
-import { type ConnectionInit, type Refusal, statusRefusal } from './connection.ts';
+import type { ConnectionInit, Refusal, RefusedHandshake } from './connection.ts';
 
 const GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const KEY_BYTES = 16;
@@ -48,19 +47,32 @@ const garbage = (host: string, what: string): Refusal => ({
   side: 'target',
   cause: 'garbage',
   example: `at ${host}: ${networkDetail({ message: what }, host)}`,
+  fields: { stage: 'upgrade', address: host },
 });
 
-/** Null when the connection is open. `answer`: what upgradeAnswer() made of the bytes. */
+/** A response with another status than 101. `bytes` are all that arrived; of a chunked body the first chunk is taken. */
+export function refusedHandshake(
+  { status, fields, length }: UpgradeAnswer,
+  bytes: Buffer,
+): RefusedHandshake & { readonly isBodyDue: boolean } {
+  const headers = Object.fromEntries(Object.entries(fields.all()).filter(([, value]) => typeof value === 'string'));
+  const rest = bytes.subarray(length);
+  if (headers['transfer-encoding'] === undefined)
+    return { status, headers, body: rest, isBodyDue: rest.length === 0 && Number(headers['content-length']) > 0 };
+  const start = rest.indexOf('\n') + 1;
+  const size = start === 0 ? 0 : Number.parseInt(rest.toString('latin1', 0, start), 16) || 0;
+  return { status, headers, body: rest.subarray(start, start + size), isBodyDue: start === 0 || (size > 0 && start === rest.length) };
+}
+
+/** Checks a 101 response, or the problem that upgradeAnswer() found instead. Null when the connection is open. */
 export function refusalOf(answer: UpgradeAnswer | string, host: string, accept: string, subprotocols: readonly string[]): Refusal | null {
   if (typeof answer === 'string') return garbage(host, answer);
   const fields = answer.fields.all();
   const field = (name: string): string | undefined => (typeof fields[name] === 'string' ? fields[name] : undefined);
-  if (answer.status !== 101)
-    return statusRefusal(answer.status, retryAfterMs({ 'retry-after': field('retry-after'), date: field('date') }));
   if (field('upgrade')?.toLowerCase() !== 'websocket') return garbage(host, 'Invalid Upgrade header');
   if (!/\bupgrade\b/i.test(String(fields.connection))) return garbage(host, 'Invalid Connection header');
   if (field('sec-websocket-accept') !== accept) return garbage(host, 'Invalid Sec-WebSocket-Accept header');
-  if (field('sec-websocket-extensions') !== undefined) return garbage(host, 'an extension that nobody asked for');
+  if (field('sec-websocket-extensions') !== undefined) return garbage(host, 'Server sent an extension that was not requested');
   const chosen = field('sec-websocket-protocol');
   if (chosen === undefined) return subprotocols.length === 0 ? null : garbage(host, 'Server sent no subprotocol');
   return subprotocols.includes(chosen) ? null : garbage(host, 'Server sent an invalid subprotocol');

@@ -6,9 +6,11 @@
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type JsonPath, jsonText, lookUp } from '../base/json-path.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
 import type { Values } from '../plan/template.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
+import { secretsAmong } from '../report/secrets.ts';
 import type { Audience } from './audience.ts';
 import type { CompiledWebsocket, Message } from './compile.ts';
 import type { Connection } from './connection.ts';
@@ -51,7 +53,6 @@ export interface SessionInit {
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /** A ping carries when it was due, and its pong brings that back (RFC 6455, 5.5.3): it may come after the next ping. */
 const STAMP_BYTES = 8;
-const EXAMPLE_CHARACTERS = 200;
 /** Own messages without an answer that are remembered; the oldest count as unanswered. */
 const PENDING_MAX = 1000;
 /** No two nodes disagree by so much: a time further ahead does not count from T0. */
@@ -73,6 +74,8 @@ export class Session {
   #captured: Values;
   readonly #openMs: number;
   #isJoined = false;
+  /** The messages that did not match `joinedWhen`. */
+  #beforeJoin: { readonly count: number; readonly last: string } | null = null;
   #hasToldNoTime = false;
   #sequence = 0;
   /** Messages outside the schedule are counted apart, and so leave no gaps in its numbers. */
@@ -271,9 +274,24 @@ export class Session {
     const values = compiled.needsValues ? context.values : NO_VALUES;
     if (replies.length > 0) this.#reply(message, values);
     if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join();
-    if (failWhen?.(message, values, this.#captured)) this.#fail('message', message.text.slice(0, EXAMPLE_CHARACTERS));
+    if (isWaiting)
+      this.#beforeJoin = this.#isJoined
+        ? null
+        : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
+    if (failWhen?.(message, values, this.#captured)) this.#fail('message', this.#excerpt(message.text));
     if (roundTrip?.when(message, values, this.#captured)) this.#answered(message, roundTrip.id, atMs);
     if (delivery?.when(message, values, this.#captured)) this.#delivered(message, atMs);
+  }
+
+  /** What arrived instead of the message that `joinedWhen` waits for. */
+  describeReceived(): string {
+    if (this.#beforeJoin === null) return 'no message arrived';
+    const { count, last } = this.#beforeJoin;
+    return `${count === 1 ? 'the only message was' : `the last of ${count} messages was`}: ${this.#excerpt(last)}`;
+  }
+
+  #excerpt(text: string): string {
+    return excerpt(text, secretsAmong({ ...this.#init.context.values, ...this.#captured }));
   }
 
   #reply(message: Incoming, values: Values): void {
@@ -345,7 +363,7 @@ export class Session {
   #tellNoTime({ text }: Incoming): void {
     if (this.#hasToldNoTime) return;
     this.#hasToldNoTime = true;
-    this.#fail('no-time', `delivery.sentAt finds no \${message.sentAtMs} of this run in ${text.slice(0, EXAMPLE_CHARACTERS)}`);
+    this.#fail('no-time', `delivery.sentAt finds no \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
   }
 
   #fail(cause: string, example: string): void {

@@ -3,8 +3,8 @@
 
 import { randomBytes } from 'node:crypto';
 import type { TimerEntry } from '../base/clock.ts';
-import { networkCause, networkDetail } from '../base/network-cause.ts';
-import { upgradeAnswer } from '../wire/http1.ts';
+import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
+import { type UpgradeAnswer, upgradeAnswer } from '../wire/http1.ts';
 import {
   type Breach,
   CLOSE,
@@ -27,11 +27,15 @@ import {
   type ConnectionListener,
   closedByTarget,
   lateRefusal,
-  missingAt,
+  networkRefusal,
+  type Pending,
+  pendingAt,
+  REFUSAL_BODY_MS_MAX,
   type Refusal,
+  statusRefusal,
   tooLarge,
 } from './connection.ts';
-import { refusalOf, upgradeTo } from './handshake.ts';
+import { refusalOf, refusedHandshake, upgradeTo } from './handshake.ts';
 import type { Stream, StreamListener, Streams } from './stream.ts';
 
 export interface ThinGroup extends ConnectionGroup {
@@ -45,7 +49,10 @@ const CLOSE_MS_MAX = 2_000;
 
 /** Until the answer to the upgrade has come. */
 interface Opening {
+  readonly init: ConnectionInit;
   readonly accept: string;
+  /** The handshake was refused, and the body of the response is awaited. */
+  refusal: Refusal | null;
   /** The beginning of an answer. */
   head: Buffer;
 }
@@ -72,13 +79,13 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     const { hostname, port, host, head, accept, isSecure } = upgradeTo(init, group.subprotocols);
     const { clock, options, link } = group;
     this.#host = knownHost(host);
-    this.#limit = clock.at(clock.nowMs() + options.connectTimeout, () => this.#refuse(lateRefusal(this.missing, options.connectTimeout)));
-    this.#opening = { accept, head: Buffer.alloc(0) };
+    this.#limit = clock.at(clock.nowMs() + options.connectTimeout, () => this.#refuse(lateRefusal(this.pending, options.connectTimeout)));
+    this.#opening = { init, accept, refusal: null, head: Buffer.alloc(0) };
     this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
   }
 
-  get missing(): string {
-    return missingAt(this.#host, this.#stream.isConnected);
+  get pending(): Pending {
+    return pendingAt(this.#host, this.#stream.isConnected);
   }
   get isConnecting(): boolean {
     return this.#opening !== null;
@@ -125,8 +132,7 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     if (this.#isOver) return;
     if (this.#farewell !== null) return this.#closed(this.#farewell);
     if (this.#opening === null) return this.#closed(closedByTarget(this.#host, CLOSE.abnormal, ''));
-    if (error === null) return this.#refuse(CLOSED_EARLY);
-    this.#refuse({ ...networkCause(error), example: `at ${this.#host}: ${networkDetail(error, this.#host)}` });
+    this.#refuse(this.#opening.refusal ?? (error === null ? CLOSED_EARLY : networkRefusal(error, this.pending)));
   }
 
   #readAnswer(bytes: Buffer, opening: Opening): void {
@@ -136,12 +142,25 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
       opening.head = Buffer.from(all);
       return;
     }
+    if (typeof answer !== 'string' && answer.status !== 101) return this.#readRefusal(answer, all, opening);
     const refusal = refusalOf(answer, this.#host, opening.accept, this.#group.subprotocols);
     if (refusal !== null || typeof answer === 'string') return this.#refuse(refusal ?? CLOSED_EARLY);
     this.#opening = null;
     this.#dropLimit();
     this.#listener.onOpen(this.#atMs, answer.fields.all());
     if (all.length > answer.length && !this.#isOver) this.#read(all.subarray(answer.length));
+  }
+
+  #readRefusal(answer: UpgradeAnswer, bytes: Buffer, opening: Opening): void {
+    const response = refusedHandshake(answer, bytes);
+    const refusal = statusRefusal(opening.init, this.#host, response);
+    if (!response.isBodyDue || bytes.length > answer.length + EXCERPT_SOURCE_BYTES) return this.#refuse(refusal);
+    opening.head = Buffer.from(bytes);
+    if (opening.refusal !== null) return;
+    opening.refusal = refusal;
+    const { clock } = this.#group;
+    this.#dropLimit();
+    this.#limit = clock.at(clock.nowMs() + REFUSAL_BODY_MS_MAX, () => this.#refuse(refusal));
   }
 
   #read(bytes: Buffer): void {
@@ -172,7 +191,8 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
 
   #breach({ code, message, isOutOfRoom }: Breach): void {
     this.#sayClose(code);
-    if (isOutOfRoom) return this.#closed({ code, isOutOfRoom, example: `we closed: in one worker, ${message}; take more workers` });
+    if (isOutOfRoom)
+      return this.#closed({ code, isOutOfRoom, example: `closed by the endpoint: in one worker, ${message}; use more workers` });
     const { messageBytesMax } = this.#group.options;
     this.#closed(code === CLOSE.tooLarge ? tooLarge(messageBytesMax) : brokenProtocol(this.#host, code, message));
   }

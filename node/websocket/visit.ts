@@ -3,13 +3,14 @@
 // nobody asked for are counted with their cause. Whether to come back is the endpoint type's decision.
 
 import type { TimerEntry } from '../base/clock.ts';
+import type { ErrorFields } from '../base/error-fields.ts';
 import { CUT } from '../base/network-cause.ts';
 import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
 import type { Place } from '../http/types.ts';
 import { splitUrl } from '../http/url.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
-import type { Closed, Connect, Connection, ConnectionListener, Refusal } from './connection.ts';
+import { type Closed, type Connect, type Connection, type ConnectionListener, pendingText, type Refusal } from './connection.ts';
 import type { ConnectionOptions, SessionOptions } from './options.ts';
 import { Session, type SessionGroup, type SessionInit } from './session.ts';
 
@@ -100,20 +101,20 @@ export class Visit implements ConnectionListener {
     this.#end('lost');
   }
 
-  #leftWaiting(connection: Connection): void {
+  #leftWaiting({ pending }: Connection): void {
     const waitedMs = this.#group.clock.nowMs() - this.#init.dueMs;
     // Who leaves may have come only just now.
     if (waitedMs >= HANDSHAKE_MS_ENOUGH) {
       this.#group.series.connectFailed.add(true);
-      this.#fail(UNANSWERED, `${connection.missing} for ${Math.round(waitedMs)} ms, then the endpoint left`);
+      this.#fail(UNANSWERED, `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`, pending);
     }
     this.#end('refused');
   }
 
-  onRefused({ cause, example, side, retryAfterMs = 0 }: Refusal): void {
+  onRefused({ cause, example, fields, side, retryAfterMs = 0 }: Refusal): void {
     this.retryAfterMs = retryAfterMs;
     this.#group.series.connectFailed.add(true);
-    this.#fail(cause, example, side);
+    this.#fail(cause, example, fields, side);
     this.#end('refused');
   }
 
@@ -148,25 +149,26 @@ export class Visit implements ConnectionListener {
     const look = this.#group.clock.at(heardMs + silenceMsMax, () => {
       if (this.#silence === null || this.#init.context.leaving !== null) return;
       if (this.#silence.heardMs > heardMs) return this.#watchSilence(this.#silence.heardMs, silenceMsMax);
-      this.#fail('silent', `we closed: no message or pong for ${silenceMsMax} ms`);
+      this.#fail('silent', `closed by the endpoint: no message or pong for ${silenceMsMax} ms`);
       this.#end('lost');
     });
     this.#silence = { heardMs, look };
   }
 
-  onClosed({ code, example, isOutOfRoom }: Closed): void {
+  onClosed({ code, example, fields, isOutOfRoom }: Closed): void {
     const { options, compiled } = this.#group;
     if (this.#init.context.leaving !== null) return this.#end('left');
     const isIn = this.#session?.isJoined || compiled.joinedWhen === null;
     if (isIn && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
-    if (isOutOfRoom) this.#fail('memory-exhausted', example, 'generator');
-    if (!this.#hasFailed) this.#fail(`closed-${code}`, isIn ? example : `before it was in: ${example}`);
+    if (isOutOfRoom) this.#fail('memory-exhausted', example, fields, 'generator');
+    if (!this.#hasFailed) this.#fail(`closed-${code}`, isIn ? example : `before joining: ${example}`, fields);
     this.#end('lost');
   }
 
   #joinedByNow(): void {
     if (this.#session?.isJoined) return;
-    this.#fail('join-timeout', `not joined ${this.#group.options.joinTimeout} ms after the connection opened`);
+    const received = this.#session?.describeReceived();
+    this.#fail('join-timeout', `not joined within ${this.#group.options.joinTimeout} ms; ${received}`);
     this.#end('lost');
   }
 
@@ -192,7 +194,7 @@ export class Visit implements ConnectionListener {
     const url = compiled.url.constant ?? compiled.url.render(context.values, captured);
     const fields = compiled.headers.length === 0 ? [] : renderFields(compiled.headers, context.values, captured);
     if (url === undefined || fields === undefined) {
-      context.broken('cannot-render', `a name has no value in ${url === undefined ? compiled.url.source : 'the headers'}`);
+      context.broken('cannot-render', `a variable has no value in ${url === undefined ? compiled.url.source : 'the headers'}`);
       return null;
     }
     try {
@@ -206,10 +208,10 @@ export class Visit implements ConnectionListener {
     }
   }
 
-  #fail(cause: string, example: string, side: 'target' | 'generator' = 'target'): void {
+  #fail(cause: string, example: string, fields?: ErrorFields, side: 'target' | 'generator' = 'target'): void {
     this.#hasFailed = true;
     this.#group.series.error(cause);
-    if (side === 'target') this.#init.context.fail(cause, example);
+    if (side === 'target') this.#init.context.fail(cause, example, fields);
     else this.#init.context.broken(cause, example);
   }
 }

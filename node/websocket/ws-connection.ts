@@ -4,10 +4,8 @@
 
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
-import { networkCause, networkDetail } from '../base/network-cause.ts';
 import { dial } from '../http/dial.ts';
 import type { Link } from '../http/link.ts';
-import { retryAfterMs } from '../http/retry-after.ts';
 import { CLOSE } from '../wire/websocket.ts';
 import {
   brokenProtocol,
@@ -19,7 +17,10 @@ import {
   type ConnectionListener,
   closedByTarget,
   lateRefusal,
-  missingAt,
+  networkRefusal,
+  type Pending,
+  pendingAt,
+  REFUSAL_BODY_MS_MAX,
   type Refusal,
   statusRefusal,
   tooLarge,
@@ -36,8 +37,11 @@ export class WsConnection implements Connection {
   #hasOpened = false;
   #isOver = false;
   #error: NetworkError | null = null;
+  /** Set while the body of a refused handshake is awaited. */
+  #refuseByStatus: ((body?: Uint8Array) => void) | null = null;
 
-  constructor(group: ConnectionGroup, { url, headers }: ConnectionInit, listener: ConnectionListener) {
+  constructor(group: ConnectionGroup, init: ConnectionInit, listener: ConnectionListener) {
+    const { url, headers } = init;
     this.#group = group;
     this.#listener = listener;
     const { link, subprotocols, options, clock } = group;
@@ -68,13 +72,22 @@ export class WsConnection implements Connection {
         if (!this.#isOver) listener.onOpen(clock.nowMs(), answer.headers);
       }),
     );
-    this.#listenForEnds();
+    this.#listenForEnds(init);
   }
 
-  #listenForEnds(): void {
-    this.#socket.once('unexpected-response', (request, { statusCode, headers }) => {
-      this.#refuse(statusRefusal(statusCode, retryAfterMs(headers)));
-      request.destroy();
+  #listenForEnds(init: ConnectionInit): void {
+    this.#socket.once('unexpected-response', (request, response) => {
+      const { clock } = this.#group;
+      const refuse = (body: Uint8Array = new Uint8Array()): void => {
+        this.#refuseByStatus = null;
+        clock.cancel(limit);
+        this.#refuse(statusRefusal(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
+        request.destroy();
+      };
+      const limit = clock.at(clock.nowMs() + REFUSAL_BODY_MS_MAX, () => refuse());
+      this.#refuseByStatus = refuse;
+      response.once('data', (body: Buffer) => this.#refuseByStatus?.(body));
+      for (const end of ['end', 'error']) response.on(end, () => this.#refuseByStatus?.());
     });
     // Without a listener an 'error' would be thrown; 'close' always follows it.
     this.#socket.on('error', (error: NetworkError) => {
@@ -89,16 +102,18 @@ export class WsConnection implements Connection {
   }
 
   #refuse(refusal: Refusal): void {
+    // A status that has arrived explains more than whatever cut off its body.
+    this.#refuseByStatus?.();
     if (this.#isOver) return;
     this.#isOver = true;
     this.#listener.onRefused(refusal);
   }
 
   #refusalOf(error: NetworkError): Refusal {
-    if (error.message.includes('handshake has timed out')) return lateRefusal(this.missing, this.#group.options.connectTimeout);
+    if (error.message.includes('handshake has timed out')) return lateRefusal(this.pending, this.#group.options.connectTimeout);
     const isHandshake = error.code === undefined && /Sec-WebSocket|Upgrade header|subprotocol|extension/i.test(error.message);
-    const { side, cause } = isHandshake ? { side: 'target' as const, cause: 'garbage' } : networkCause(error);
-    return { side, cause, example: `at ${this.#host}: ${networkDetail(error, this.#host)}` };
+    const refusal = networkRefusal(error, this.pending);
+    return isHandshake ? { ...refusal, cause: 'garbage' } : refusal;
   }
 
   #closedBy(code: number, reason: string): Closed {
@@ -112,8 +127,8 @@ export class WsConnection implements Connection {
   get #host(): string {
     return new URL(this.#socket.url).host;
   }
-  get missing(): string {
-    return missingAt(this.#host, this.#isConnected);
+  get pending(): Pending {
+    return pendingAt(this.#host, this.#isConnected);
   }
   get isConnecting(): boolean {
     return this.#socket.readyState === WebSocket.CONNECTING;

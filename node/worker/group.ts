@@ -4,6 +4,7 @@
 
 import { metricsOfBehavior } from '../../scenarios/check-groups.ts';
 import type { Clock } from '../base/clock.ts';
+import type { ReportError } from '../base/error-fields.ts';
 import type { Admission, EndpointFactory, EndpointType, GeneratorNotes } from '../endpoints/endpoint.ts';
 import { type Impairment, type MixPart, NETWORK_TAG, withCleanRest } from '../plan/impairment.ts';
 import type { ValidGroup } from '../plan/scenario-types.ts';
@@ -44,7 +45,7 @@ export interface WorkerGroup {
   /** Of all groups of the worker together. */
   readonly all: LevelCounts;
   readonly sessions: Sessions;
-  readonly targetFault: (cause: string, example: string) => void;
+  readonly targetFault: ReportError;
   readonly generatorFault: (cause: string, example: string) => void;
 }
 
@@ -91,7 +92,8 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
     all: init.all,
     sessions: createSessions(group.name, statistics.tagged(tagsOf(group))),
-    targetFault: (cause, example) => statistics.error('target', group.name, cause, example),
+    // Only errors of earlier releases lack fields, and only their examples are parsed.
+    targetFault: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
     generatorFault(cause, example) {
       statistics.error('generator', group.name, cause, example);
       init.onGeneratorFault(cause);

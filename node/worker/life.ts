@@ -127,10 +127,10 @@ class Life implements RunningLife, EndpointContext {
     return this.#part.tags;
   }
   get fail(): EndpointContext['fail'] {
-    return (cause, example) => {
+    return (cause, example, fields) => {
       this.#hasFailed = true;
       this.#scope.group.sessions.hit(this.life.meetingIndex);
-      this.#scope.group.targetFault(cause, example);
+      this.#scope.group.targetFault(cause, example, fields);
     };
   }
   get broken(): EndpointContext['broken'] {

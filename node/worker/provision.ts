@@ -8,6 +8,7 @@ import type { MeetingFacts } from '../core/messages.ts';
 import type { FileReader } from '../http/bodies.ts';
 import { type Call, compileCall } from '../http/call.ts';
 import { Caller } from '../http/caller.ts';
+import { ResponseDescriptions } from '../http/complaint.ts';
 import { createCookieJar } from '../http/cookies.ts';
 import { loadLink } from '../http/link.ts';
 import { createTransport, type Transport } from '../http/transport.ts';
@@ -116,7 +117,7 @@ async function callOnce(init: ProvisionInit, call: Call, transport: Transport, m
   signal.addEventListener('abort', cut, { once: true });
   // A message here is for one meeting, and says which address was called.
   const name = init.call.name ?? `${call.method} ${call.url.render(values) ?? init.call.url}`;
-  const outcome = await caller.perform({ ...call, name }, clock.nowMs());
+  const outcome = await caller.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
   signal.removeEventListener('abort', cut);
   const [problem] = problems;
   if (problem !== undefined) return { problem: problem.example, isFinal: isFinal(problem.cause), retryAfterMs: caller.retryAfterMs };

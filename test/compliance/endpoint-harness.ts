@@ -6,12 +6,14 @@ import { tmpdir } from 'node:os';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../node/endpoints/endpoint.ts';
-import type { MetricKind, Recorder, Tags } from '../../node/report/stats-types.ts';
+import type { ErrorCount, MetricKind, Recorder, Tags } from '../../node/report/stats-types.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
 import { createTimers } from '../../node/worker/timers.ts';
 import { scenarioFolder } from './endpoint-samples.ts';
 
 export interface Harness {
+  /** The failures with their fields. */
+  readonly errors: Required<Pick<ErrorCount, 'cause' | 'example' | 'fields'>>[];
   readonly factory: EndpointFactory;
   /** The values so far, by METRIC and by METRIC:VALUE of each tag. */
   readonly recorded: Map<string, number[]>;
@@ -72,6 +74,7 @@ export async function createHarness(
 ): Promise<Harness> {
   const recorded = new Map<string, number[]>();
   const [complaints, failures, broken]: [string[], string[], string[]] = [[], [], []];
+  const errors: Harness['errors'] = [];
   const joined = new Set<number>();
   let runs = 0;
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => broken.push(String(error)) });
@@ -106,7 +109,10 @@ export async function createHarness(
         return controller.signal.aborted ? controller.signal.reason : null;
       },
       tags: { group },
-      fail: (cause, example) => void failures.push(`${cause}: ${example}`),
+      fail(cause, example, fields = {}) {
+        failures.push(`${cause}: ${example}`);
+        errors.push({ cause, example, fields });
+      },
       broken: (cause, example) => void broken.push(`${cause}: ${example}`),
       joined: () => void joined.add(index),
       thrownOut: () => void joined.delete(index),
@@ -127,6 +133,7 @@ export async function createHarness(
     recorded,
     complaints,
     failures,
+    errors,
     broken,
     joined: () => joined.size,
     run,

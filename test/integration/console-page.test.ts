@@ -328,7 +328,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       },
     });
     await page.getByText('2 of 2 not met').waitFor();
-    await page.getByText('start the service, or mend its address or port').waitFor();
+    await page.getByText('start the service, or correct its address or port').waitFor();
     expect(await page.getByRole('row', { name: /^n / }).first().textContent()).not.toMatch(/0 B|cores/);
   });
 

@@ -179,11 +179,11 @@ describe('a target that does wrong', () => {
       async (each) => (await runPlain({ url: each, connectTimeout: '200ms' }, each, '2s')).errors()[0]?.example,
     );
     expect(await Promise.all(examples)).toEqual([
-      `at ${hostOf(silent)}: no answer to the upgrade within 200 ms`,
-      `at ${hostOf(url)}: lost without a goodbye`,
+      `at ${hostOf(silent)}: no response to the handshake within 200 ms`,
+      `at ${hostOf(url)}: connection lost without a close frame`,
     ]);
     const [left] = (await runPlain({ url: silent }, silent, '2500ms')).errors();
-    expect(left).toMatchObject({ cause: 'unanswered', example: expect.stringMatching(/: no answer to the upgrade for \d+ ms, then/) });
+    expect(left).toMatchObject({ cause: 'unanswered', example: expect.stringMatching(/: no response to the handshake in \d+ ms, then/) });
   });
 
   it('reconnects as said after a lost connection, with messages that differ from those of the session before', async () => {

@@ -1,4 +1,5 @@
-// What people are told first when a run is over, and what they can do about it.
+// The sentence and hint that close a summary. The errors here have no fields and the wording of earlier releases, as
+// stored runs do; integration/error-examples.test.ts takes errors from today's clients.
 
 import { describe, expect, it } from 'vitest';
 import { networkDetail } from '../../node/base/network-cause.ts';
@@ -33,7 +34,7 @@ const NOT_MET: Reason = { code: 'threshold-failed', level: 'fail', message: '1 o
 describe('the first reason', () => {
   it('is that nothing answered, before any threshold', () => {
     const { text, remedy } = firstReason(failed(NOT_MET, true));
-    expect(text).toBe('nothing answered at 127.0.0.1:8099: connection refused, 119 of 119');
+    expect(text).toBe('no response from 127.0.0.1:8099: connection refused, 119 of 119 errors');
     expect(remedy).toContain('start the service');
   });
 
@@ -55,27 +56,27 @@ describe('the first reason', () => {
     expect(keptOutBy([later, login])).toBe(login);
     const run = failed({ code: 'not-in', level: 'fail', message: '2 of 6' }, false, later);
     const errors = { targetTotal: 8, generatorTotal: 0, causes: [later, login] };
-    expect(firstReason({ ...run, errors })).toEqual({ text: '2 of 6', remedy: 'check how the endpoints log in' });
+    expect(firstReason({ ...run, errors })).toEqual({ text: '2 of 6', remedy: "check the endpoints' credentials and login steps" });
   });
 
   const HUNG = { ...REFUSED, cause: 'timeout', example: 'home at 127.0.0.1:8099: no answer within 5000 ms' };
   const BROKEN = { ...REFUSED, cause: 'status-500', count: 50, example: 'home answered 500' };
   it.each<[string, Reason['code'], Partial<Summary['errors']['causes'][number]>[], boolean, string, string]>([
-    ['a service hangs', 'threshold-failed', [HUNG], true, 'nothing answered at 127.0.0.1:8099: no answer in time, 119 of 119', 'hangs'],
+    ['a service hangs', 'threshold-failed', [HUNG], true, 'no response from 127.0.0.1:8099: request timed out, 119 of 119 errors', 'hung'],
     [
       'a few gave up in another way',
       'threshold-failed',
       [HUNG, { ...HUNG, cause: 'unanswered', count: 2 }],
       true,
-      'nothing answered at 127.0.0.1:8099: no answer in time, 119 of 121',
-      'hangs',
+      'no response from 127.0.0.1:8099: request timed out, 119 of 121 errors',
+      'hung',
     ],
     [
       'some were answered, and with an error',
       'threshold-failed',
       [HUNG, BROKEN],
       true,
-      'nothing succeeded: no answer in time at 127.0.0.1:8099, 119 of 169 errors; answered 500, 50 of 169 errors',
+      'every request failed: request timed out at 127.0.0.1:8099, 119 of 169 errors; status 500, 50 of 169 errors',
       'fewer endpoints',
     ],
     [
@@ -83,7 +84,7 @@ describe('the first reason', () => {
       'threshold-failed',
       [REFUSED, { ...REFUSED, group: 'h', count: 50, example: 'login at 127.0.0.1:8100: connect ECONNREFUSED' }],
       true,
-      'nothing answered: connection refused at 127.0.0.1:8099, 119 of 169 errors; connection refused at 127.0.0.1:8100, 50 of 169 errors',
+      'no response: connection refused at 127.0.0.1:8099, 119 of 169 errors; connection refused at 127.0.0.1:8100, 50 of 169 errors',
       'start the service',
     ],
     [
@@ -91,7 +92,7 @@ describe('the first reason', () => {
       'stopped-answering',
       [REFUSED],
       false,
-      'nothing of g succeeded after 9 s (119 failed): connection refused at 127.0.0.1:8099, 119 of 119 errors',
+      'the target stopped serving group g after 9 s (119 failed): connection refused at 127.0.0.1:8099, 119 of 119 errors',
       'start the service',
     ],
     [
@@ -99,11 +100,11 @@ describe('the first reason', () => {
       'stopped-answering',
       [BROKEN],
       false,
-      'nothing of g succeeded after 9 s (119 failed): answered 500, 50 of 50 errors',
+      'the target stopped serving group g after 9 s (119 failed): status 500, 50 of 50 errors',
       'log',
     ],
   ])('says what the target did: %s', (_name, code, errors, isSilent, text, remedy) => {
-    const message = 'the target had stopped answering: nothing of g succeeded after 9 s (119 failed)';
+    const message = 'the target stopped serving group g after 9 s (119 failed)';
     const causes = errors.map((error) => ({ ...REFUSED, ...error }));
     const targetTotal = causes.reduce((sum, { count }) => sum + count, 0);
     const summary = failed({ code, level: 'fail', message }, isSilent, { ...REFUSED, count: targetTotal });
@@ -116,7 +117,7 @@ describe('the first reason', () => {
     const [row] = summary.requests?.rows ?? [];
     const rows = row === undefined ? [] : [row, { ...row, name: 'other' }].map((each) => ({ ...each, count: 60, failed: 60 }));
     expect(firstReason({ ...summary, requests: { rows, leftOut: 0 } }).text).toBe(
-      'nothing answered: connection refused, for example at 127.0.0.1:8099, 119 of 119 errors',
+      'no response: connection refused, for example at 127.0.0.1:8099, 119 of 119 errors',
     );
   });
 
@@ -124,6 +125,8 @@ describe('the first reason', () => {
     const unplaceable = (message: string): Reason => ({ code: 'unplaceable', level: 'fail', message });
     expect(firstReason(failed(unplaceable('needs 445 millicores'), true)).remedy).toContain('more nodes');
     expect(firstReason(failed(unplaceable('no node has type sipp'), true)).remedy).toBeNull();
+    expect(firstReason(failed({ ...unplaceable('reworded'), cause: 'capacity' }, true)).remedy).toContain('more nodes');
+    expect(firstReason(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).remedy).toBeNull();
   });
 
   it('stands in the last lines with the verdict and the report, whole where there is no terminal', () => {
@@ -132,7 +135,7 @@ describe('the first reason', () => {
     const lines = renderSummary(summary, { color: false, columns: 80, isEndless: true });
     const [verdict, reason, remedy, report] = lines.slice(-4);
     expect(verdict).toMatch(/^ {2}FAIL {2}demo .*exit 99/);
-    expect(reason).toMatch(/long\.example: the certificate is not accepted \(self-signed certificate\), 119 of 119$/);
+    expect(reason).toMatch(/long\.example: the certificate is not trusted \(self-signed certificate\), 119 of 119 errors$/);
     expect(remedy).toMatch(/NODE_EXTRA_CA_CERTS=FILE.*`insecureTls: true`/);
     expect(report).toBe('    report  runs/2026-11-24T16-00-00-demo');
     expect(lines).toContainEqual(expect.stringContaining(example));
@@ -142,17 +145,17 @@ describe('the first reason', () => {
 describe('a cause in words', () => {
   it.each([
     ['dns', 'home at shop.example: getaddrinfo ENOTFOUND shop.example', 'the host name does not resolve', 'spelling'],
-    ['timeout', 'home at shop.example: no answer within 5000 ms', 'no answer in time', 'fewer endpoints'],
+    ['timeout', 'home at shop.example: no answer within 5000 ms', 'request timed out', 'fewer endpoints'],
     [
       'tls',
       'home at shop.example: ssl3_get_record:wrong version number',
-      'it does not speak TLS (ssl3_get_record:wrong version number)',
+      'the port does not use TLS (ssl3_get_record:wrong version number)',
       'http://',
     ],
     [
       'tls',
       "home at shop.example: Hostname/IP does not match certificate's altnames",
-      "the certificate is of another name (Hostname/IP does not match certificate's altnames)",
+      "certificate hostname mismatch (Hostname/IP does not match certificate's altnames)",
       'serverName',
     ],
     ['register-connect-refused', 'at shop.example: ECONNREFUSED', 'connection refused', 'start the service'],
@@ -166,20 +169,20 @@ describe('a cause in words', () => {
   });
 
   it.each([
-    ['timeout', 'home at shop.example: no connection within 5000 ms', 'no connection in time', 'firewall'],
-    ['connect-timeout', 'at shop.example: no connection within 5000 ms', 'no connection in time', 'firewall'],
-    ['connect-timeout', 'at shop.example: no answer to the upgrade within 5000 ms', 'no answer to the upgrade', 'hangs'],
+    ['timeout', 'home at shop.example: no connection within 5000 ms', 'connection timed out', 'firewall'],
+    ['connect-timeout', 'at shop.example: no connection within 5000 ms', 'connection timed out', 'firewall'],
+    ['connect-timeout', 'at shop.example: no answer to the upgrade within 5000 ms', 'no response to the WebSocket handshake', 'hung'],
   ])('%s: %s', (cause, example, text, remedy) => {
     expect(troubleOf({ cause, example })).toMatchObject({ isSilence: true, text, remedy: expect.stringContaining(remedy) });
   });
 
   it.each([
     ['status-302', 'redirected (302)'],
-    ['status-404', 'answered 404'],
-    ['capture-failed:token', "an answer had nothing for the capture 'token'"],
-    ['check-failed:is $& there', "the check 'is $& there' did not hold"],
-    ['redirect-refused', "a redirect led to a place that is not among the run's targets"],
-    ['closed-1006', 'the connection was lost'],
+    ['status-404', 'status 404'],
+    ['capture-failed:token', "the capture 'token' found no value in the response"],
+    ['check-failed:is $& there', "the check 'is $& there' failed"],
+    ['redirect-refused', "a redirect led to a host that is not among the run's targets"],
+    ['closed-1006', 'connection lost'],
     ['join-timeout', 'join timeout'],
   ])('%s: something came back', (cause, text) => {
     expect(troubleOf({ cause, example: '' })).toMatchObject({ isSilence: false, text });
@@ -187,7 +190,7 @@ describe('a cause in words', () => {
 
   it('of the generator', () => {
     const texts = [generatorText({ cause: 'worker-died', count: 12 }), generatorText({ cause: 'cannot-render', count: 1 })];
-    expect(texts).toEqual(['a worker process died with 12 endpoints', 'a name in `${...}` had no value, once']);
+    expect(texts).toEqual(['a worker process died with 12 endpoints', 'a variable in `${...}` had no value, once']);
   });
 });
 

@@ -26,10 +26,10 @@ it('who cuts every connection may speak TLS', () => {
 it('who wants more than a WebSocket may be a Socket.IO server', () => {
   const { text, remedy } = troubleOf({ cause: 'status-400', example: 'the upgrade was answered with 400' });
   expect([text, remedy]).toEqual([
-    'the upgrade to a WebSocket was answered 400',
+    'the WebSocket handshake returned 400',
     expect.stringMatching(/`protocol: socket\.io`.*\/socket\.io\/\?EIO=4&transport=websocket/),
   ]);
-  expect(troubleOf({ cause: 'status-400', example: 'GET / answered 400' }).text).toBe('answered 400');
+  expect(troubleOf({ cause: 'status-400', example: 'GET / answered 400' }).text).toBe('status 400');
 });
 
 it.each([

@@ -159,7 +159,7 @@ describe('the verdict', () => {
   it('says from when on and how long nothing was answered', () => {
     const told = (toMs: number | null) =>
       judge({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
-    expect(told(null)).toEqual(['the target had stopped answering: nothing of phones succeeded after 5 s (1,234 failed)']);
+    expect(told(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
     expect(told(9000)).toEqual(['nothing succeeded for a while: phones from 5 s to 9 s']);
   });
 

@@ -36,7 +36,16 @@ function stage(behavior: object) {
     const send = (data?: unknown): void => void got.push(data);
     lines.push({ listener, headers, got });
     clock.at(clock.nowMs(), () => listener.onOpen(clock.nowMs(), { 'set-cookie': 'server=7' }));
-    return { missing: '', isConnecting: false, isOpen: true, bufferedBytes: 0, send, ping: send, close() {}, destroy() {} };
+    return {
+      pending: { stage: 'upgrade', address: '' } as const,
+      isConnecting: false,
+      isOpen: true,
+      bufferedBytes: 0,
+      send,
+      ping: send,
+      close() {},
+      destroy() {},
+    };
   };
   const options = optionsShape.parse({ url: 'ws://127.0.0.1/', ...behavior });
   const link = loadLink(options, () => Buffer.alloc(0));

@@ -3,6 +3,7 @@
 
 import type { Request, Response } from 'playwright-core';
 import { unreachable } from '../../base/assert.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { PairQuality } from '../../webrtc/types.ts';
@@ -113,7 +114,7 @@ export class Witness implements GateInit {
     const unreached = said.includes('SOCKS') ? this.#unreached.get(hostPort) : undefined;
     if (unreached !== undefined) {
       const { side, cause } = networkCause(unreached);
-      this.blame(side, cause, `${hostPort}: ${unreached.message}`);
+      this.blame(side, cause, `${hostPort}: ${unreached.message}`, { stage: 'connect', address: hostPort });
     } else if (this.#isTarget(hostPort)) {
       this.blame('target', CAUSES.find(([pattern]) => pattern.test(said))?.[1] ?? 'request-failed', `${shown(request.url())}: ${said}`);
     } else if (isOfWholePage(request)) this.blame('generator', 'target-refused', `${hostPort} is not among the run's targets`);
@@ -129,9 +130,9 @@ export class Witness implements GateInit {
   }
 
   /** What breaks because we leave is nobody's fault. */
-  blame(side: 'target' | 'generator', cause: string, example: string): void {
+  blame(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
     if (this.#isOver || this.#context.leaving !== null) return;
-    if (side === 'target') this.#context.fail(cause, example);
+    if (side === 'target') this.#context.fail(cause, example, fields);
     else this.#context.broken(cause, example);
   }
 

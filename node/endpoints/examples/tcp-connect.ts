@@ -33,6 +33,7 @@ async function live(group: GroupContext<Options>, context: EndpointContext): Pro
   const { signal } = context;
   // Resolved once, recorded often: a look-up by name and tags for each sample would cost more than the sample.
   const connectTime = recorder.trend('tcp_connect_duration');
+  const where = { stage: 'connect', address: options.target } as const;
   let dueMs = context.dueMs;
   while ((await clock.until(dueMs, signal)) === 'due') {
     const error = await tryConnect(options, signal);
@@ -41,10 +42,10 @@ async function live(group: GroupContext<Options>, context: EndpointContext): Pro
       context.joined();
       // From when it was due: if this process was late, that is part of what a user would have waited (P8).
       connectTime.record(clock.nowMs() - dueMs);
-    } else if (error.name === 'AbortError' || error.name === 'TimeoutError') context.fail('timeout', options.target);
+    } else if (error.name === 'AbortError' || error.name === 'TimeoutError') context.fail('timeout', options.target, where);
     else {
       const { side, cause } = networkCause(error);
-      if (side === 'target') context.fail(cause, error.message);
+      if (side === 'target') context.fail(cause, error.message, where);
       else context.broken(cause, error.message);
     }
     dueMs += options.every;

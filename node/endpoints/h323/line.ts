@@ -24,7 +24,13 @@ export interface LineGroup {
   readonly offers: Offers;
 }
 
-export const failureOf = ({ cause, detail, side }: H323Failure): CallFailure => ({ cause, detail, side, retryAfterMs: null });
+export const failureOf = ({ cause, detail, fields, side }: H323Failure): CallFailure => ({
+  cause,
+  detail,
+  fields,
+  side,
+  retryAfterMs: null,
+});
 
 /** `responseMs` null: it was refused, or not answered. */
 export function recordResponse(series: RequestSeries, method: string, responseMs: number | null): void {

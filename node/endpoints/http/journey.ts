@@ -152,8 +152,8 @@ export class Journey implements Endpoint {
     if (count < 1 || first?.op !== 'call') return;
     const { call } = first;
     call.figures?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
-    const example = `${call.name}: ${count} were due and never sent, as those before took longer than ${everyMs} ms`;
-    this.#context.fail('never-sent', example);
+    const example = `${call.name}: ${count} scheduled requests were not sent because earlier ones took longer than ${everyMs} ms`;
+    this.#context.fail('never-sent', example, { request: call.name });
   }
 
   /** One pass through the journey; `over`: the life is. */

@@ -1,7 +1,7 @@
 // Why a registration or a call did not come about, as one word: the final status, or what the transport said, as other
 // endpoint types say it.
 
-import { networkCause } from '../../base/network-cause.ts';
+import { networkCause, networkFields } from '../../base/network-cause.ts';
 import type { CallFailure } from '../../calls/types.ts';
 import type { SipFailure } from '../../sip/types.ts';
 
@@ -10,14 +10,14 @@ export function failureOf(failure: SipFailure): CallFailure {
   return { ...wordOf(failure), detail, retryAfterMs };
 }
 
-function wordOf({ cause, status, reason }: SipFailure): Pick<CallFailure, 'side' | 'cause'> {
+function wordOf({ cause, status, reason }: SipFailure): Pick<CallFailure, 'side' | 'cause' | 'fields'> {
   if (cause === 'overload') return { side: 'generator', cause };
   if (cause === 'auth-rejected' || cause === 'redirect-limit') return { side: 'target', cause };
   if (cause === 'protocol' && status !== null && status < 300) return { side: 'target', cause: 'sdp-missing' };
   if (status !== null) return { side: 'target', cause: `status-${status}` };
   // The first hop is the server that the scenario names, so whoever is refused was named by the target: in a redirect,
   // a route or a contact.
-  if (reason.includes("among the run's targets")) return { side: 'target', cause: 'redirect-refused' };
+  if (cause === 'not-admitted') return { side: 'target', cause: 'redirect-refused' };
   if (cause !== 'transport' || !/^[A-Z_0-9]+$/.test(reason)) return { side: 'target', cause };
-  return networkCause({ code: reason });
+  return { ...networkCause({ code: reason }), fields: networkFields({ code: reason }) };
 }

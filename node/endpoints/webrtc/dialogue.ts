@@ -3,11 +3,13 @@
 // signalling has anything to tidy up.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { ReportError } from '../../base/error-fields.ts';
 import type { Call } from '../../http/call.ts';
 import { Caller, type CallerContext } from '../../http/caller.ts';
 import { HttpClient } from '../../http/client.ts';
-import { complaintOf } from '../../http/complaint.ts';
+import { complaintOf, describeResponse } from '../../http/complaint.ts';
 import { type CookieJar, withCookies } from '../../http/cookies.ts';
+import { cookieSecrets } from '../../http/excerpt.ts';
 import type { Link } from '../../http/link.ts';
 import { retryAfterMs } from '../../http/retry-after.ts';
 import type { Transport } from '../../http/transport.ts';
@@ -182,8 +184,10 @@ export class Dialogue {
     const isAnswered = answer.ended === 'answered';
     const hasFailed = !isAnswered || !isExpected(answer);
     series.request(name, isAnswered ? answer.endMs - answer.dueMs : null, hasFailed);
-    if (hasFailed) throw new Fault({ ...complaintOf(name, answer), retryAfterMs: retryAfterMs(answer.headers) });
-    return answer;
+    if (!hasFailed) return answer;
+    const complaint = complaintOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
+    const fields = isAnswered ? { ...complaint.fields, stage: 'signaling' as const } : complaint.fields;
+    throw new Fault({ ...complaint, fields, retryAfterMs: retryAfterMs(answer.headers) });
   }
 
   /** A call as scenarios write it; resolves with what it captured. */
@@ -191,7 +195,10 @@ export class Dialogue {
     const { transport, clock } = this.#group;
     const { context, cookies } = this.#init;
     const failures: Failure[] = [];
-    const noting = (side: Failure['side']) => (cause: string, example: string) => void failures.push({ side, cause, example });
+    const noting =
+      (side: Failure['side']): ReportError =>
+      (cause, example, fields) =>
+        void failures.push({ side, cause, example, fields });
     const values = { ...this.values, ...own };
     const caller = new Caller(
       transport,
@@ -201,7 +208,7 @@ export class Dialogue {
     const outcome = await this.#carry(call.name, caller, () => caller.perform(call, clock.nowMs()));
     const [first] = failures;
     if (outcome !== 'ok') throw new Fault(first === undefined ? null : { ...first, retryAfterMs: caller.retryAfterMs });
-    for (const { cause, example } of failures) context.fail(cause, example);
+    for (const { cause, example, fields } of failures) context.fail(cause, example, fields);
     return caller.captured;
   }
 
@@ -215,7 +222,7 @@ export class Dialogue {
       onRefused: (refusal) => opening.reject(new Fault(refusal)),
       onMessage: (data) => void this.attempt(() => onMessage(data)),
       onPong() {},
-      onClosed: ({ code, example }) => onError(targetFault(`closed-${code}`, `the signalling ${example}`)),
+      onClosed: ({ code, example, fields }) => onError(targetFault(`closed-${code}`, `signaling connection ${example}`, fields)),
     };
     const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
     const connect = connectBy(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock });

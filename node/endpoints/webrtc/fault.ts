@@ -1,10 +1,13 @@
 // What ends a visit. Signalling is a chain of requests of which each builds on the last, so a failure is thrown to the
 // chain's beginning (Dialogue.attempt) and is data from there on.
 
+import type { ErrorFields } from '../../base/error-fields.ts';
+
 export interface Failure {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
+  readonly fields?: ErrorFields | undefined;
   /** How long the target asks to be left alone. */
   readonly retryAfterMs?: number;
 }
@@ -21,8 +24,8 @@ export class Fault extends Error {
 
 const EXAMPLE_CHARACTERS = 300;
 
-export const targetFault = (cause: string, example: string): Fault =>
-  new Fault({ side: 'target', cause, example: example.slice(0, EXAMPLE_CHARACTERS) });
+export const targetFault = (cause: string, example: string, fields?: ErrorFields): Fault =>
+  new Fault({ side: 'target', cause, example: example.slice(0, EXAMPLE_CHARACTERS), fields });
 
 export const generatorFault = (cause: string, example: string): Fault => new Fault({ side: 'generator', cause, example });
 

@@ -2,7 +2,7 @@
 // the session that the answer names, DELETE it. A WHEP server may answer 406 with an offer of its own.
 
 import { z } from 'zod';
-import { quoted } from '../../http/complaint.ts';
+import { describeResponse } from '../../http/complaint.ts';
 import type { HttpAnswer, Place } from '../../http/types.ts';
 import { resolveLocation, splitUrl, withLogin } from '../../http/url.ts';
 import { urlEscape } from '../../plan/filters.ts';
@@ -116,7 +116,7 @@ class HttpSession implements Session {
     const [ufrag] = valuesOf(text, 'ice-ufrag');
     const [password] = valuesOf(text, 'ice-pwd');
     if (ufrag === undefined || password === undefined)
-      throw targetFault('restart-refused', `no new credentials: restart ICE ${quoted(answer)}`);
+      throw targetFault('restart-refused', `no new credentials: restart ICE ${describeResponse(answer)}`);
     this.#entityTag = answer.headers.etag;
     peer.takeCredentials(ufrag, password);
     for (const candidate of valuesOf(text, 'candidate')) peer.addCandidate(`candidate:${candidate}`);
@@ -185,7 +185,7 @@ class HttpSession implements Session {
 }
 
 function demandDescription(answer: HttpAnswer): void {
-  if (!hasDescription(answer)) throw targetFault('garbage', `no SDP: offer ${quoted(answer)}`);
+  if (!hasDescription(answer)) throw targetFault('garbage', `no SDP: offer ${describeResponse(answer)}`);
 }
 
 /** One that was created must be given back, whatever came with it. */
@@ -196,6 +196,6 @@ function sessionOf(answer: HttpAnswer): Place {
 
 function locationOf(name: string, { request, headers, status }: HttpAnswer): Place {
   const place = headers.location === undefined ? undefined : resolveLocation(request, headers.location);
-  if (place === undefined) throw targetFault('no-location', `${name} answered ${status} without a Location that leads somewhere`);
+  if (place === undefined) throw targetFault('no-location', `${name} returned ${status} without a valid Location header`);
   return place;
 }

@@ -254,9 +254,10 @@ export class Visit implements Stage {
     });
   }
 
-  #tell({ side, cause, example }: Failure): void {
+  #tell({ side, cause, example, fields }: Failure): void {
     const { context } = this.#init;
-    (side === 'target' ? context.fail : context.broken)(cause, example);
+    if (side === 'target') context.fail(cause, example, fields);
+    else context.broken(cause, example);
   }
 
   #closePeers(): void {

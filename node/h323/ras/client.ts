@@ -241,14 +241,23 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   }
 
   #fail(failure: RasFailure): void {
-    const { side, cause, detail } = failure;
+    const { side, cause, detail, fields } = failure;
     const atMs = this.components.clock.nowMs();
     this.#enter('failed');
     this.#binding = null;
     this.#placeWaiting(failure);
     // Names and password that were good once are not what is wrong.
     const mayPass = this.#wasRegistered || isPassing(failure);
-    this.#init.onEvent({ kind: 'failed', side, cause, detail, isPassing: mayPass, atMs, responseMs: atMs - this.#dueMs });
+    this.#init.onEvent({
+      kind: 'failed',
+      side,
+      cause,
+      detail,
+      ...(fields && { fields }),
+      isPassing: mayPass,
+      atMs,
+      responseMs: atMs - this.#dueMs,
+    });
   }
 
   #placeWaiting(failure?: RasFailure): void {

@@ -169,8 +169,11 @@ export class RasLink {
   #transmit(pending: Pending): void {
     const { clock, rasMs, onCount } = this.#components;
     if (pending.sendings === SENDINGS_MAX) {
-      const place = this.#gatekeeper === null ? '' : ` at ${addressText(this.#gatekeeper)}`;
-      const failure = pending.suspicion ?? targetFailure('timeout', `${pending.name}${place}: no answer of the gatekeeper`);
+      const address = this.#gatekeeper === null ? null : addressText(this.#gatekeeper);
+      const failure: RasFailure = pending.suspicion ?? {
+        ...targetFailure('timeout', `${pending.name}${address === null ? '' : ` at ${address}`}: no response from the gatekeeper`),
+        fields: { stage: 'ras', request: pending.name, ...(address !== null && { address }) },
+      };
       return this.#finish(pending, { ok: false, failure });
     }
     if (pending.sendings > 0) onCount('retransmission-sent', 1);

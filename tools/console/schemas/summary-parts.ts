@@ -1,6 +1,7 @@
 // Parts of the report that are lists of their own: errors, nodes, places, events, what is missing, files.
 
 import { z } from 'zod';
+import { ERROR_STAGES } from '../../../node/base/error-fields.ts';
 import type {
   ArtifactsSummary,
   ErrorsSummary,
@@ -27,6 +28,16 @@ export const errors = schemaOf<ErrorsSummary>()(
         cause: text('kind of error'),
         count: count('how often'),
         example: text('one of them, in words'),
+        fields: z
+          .strictObject({
+            stage: z.enum(ERROR_STAGES).describe('what the client was waiting for').optional(),
+            address: text('HOST or HOST:PORT of the peer').optional(),
+            request: text('name of the request').optional(),
+            code: text('error code of the system or the TLS library').optional(),
+            tlsError: text("the TLS library's explanation").optional(),
+          })
+          .describe('structured details of the example')
+          .optional(),
       }),
     ),
   }),

@@ -66,6 +66,10 @@ const verdict = schemaOf<Verdict>()(
           code: text('stable, for programs'),
           message: text('for people'),
           level: z.enum(['fail', 'taint', 'note']).describe('note: worth knowing, changes nothing'),
+          cause: z
+            .enum(['capacity', 'constraints'])
+            .describe('of unplaceable: the nodes were too small, or none had the type and labels')
+            .optional(),
         }),
       )
       .describe('the first decided the exit; the others also hold'),

@@ -1,0 +1,34 @@
+// The structured part of an error sample. Reports choose their diagnosis from the cause and these fields, so the text
+// of an example can be reworded freely.
+
+/** What the client was waiting for. `ras` is H.323's exchange with the gatekeeper, `signaling` a WebRTC HTTP request. */
+export const ERROR_STAGES = ['connect', 'upgrade', 'response', 'signaling', 'ras'] as const;
+export type ErrorStage = (typeof ERROR_STAGES)[number];
+
+export interface ErrorFields {
+  readonly stage?: ErrorStage;
+  /** HOST or HOST:PORT of the peer. */
+  readonly address?: string;
+  /** The name of the request, as in the table of requests. */
+  readonly request?: string;
+  /** The error code of the system or the TLS library, such as ECONNREFUSED. */
+  readonly code?: string;
+  /** The TLS library's explanation of a failed handshake. */
+  readonly tlsError?: string;
+}
+
+/** Counts an error under a short stable cause, with one example for the report. */
+export type ReportError = (cause: string, example: string, fields?: ErrorFields) => void;
+
+/** Keeps all fields together within the 512 characters that a window allows for one text. */
+const FIELD_LENGTH_MAX = { address: 120, request: 120, code: 50, tlsError: 120 } as const;
+
+/** The known fields of an untrusted object, shortened. Unknown fields and stages, which a later release may add, are dropped. */
+export function boundedFields(fields: Readonly<Partial<Record<keyof ErrorFields, unknown>>>): ErrorFields {
+  const stage = ERROR_STAGES.find((known) => known === fields.stage);
+  const texts = Object.entries(FIELD_LENGTH_MAX).flatMap(([name, lengthMax]) => {
+    const value = fields[name as keyof ErrorFields];
+    return typeof value === 'string' ? [[name, value.slice(0, lengthMax)] as const] : [];
+  });
+  return { ...(stage && { stage }), ...Object.fromEntries(texts) };
+}

@@ -1,0 +1,54 @@
+// The start of a response body or message, as error examples show it: one short line without control codes, in which
+// credentials are masked. It is computed only after something has failed.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { clean } from '../base/clean-text.ts';
+import { maskCredentials, secretFieldValues, secretsAmong } from '../report/secrets.ts';
+import { bodyStart } from './body.ts';
+import { type CookieJar, withCookies } from './cookies.ts';
+import type { HttpAnswer, HttpRequest } from './types.ts';
+
+/** How much of a body is kept and searched for credentials. A credential that starts in the excerpt ends within it. */
+export const EXCERPT_SOURCE_BYTES = 2048;
+const EXCERPT_LENGTH_MAX = 160;
+/** Longer request bodies are searched only this far for credentials. */
+const REQUEST_BODY_LENGTH_MAX = 16 * 1024;
+
+/** `secrets` are values to mask wherever they appear. */
+export function excerpt(text: string, secrets: readonly string[]): string {
+  const line = clean(maskCredentials(text.slice(0, EXCERPT_SOURCE_BYTES), secrets).replace(/\s+/g, ' ').trim());
+  const start = line.slice(0, EXCERPT_LENGTH_MAX).toWellFormed();
+  if (start.split('\ufffd').length - 1 > Math.max(2, start.length / 10)) return '(binary data)';
+  return line.length > start.length ? `${start}...` : start;
+}
+
+/** `: field "sku" is required`, to follow a status; empty when there is no body or it cannot be decoded. */
+export function bodySuffix(bytes: Uint8Array, headers: IncomingHttpHeaders, secrets: () => readonly string[]): string {
+  const shown = bytes.length === 0 ? '' : excerpt(bodyStart(bytes, headers, EXCERPT_SOURCE_BYTES), secrets());
+  return shown === '' ? '' : `: ${shown}`;
+}
+
+/** The credentials in a request's headers, query and body. Validation errors often repeat them. */
+export function secretsSent({ path, headers, body }: Pick<HttpRequest, 'path' | 'headers' | 'body'>): string[] {
+  const values = secretFieldValues(`${path} ${typeof body === 'string' ? body.slice(0, REQUEST_BODY_LENGTH_MAX) : ''}`);
+  const named: string[] = [];
+  for (let index = 0; index < headers.length; index += 2) {
+    const name = (headers[index] as string).toLowerCase();
+    const value = headers[index + 1] as string;
+    if (name === 'cookie') values.push(...value.split(';').map((pair) => pair.slice(pair.indexOf('=') + 1)));
+    else if (name.endsWith('authorization')) values.push(...credentialsIn(value));
+    else named.push(...secretsAmong({ [name]: value }));
+  }
+  return [...named, ...values.flatMap((secret) => secretsAmong({ secret }))];
+}
+
+/** The values of the cookies that the jar holds for the request of this response. */
+export const cookieSecrets = (jar: CookieJar | null, { request, endMs }: HttpAnswer): string[] =>
+  jar === null ? [] : secretsSent({ path: '', headers: withCookies([], request, jar, endMs), body: undefined });
+
+function credentialsIn(authorization: string): string[] {
+  const token = authorization.slice(authorization.indexOf(' ') + 1);
+  if (!/^basic /i.test(authorization)) return [token];
+  const login = Buffer.from(token, 'base64').toString();
+  return [token, login.slice(login.indexOf(':') + 1)];
+}
