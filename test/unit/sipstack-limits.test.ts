@@ -124,7 +124,7 @@ describe('a stack that may not send everywhere', () => {
     call('sip:b@10.0.0.9');
     call('sip:moved@10.0.0.2');
     lab.clock.runTo(100);
-    expect(events).toEqual(['failed transport 10.0.0.9 is no target', 'failed transport 10.0.0.7 is no target']);
+    expect(events).toEqual(['failed not-admitted 10.0.0.9 is no target', 'failed not-admitted 10.0.0.7 is no target']);
     const standing = call('sip:elsewhere@10.0.0.2');
     lab.clock.runTo(200);
     standing.hangUp();
