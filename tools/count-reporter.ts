@@ -16,6 +16,8 @@ export interface FileCost {
   readonly wallMs: number;
   /** Of the file and the processes that it waited for; null when the setup file that measures it was not loaded. */
   readonly processorMs: number | null;
+  /** The optional programs that the file declared and that were there. */
+  readonly programs: readonly string[];
 }
 
 export interface CountReporter extends Reporter {
@@ -33,8 +35,8 @@ function skipLine(name: string, note: string | undefined): string {
 
 function costOf(testModule: TestModule): FileCost {
   const { setupDuration, collectDuration, duration } = testModule.diagnostic();
-  const { processorMs = null } = testModule.meta() as { processorMs?: number };
-  return { path: testModule.relativeModuleId, wallMs: Math.round(setupDuration + collectDuration + duration), processorMs };
+  const { processorMs = null, programs = [] } = testModule.meta() as { processorMs?: number; programs?: string[] };
+  return { path: testModule.relativeModuleId, wallMs: Math.round(setupDuration + collectDuration + duration), processorMs, programs };
 }
 
 const SLOWEST = 10;

@@ -1,13 +1,13 @@
-// `npm test`: checks types and lint, runs vitest, boots machines, and ends with a count line. Each step beside vitest is
-// one test, so the line and the exit code always agree, and a failed step does not hide what the others find. Who names
-// test files gets these and nothing else.
+// `npm test`: checks types and lint, runs vitest, boots machines, and ends with a count line. Each step other than vitest
+// counts as one test, so the line and the exit code always agree, and a failed step does not hide what the others find.
 //
-// Nothing is installed on a person's machine: tests whose system parts are missing are skipped, and the end says what
-// brings them. In CI, and with `--install`, doctor installs them first, beside the steps that need none.
+// Nothing is installed on a developer's machine: tests whose programs are missing are skipped, and the output ends with
+// the packages that provide them. In CI, and with `--install`, doctor installs them while the tests that need none run.
 //
-//   npm test -- test/unit         only files with this in their path
+//   npm test -- test/unit         runs only the files with this in their path, and no other step
 //   npm test -- --install         installs missing Debian packages
-//   npm test -- --report FILE     writes what each file took, as JSON
+//   npm test -- --bare            treats every optional program as missing
+//   npm test -- --report FILE     writes the duration of each file as JSON
 
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -17,15 +17,16 @@ import { parseArgs } from 'node:util';
 import { createVitest, type TestSpecification } from 'vitest/node';
 import { isCi } from '../node/adapters/environment.ts';
 import { err, errLines, out } from '../node/adapters/terminal.ts';
-import { type Counts, countLine, countReporter, slowestFiles } from './count-reporter.ts';
+import { type Counts, countLine, countReporter, type FileCost, slowestFiles } from './count-reporter.ts';
 import { missingForBoots } from './lab/boot/base.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const binary = (name: string): string => join(rootPath, 'node_modules', '.bin', name);
 const { values: options, positionals: filters } = parseArgs({
   allowPositionals: true,
-  options: { install: { type: 'boolean', default: isCi() }, report: { type: 'string' } },
+  options: { install: { type: 'boolean', default: isCi() }, bare: { type: 'boolean', default: false }, report: { type: 'string' } },
 });
+const isInstalling = options.install && !options.bare;
 
 interface Step {
   readonly name: string;
@@ -34,11 +35,12 @@ interface Step {
 }
 
 const types: Step = { name: 'types', command: binary('tsc'), args: ['-p', 'tsconfig.json'] };
+const pageTypes: Step = { name: 'types of the console page', command: binary('tsc'), args: ['-p', 'tools/console/page'] };
 const lint: Step = { name: 'lint', command: binary('biome'), args: ['check', '--config-path=.', '--error-on-warnings', '.'] };
 const doctor: Step = {
   name: 'doctor',
   command: process.execPath,
-  args: ['node/quilt-swarm.mjs', 'doctor', '--for-tests', '--json', ...(options.install ? ['--install'] : [])],
+  args: ['node/quilt-swarm.mjs', 'doctor', '--for-tests', '--json', ...(isInstalling ? ['--install'] : [])],
 };
 const boots: Step = { name: 'boots', command: process.execPath, args: ['tools/lab/boot/run.ts', '--required'] };
 
@@ -66,10 +68,19 @@ async function take({ name, command, args }: Step): Promise<string> {
 
 /** Only who has agreed to installing gets a Debian fetched for it. */
 async function maybeBoot(): Promise<void> {
-  const missing = options.install ? missingForBoots() : 'npm run test:boot, or npm test -- --install';
+  const missing = isInstalling ? missingForBoots() : 'npm run test:boot, or npm test -- --install';
   if (missing === '') return void (await take(boots));
   total.skipped++;
   out(`skipped: ${boots.name} (${missing})`);
+}
+
+/**
+ * A file that declares no program has already run without any. The others run again with every program missing, which
+ * finds a test that uses a program of its file but is not skipped without it.
+ */
+function bareStep(ran: readonly FileCost[]): Step {
+  const declaring = ran.filter(({ programs }) => programs.length > 0).map(({ path }) => path);
+  return { name: 'bare machine', command: process.execPath, args: ['tools/run-tests.ts', '--bare', ...declaring] };
 }
 
 interface MissingPart {
@@ -89,7 +100,12 @@ function installLine(findings: string): string | undefined {
 
 const reporter = countReporter();
 const config = join(rootPath, 'test', 'vitest.config.ts');
-const vitest = await createVitest('test', { config, watch: false, reporters: ['default', reporter] });
+const vitest = await createVitest('test', {
+  config,
+  watch: false,
+  env: options.bare ? { QUILT_TEST_BARE: '1' } : {},
+  reporters: ['default', reporter],
+});
 await vitest.standalone();
 const files = await vitest.globTestSpecifications(filters);
 const run = async (specifications: readonly TestSpecification[]): Promise<void> => {
@@ -97,8 +113,12 @@ const run = async (specifications: readonly TestSpecification[]): Promise<void> 
 };
 
 const isWhole = filters.length === 0;
-const parts = isWhole || options.install ? take(doctor) : Promise.resolve('');
-const checks = isWhole ? take(types).then(() => take(lint)) : undefined;
+const parts = isWhole || isInstalling ? take(doctor) : Promise.resolve('');
+const checks = isWhole
+  ? take(types)
+      .then(() => take(pageTypes))
+      .then(() => take(lint))
+  : undefined;
 // Boots mostly wait, for minutes on end: begun later, they would be the last to finish.
 const booted = isWhole ? parts.then(maybeBoot) : undefined;
 const of = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
@@ -107,13 +127,16 @@ await run(of('quick'));
 const findings = await parts;
 await Promise.all([run(of('real')), checks, booted]);
 await run(of('alone'));
-await vitest.close();
+if (isWhole && isCi() && !options.bare) await take(bareStep(reporter.files));
 
 for (const state of ['passed', 'failed', 'skipped'] as const) total[state] += reporter.counts[state];
-if (files.length === 0) {
-  err(`no test file has ${filters.join(' or ')} in its path`);
+// A renamed file must not drop out of a list such as CI's unnoticed.
+for (const filter of filters) {
+  if ((await vitest.globTestSpecifications([filter])).length > 0) continue;
+  err(`no test file has ${filter} in its path`);
   total.failed++;
 }
+await vitest.close();
 if (options.report !== undefined) writeFileSync(options.report, `${JSON.stringify(reporter.files, null, 2)}\n`);
 for (const line of slowestFiles(reporter.files)) out(line);
 for (const skip of reporter.skips) out(`skipped: ${skip}`);

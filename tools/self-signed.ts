@@ -1,20 +1,44 @@
-// A certificate for servers on this computer, made by openssl, for tests and benches.
+// A self-signed certificate for servers on this computer, for tests and benchmarks. It is encoded here (RFC 5280,
+// section 4.1) because Node cannot create certificates, and the tests must not need the openssl program.
 
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { wallNowMs } from '../node/adapters/clock.ts';
 
-/** A key and a certificate for 127.0.0.1 that it signs itself, PEM. */
-export function selfSigned(): { readonly key: string; readonly cert: string } {
-  const folder = mkdtempSync(join(tmpdir(), 'quilt-tls-'));
-  const key = join(folder, 'key.pem');
-  const cert = join(folder, 'cert.pem');
-  const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '2'];
-  execFileSync('openssl', [...request, '-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', cert], {
-    stdio: 'ignore',
-  });
-  const pair = { key: readFileSync(key, 'utf8'), cert: readFileSync(cert, 'utf8') };
-  rmSync(folder, { recursive: true });
-  return pair;
+const DAY_MS = 86_400_000;
+
+/** One DER element of less than 64 KiB. */
+function der(tag: number, ...parts: Buffer[]): Buffer {
+  const body = Buffer.concat(parts);
+  const { length } = body;
+  const encoded = length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
+  return Buffer.concat([Buffer.from([tag, ...encoded]), body]);
+}
+
+const hex = (text: string): Buffer => Buffer.from(text, 'hex');
+const sequence = (...parts: Buffer[]): Buffer => der(0x30, ...parts);
+const extension = (oid: string, value: Buffer): Buffer => sequence(der(0x06, hex(oid)), der(0x04, value));
+const utcTime = (ms: number): Buffer => der(0x17, Buffer.from(`${new Date(ms).toISOString().replace(/\D/g, '').slice(2, 14)}Z`));
+
+const VERSION_3 = der(0xa0, der(0x02, hex('02')));
+const ECDSA_WITH_SHA256 = sequence(der(0x06, hex('2a8648ce3d040302')));
+const IS_AUTHORITY = extension('551d13', sequence(der(0x01, hex('ff'))));
+const ALT_NAMES = { '127.0.0.1': der(0x87, hex('7f000001')), localhost: der(0x82, Buffer.from('localhost')) };
+
+/** A key and a certificate for `host`, as PEM. The certificate is its own authority, and is valid for two days. */
+export function selfSigned(host: keyof typeof ALT_NAMES = '127.0.0.1'): { readonly key: string; readonly cert: string } {
+  const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const name = sequence(der(0x31, sequence(der(0x06, hex('550403')), der(0x0c, Buffer.from(host)))));
+  const nowMs = wallNowMs();
+  const body = sequence(
+    VERSION_3,
+    der(0x02, hex('01'), randomBytes(8)),
+    ECDSA_WITH_SHA256,
+    name,
+    sequence(utcTime(nowMs - DAY_MS), utcTime(nowMs + 2 * DAY_MS)),
+    name,
+    publicKey.export({ type: 'spki', format: 'der' }),
+    der(0xa3, sequence(IS_AUTHORITY, extension('551d11', sequence(ALT_NAMES[host])))),
+  );
+  const certificate = sequence(body, ECDSA_WITH_SHA256, der(0x03, hex('00'), sign('sha256', body, privateKey)));
+  return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: new X509Certificate(certificate).toString() };
 }

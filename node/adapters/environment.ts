@@ -8,6 +8,11 @@ export function environmentVariable(name: string): string | undefined {
   return value === undefined || value === '' ? undefined : value;
 }
 
+/** The folders in which to look for the system's programs: QUILT_SYSTEM_PATH, or else `usual`. */
+export function systemPath(usual: string): string {
+  return environmentVariable('QUILT_SYSTEM_PATH') ?? usual;
+}
+
 /** All QUILT_* variables that are set, sorted by name: the layer between scenario and flags. */
 export function quiltVariables(): Array<{ name: string; value: string }> {
   const found: Array<{ name: string; value: string }> = [];

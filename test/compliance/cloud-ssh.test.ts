@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { Cloud, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/ssh/index.ts';
-import { HOSTS, SSHD, type SshLab, sshd, startSshLab } from '../support/clouds/sshd.ts';
+import { HOSTS, type SshLab, sshd, startSshLab } from '../support/clouds/sshd.ts';
 import { letOthersGoFirst } from '../support/courtesy.ts';
 import { freePort } from '../support/peers/ports.ts';
 import { until } from '../support/until.ts';
@@ -89,7 +89,7 @@ const causesOf = async (cloud: Cloud): Promise<string[]> =>
   (await cloud.launch(order(), never)).refusals.map(({ code, cause }) => `${code} ${cause}`);
 
 letOthersGoFirst();
-describe.skipIf(sshd.isMissing)(sshd.title(`over ${SSHD ?? 'sshd'}`), { timeout: 60_000 }, () => {
+describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, () => {
   beforeAll(async () => {
     lab = await startSshLab();
     ({ folder, port } = lab);

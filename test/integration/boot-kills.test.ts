@@ -12,13 +12,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { type BootLab, type Machine, openBootLab } from '../../tools/lab/boot/machines.ts';
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../support/clouds/ec2-booted.ts';
+import { needsBootLab } from '../support/own-network.ts';
 import { needFor } from '../support/parts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
 import { until } from '../support/until.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
 const kills = Number(process.env.QUILT_BOOT_KILLS ?? 0);
-const need = needFor(base === '' || kills === 0 ? 'npm run test:boot -- --kills 30 kills launchers' : '');
+const need = base === '' || kills === 0 ? needFor('npm run test:boot -- --kills 30 kills launchers') : needsBootLab();
 const AT_ONCE = 3;
 /** Beyond this nothing of a launch goes on by itself: join-within, the run's limit and the slack after it. */
 const LIFE_MS_MAX = 13 * 60_000;

@@ -18,13 +18,14 @@ import { type BootLab, type Machine, openBootLab } from '../../tools/lab/boot/ma
 import { ordersFor, serveProgram } from '../../tools/lab/boot/orders.ts';
 import { arrivedUserData, ORDERED } from '../support/boot-vendors.ts';
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../support/clouds/ec2-booted.ts';
+import { needsBootLab } from '../support/own-network.ts';
 import { needFor } from '../support/parts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
-const need = needFor(base === '' ? 'they run apart, in the step `boots`' : '');
+const need = base === '' ? needFor('they run apart, in the step `boots`') : needsBootLab();
 /** Boots take ten seconds on an idle machine, and minutes on a busy one. */
 const PATIENCE_MS = 300_000;
 const SUMMARY = 'report/summary.json';

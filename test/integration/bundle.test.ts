@@ -23,8 +23,9 @@ import { serveBundle } from '../../bootstrap/bundle-server.ts';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/program-bundle.ts';
 import { builtProgram } from '../../node/commands/bundle.ts';
 import { letOthersGoFirst } from '../support/courtesy.ts';
-import { long } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 
+const need = needs('git');
 let folder: string;
 const at = (...names: string[]): string => join(folder, ...names);
 beforeEach(() => {
@@ -93,7 +94,7 @@ describe('the program bundle', () => {
     },
   );
 
-  it('unpacks to a runtime that runs, and extras by name', async () => {
+  it.skipIf(need.isMissing)(need.title('unpacks to a runtime that runs, and extras by name'), async () => {
     mkdirSync(at('sim'));
     writeFileSync(at('sim', 'phone.sh'), 'old\n');
     git('init', '-q');
@@ -143,7 +144,7 @@ describe('the program bundle', () => {
     expect(existsSync(at('none.tar.gz'))).toBe(false);
   });
 
-  it('tells what git said of a revision that is not there', async () => {
+  it.skipIf(need.isMissing)(need.title('tells what git said of a revision that is not there'), async () => {
     mkdirSync(at('sim'));
     git('init', '-q');
     expect(await pack('none.tar.gz', [`sim=${at('sim')}#v9`])).toMatchObject({

@@ -13,6 +13,7 @@ import { parse } from 'yaml';
 import { type BundleServer, serveBundle } from '../../bootstrap/bundle-server.ts';
 import { type BootInit, type BootSpread, bootScript, renderUserData, shellWord } from '../../bootstrap/cloud-init.ts';
 import { BOOT_FOLDER } from '../../bootstrap/kill-timer.ts';
+import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 
 import { needs } from '../support/parts.ts';
 
@@ -57,7 +58,7 @@ const init = (changes: Partial<BootInit>): BootInit => ({
   ...changes,
 });
 const boot = (changes: Partial<BootInit>): SpawnSyncReturns<string> =>
-  spawnSync('sh', ['-c', bootScript(init(changes))], { encoding: 'utf8', env: { PATH: `${at('bin')}:/usr/bin:/bin` } });
+  spawnSync('sh', ['-c', bootScript(init(changes))], { encoding: 'utf8', env: { PATH: `${at('bin')}:${process.env.PATH}` } });
 const calls = (): string[] => readFileSync(at('calls'), 'utf8').trim().split('\n');
 
 describe('a machine that boots', () => {
@@ -133,7 +134,7 @@ describe('a machine that boots', () => {
   });
 });
 
-const python = needs('python3');
+const python = needs('python3', 'curl');
 const TOKEN = 'a1b2c3d4e5f6a7b8';
 /** All that the boot script calls, for a machine that has nothing else. */
 const PROGRAMS = ['sh', 'curl', 'sha256sum', 'tar', 'gzip', 'mkdir', 'cat', 'date', 'wc', 'rm', 'timeout'];
@@ -152,7 +153,7 @@ describe.skipIf(python.isMissing)(python.title('a machine that boots with others
   afterEach(() => server.close());
 
   /** Not spawnSync: the seed is in this process. */
-  async function bootWith(changes: Partial<BootSpread>, path = `${at('bin')}:/usr/bin:/bin`): Promise<number | null> {
+  async function bootWith(changes: Partial<BootSpread>, path = `${at('bin')}:${process.env.PATH}`): Promise<number | null> {
     const { port, spread } = server;
     const url = `http://127.0.0.1:${port}${spread.path}`;
     const { scriptSha256, blocksSha256 } = spread;
@@ -177,7 +178,7 @@ describe.skipIf(python.isMissing)(python.title('a machine that boots with others
 
   it('gets it whole without python3', async () => {
     mkdirSync(at('programs'));
-    for (const name of PROGRAMS) symlinkSync(join('/usr/bin', name), at('programs', name));
+    for (const name of PROGRAMS) symlinkSync(findExecutable(name) as string, at('programs', name));
     expect({ code: await bootWith({}, `${at('bin')}:${at('programs')}`), log: log() }).toMatchObject({ code: 0 });
     expect(server.counters()).toMatchObject({ served: 1, blocks: 0 });
     expect(log()).toContain('no bundle from other machines (code 1)');
@@ -219,7 +220,7 @@ describe('what is rendered', () => {
     writeFileSync(at('console'), '');
     writeFileSync(at('machine', 'boot.sh'), config.write_files[0].content.replaceAll('/dev/console', at('console')));
     chmodSync(at('machine', 'boot.sh'), 0o700);
-    spawnSync('sh', [at('machine', 'boot.sh')], { env: { PATH: `${at('bin')}:/usr/bin:/bin` } });
+    spawnSync('sh', [at('machine', 'boot.sh')], { env: { PATH: `${at('bin')}:${process.env.PATH}` } });
     expect(readFileSync(at('started'), 'utf8')).toContain(`<note=${value}>`);
     expect(existsSync(at('hit'))).toBe(false);
     // Where somebody who cannot log in may read them.
@@ -233,7 +234,7 @@ describe('what is rendered', () => {
     const { bootcmd: commands } = parse(rendered.ok ? rendered.value : '') as { bootcmd: [string, string, string][] };
     expect(commands).toEqual([['sh', '-c', expect.any(String)]]);
     rmSync(at('calls'), { force: true });
-    const env = { PATH: `${at('bin')}:/usr/bin:/bin`, INSTANCE_ID: instance };
+    const env = { PATH: `${at('bin')}:${process.env.PATH}`, INSTANCE_ID: instance };
     const script = (commands[0]?.[2] ?? '').replaceAll('/run/', `${at('run')}/`);
     expect(spawnSync('sh', ['-c', script], { env }).status).toBe(0);
     return / --on-active=(\d+) /.exec(calls()[0] ?? '')?.[1];

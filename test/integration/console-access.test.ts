@@ -8,7 +8,7 @@ import type { AxeResults } from 'axe-core';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { DESKTOP, goToView, openLogin, overflow, type PageKit, PHONE, usePageKit, views } from '../support/page-kit.ts';
-import { long, needs } from '../support/parts.ts';
+import { long, longOrCi, needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
@@ -58,7 +58,7 @@ const tooSmall = (page: Page): Promise<string[]> =>
 describe.skipIf(need.isMissing)(need.title("access to the console's page"), () => {
   usePageKit((made) => (kit = made));
 
-  it.skipIf(long.isMissing)(long.title('has no faults that axe-core knows'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
+  it.skipIf(longOrCi.isMissing)(longOrCi.title('has no faults that axe-core knows'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
     const { demo, page } = await kit.open({}, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);

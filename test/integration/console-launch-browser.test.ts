@@ -10,7 +10,7 @@ import { long, needs } from '../support/parts.ts';
 import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
-const need = needs('chromium');
+const need = needs('chromium', 'curl');
 
 let kit: SwarmKit;
 let browser: Browser;

@@ -17,11 +17,12 @@ import type {
   ShareView,
   StartedView,
 } from '../../tools/console/protocol.ts';
-import { long } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 import { createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
+const curl = needs('curl');
 let kit: SwarmKit;
 let console_: Ran;
 let origin: string;
@@ -158,7 +159,7 @@ describe('before a launch', () => {
   });
 });
 
-describe('a launch', () => {
+describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
   const rented = machines(['local:eu:c1=1', 'local:us:c1=1']);
 
   it('is told from its first words, watched, steered group by group, and over', { timeout: PATIENCE_MS * 2 }, async () => {
@@ -294,22 +295,26 @@ it('hands out links that only read', async () => {
   expect(await ask('share', {}, reader)).toMatchObject({ status: 403 });
 });
 
-it.skipIf(long.isMissing)(long.title('a launch goes on when its console is killed'), { timeout: PATIENCE_MS }, async () => {
-  kit.scenario('mine', { holdS: 1 });
-  await until('nothing runs', () => started()?.isRunning !== true, PATIENCE_MS);
-  const before = existsSync(join(kit.folder, 'runs')) ? kit.runFolder() : '';
-  const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:c1=1']) };
-  expect(await ask('runs', body)).toMatchObject({ status: 200 });
-  await until(
-    'machines are made',
-    () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,
-    PATIENCE_MS,
-  );
-  console_.child.kill('SIGKILL');
-  await console_.ended;
-  // Its words have nobody to go to, which is nothing to it.
-  await until('it is over', () => kit.runFolder() !== before && existsSync(join(kit.runFolder(), 'summary.json')), PATIENCE_MS);
-  const summary = summaryIn(kit.runFolder());
-  expectPassed(JSON.parse(summary).verdict.exitCode, summary);
-  await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0, PATIENCE_MS);
-});
+it.skipIf(long.isMissing || curl.isMissing)(
+  long.title(curl.title('a launch goes on when its console is killed')),
+  { timeout: PATIENCE_MS },
+  async () => {
+    kit.scenario('mine', { holdS: 1 });
+    await until('nothing runs', () => started()?.isRunning !== true, PATIENCE_MS);
+    const before = existsSync(join(kit.folder, 'runs')) ? kit.runFolder() : '';
+    const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:c1=1']) };
+    expect(await ask('runs', body)).toMatchObject({ status: 200 });
+    await until(
+      'machines are made',
+      () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,
+      PATIENCE_MS,
+    );
+    console_.child.kill('SIGKILL');
+    await console_.ended;
+    // Its words have nobody to go to, which is nothing to it.
+    await until('it is over', () => kit.runFolder() !== before && existsSync(join(kit.runFolder(), 'summary.json')), PATIENCE_MS);
+    const summary = summaryIn(kit.runFolder());
+    expectPassed(JSON.parse(summary).verdict.exitCode, summary);
+    await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0, PATIENCE_MS);
+  },
+);

@@ -9,7 +9,9 @@ import { FILE_BYTES_MAX } from '../../tools/console/bounds.ts';
 import type { PlanView } from '../../tools/console/protocol.ts';
 import { createCatapult } from '../../tools/console/server/catapult.ts';
 import { closeConsoles, consoleLab } from '../support/console-lab.ts';
+import { needs } from '../support/parts.ts';
 
+const sipp = needs('sipp');
 const place = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-new-')));
 const folder = join(place, 'mine');
 const lab = await (async () => {
@@ -148,6 +150,10 @@ describe("another tool's file", () => {
       call,
       expect.stringContaining('uac-call-2.xml'),
     ]);
+  });
+
+  it.skipIf(sipp.isMissing)(sipp.title('can be planned when it is a SIPp scenario'), async () => {
+    await take('uac-call.xml', readFileSync(new URL('../support/sipp/uac-call.xml', import.meta.url)));
     const { body } = await lab.ask('POST', '/api/v1/plan', { body: { path: 'uac-call.yaml', text: read('uac-call.yaml') } });
     expect(body).toMatchObject({ ok: true });
   });

@@ -33,7 +33,7 @@ interface Ended {
 
 function doctor(flags: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<Ended> {
   // No credentials of whoever runs the tests.
-  const env = { PATH: '/usr/bin:/bin', HOME: folder, AWS_EC2_METADATA_DISABLED: 'true', GCE_METADATA_HOST: '127.0.0.1:1', ...environment };
+  const env = { PATH: process.env.PATH, HOME: folder, AWS_EC2_METADATA_DISABLED: 'true', GCE_METADATA_HOST: '127.0.0.1:1', ...environment };
   return new Promise((done) => {
     const child = execFile(process.execPath, [entry, 'doctor', ...flags], { cwd: folder, env }, (_error, out, err) =>
       done({ code: child.exitCode, out, err }),

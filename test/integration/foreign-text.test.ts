@@ -108,7 +108,7 @@ it.concurrent.each<[string, string[], string]>([
   ['status', ['.'], 'report'],
   ['status', [`none${EVIL}`], 'no run folder'],
   ['logs', ['nobody', 'live'], 'nodes: n'],
-  ['scale', [`g${EVIL}`, `2${EVIL}`, 'live'], 'a factor'],
+  ['scale', [`g${EVIL}`, `2${EVIL}`, 'live'], 'a multiplier'],
   ['reap', [], 'r2'],
   ['reap', [`r${EVIL}`], 'no launch of run'],
   ['doctor', [], 'SIPp'],

@@ -10,8 +10,10 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
+import { needs } from '../support/parts.ts';
 import { counterOf, rateOf, startLab, type WorkerLab } from '../support/worker-lab.ts';
 
+const need = needs('openssl');
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
   for (const close of closing.splice(0)) await close();
@@ -383,7 +385,7 @@ function certificates(): void {
   }
 }
 
-it('goes through a proxy, trusts an own authority and shows a certificate', async () => {
+it.skipIf(need.isMissing)(need.title('goes through a proxy, trusts an own authority and shows a certificate'), async () => {
   certificates();
   const { readFileSync } = await import('node:fs');
   const read = (name: string): Buffer => readFileSync(join(folder, name));

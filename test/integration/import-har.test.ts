@@ -9,8 +9,10 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { importScenario } from '../../scenarios/import-scenario.ts';
 import { launchChromium } from '../support/chromium.ts';
+import { needs } from '../support/parts.ts';
 import { counterOf, rateOf, startLab } from '../support/worker-lab.ts';
 
+const need = needs('chromium');
 const closing: (() => unknown)[] = [];
 afterAll(async () => {
   for (const close of closing.splice(0).reverse()) await close();
@@ -62,7 +64,7 @@ function shop(seen: string[]): (request: IncomingMessage, response: ServerRespon
   };
 }
 
-it('a journey that Chromium recorded is the same when it is played', async () => {
+it.skipIf(need.isMissing)(need.title('a journey that Chromium recorded is the same when it is played'), async () => {
   const seen: string[] = [];
   const server = createServer(shop(seen));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

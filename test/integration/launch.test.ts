@@ -14,12 +14,13 @@ import type { Cloud } from '../../bootstrap/cloud.ts';
 import { bootScript } from '../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../bootstrap/clouds/local/index.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { long } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
 import { openFauxqsLab } from '../support/store-labs.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
+const need = needs('curl', 'python3');
 /** The built program: from its sources each launch would build it anew (test/integration/launch-ssh.test.ts does). */
 const programFolder = mkdtempSync(join(tmpdir(), 'quilt-launch-program-'));
 const entry = join(programFolder, 'quilt-swarm.mjs');
@@ -118,7 +119,7 @@ afterEach(async () => {
 });
 
 // Several programs start, form and end, one after another.
-describe('launch', { timeout: 120_000 }, () => {
+describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () => {
   it.skipIf(long.isMissing)(long.title('makes one swarm of machines in two regions, runs, and leaves nothing'), async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const { code, stderr, stdout } = await start(
@@ -230,7 +231,7 @@ describe('launch', { timeout: 120_000 }, () => {
   });
 });
 
-describe('a machine of the local cloud', { timeout: 120_000 }, () => {
+describe.skipIf(need.isMissing)(need.title('a machine of the local cloud'), { timeout: 120_000 }, () => {
   it('is ended by its kill timer when its program hangs', async () => {
     const cloud = await openLocal();
     // Nobody listens there: the boot script tries for a minute, and its timer is shorter.

@@ -30,7 +30,7 @@ afterAll(async () => {
 
 function quilt(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
   const aws = { AWS_ENDPOINT_URL_EC2: ec2.url, AWS_ENDPOINT_URL_PRICING: list.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'x' };
-  const env = { PATH: '/usr/bin:/bin', HOME: folder, GCE_METADATA_HOST: '127.0.0.1:1', ...aws };
+  const env = { PATH: process.env.PATH, HOME: folder, GCE_METADATA_HOST: '127.0.0.1:1', ...aws };
   return new Promise((done) => {
     const child = execFile(process.execPath, [entry, ...args], { cwd: folder, env }, (_error, out, err) =>
       done({ code: child.exitCode, out, err }),

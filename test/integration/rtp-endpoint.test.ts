@@ -4,7 +4,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
-import { needs } from '../support/parts.ts';
+import { needsRoot } from '../support/parts.ts';
 import { dropDatagrams } from '../support/peers/nft-loss.ts';
 import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
 
@@ -53,9 +53,8 @@ describe('streams to an echo', () => {
   });
 });
 
-const isRoot = process.getuid?.() === 0;
-const nft = needs('nft');
-describe.skipIf(nft.isMissing || !isRoot)(nft.title(`loss made by the kernel${isRoot ? '' : ' (skipped: needs root)'}`), () => {
+const nft = needsRoot('nft');
+describe.skipIf(nft.isMissing)(nft.title('loss made by the kernel'), () => {
   it('is measured as it was made', async () => {
     const port = await startEcho();
     const loss = dropDatagrams(port, 10);

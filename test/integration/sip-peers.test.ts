@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { needs } from '../support/parts.ts';
+import { needs, needsRoot } from '../support/parts.ts';
 import { startKamailio } from '../support/peers/kamailio.ts';
 import { type Faults, startLossyProxy } from '../support/peers/lossy-proxy.ts';
 import { runSippUac, startSippUas } from '../support/peers/sipp.ts';
@@ -167,7 +167,7 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
   });
 });
 
-const decoder = needs('tshark', 'sipp');
+const decoder = needsRoot('tshark', 'sipp');
 describe.skipIf(decoder.isMissing)(decoder.title('tshark'), () => {
   it('decodes a call with audio, video, digits and RTCP without one mark', { timeout: 90_000 }, async () => {
     const { startTarget } = await import('../../tools/target/target.ts');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
-import { needs } from '../support/parts.ts';
+import { needs, needsRoot } from '../support/parts.ts';
 import { startBaresip } from '../support/peers/baresip.ts';
 import { startKamailio } from '../support/peers/kamailio.ts';
 import { startLinphone } from '../support/peers/linphone.ts';
@@ -50,7 +50,8 @@ const registrationsOf = (lab: WorkerLab): number => trendOf(lab.metric('sip_regi
 const packetsOf = (lab: WorkerLab, direction: 'sent' | 'received', media = 'audio'): number =>
   counterOf(lab.metric(`sip_rtp_packets_${direction}`, { media }));
 
-const need = needs('baresip', 'linphone-daemon', 'kamailio', 'tshark', 'nft');
+const need = needs('baresip', 'linphone-daemon', 'kamailio');
+const capturing = needsRoot('tshark', 'nft');
 describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 60_000 }, () => {
   describe.each([
     ['baresip', () => startBaresip()],
@@ -112,7 +113,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     expect(phone.output()).toContain('Set audio decoder: G722');
   });
 
-  it('and tshark agree with us on loss and jitter', async (test) => {
+  it.skipIf(capturing.isMissing)(capturing.title('and tshark agree with us on loss and jitter'), async (test) => {
     const first = await freePort();
     const ports = `${first}-${first + 11}`;
     const phone = await started(test, startBaresip({ config: [`rtp_ports ${first}-${first + 10}`] }));

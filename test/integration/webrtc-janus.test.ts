@@ -7,8 +7,9 @@ import { createRequire, registerHooks } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MOUNTPOINT, ROOM } from '../../tools/lab/janus/configuration.ts';
-import { type Janus, missingForJanus, startJanus } from '../../tools/lab/janus/janus.ts';
-import { long, needFor } from '../support/parts.ts';
+import { type Janus, startJanus } from '../../tools/lab/janus/janus.ts';
+import { needsCable } from '../support/own-network.ts';
+import { long } from '../support/parts.ts';
 import { behaviorOfManual, startCrowd } from '../support/webrtc-crowd.ts';
 
 interface HandleInfo {
@@ -16,7 +17,7 @@ interface HandleInfo {
   readonly webrtc: { readonly media: Record<string, { type: string; ssrc: object; stats: { in: Record<string, number> } }> };
 }
 
-const need = needFor(missingForJanus());
+const need = needsCable('janus');
 const SMALL = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
 describe.skipIf(need.isMissing)(need.title('against Janus'), () => {

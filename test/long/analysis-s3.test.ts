@@ -10,15 +10,17 @@ import { join } from 'node:path';
 import { DeleteObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
+import { needs } from '../support/parts.ts';
 import { openFauxqsLab, type S3Lab } from '../support/store-labs.ts';
 import { exitCodeOverBudget } from '../support/verdicts.ts';
 
+const curl = needs('curl');
 const MAIN = join(import.meta.dirname, '../../node/main.ts');
 const SLOW_MS = 240_000;
 
 const said = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
 
-describe.each(['seed', 'launch'])('a bucket with runs of run and %s', { timeout: SLOW_MS }, (verb) => {
+describe.skipIf(curl.isMissing).each(['seed', 'launch'])(curl.title('a bucket with runs of run and %s'), { timeout: SLOW_MS }, (verb) => {
   let delayMs = 10;
   const target = createServer((_request, response) => setTimeout(() => response.end(), delayMs));
   let lab: S3Lab;
@@ -52,6 +54,7 @@ describe.each(['seed', 'launch'])('a bucket with runs of run and %s', { timeout:
     const { accessKeyId, secretAccessKey } = await lab.client.config.credentials();
     env = {
       PATH: process.env.PATH,
+      QUILT_SYSTEM_PATH: process.env.QUILT_SYSTEM_PATH,
       HOME: lab.folder,
       AWS_ENDPOINT_URL_S3: lab.url,
       AWS_ACCESS_KEY_ID: accessKeyId,

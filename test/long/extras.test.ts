@@ -8,10 +8,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { long } from '../support/parts.ts';
+import { long, needs } from '../support/parts.ts';
 import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
+const need = needs('git', 'curl');
 const probe = fileURLToPath(new URL('../../node/endpoints/examples/probe.sh', import.meta.url));
 let kit: SwarmKit;
 let build: string;
@@ -52,7 +53,7 @@ const passed = ({ code, out, err }: Awaited<ReturnType<SwarmKit['run']>>): void 
   expect(summary).toMatchObject({ load: { total: { started: 2, failed: 0 } } });
 };
 
-describe('a build that is named', { timeout: PATIENCE_MS * 2 }, () => {
+describe.skipIf(need.isMissing)(need.title('a build that is named'), { timeout: PATIENCE_MS * 2 }, () => {
   it('is used as it lies, by nodes on this computer', async () => {
     const ran = await kit.run('run', 'probes.yaml', '-n', '2', '--with', `sim=${build}`, '--json');
     passed(ran);

@@ -8,15 +8,14 @@ import { expect, it } from 'vitest';
 import { lookAtHost } from '../../node/commands/parts/host-hands.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import type { Staged } from '../support/fault-stage.ts';
-import { needFor, needs } from '../support/parts.ts';
+import { needsCapability } from '../support/parts.ts';
 
 const OWN = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
 const STAGE = fileURLToPath(new URL('../support/fault-stage.ts', import.meta.url));
-const CAN = 'test -w /dev/loop-control && command -v mkfs.ext4 && test -w /sys/fs/cgroup/cgroup.procs -o -w /sys/fs/cgroup/blkio';
-const need =
-  spawnSync('unshare', [...OWN, 'sh', '-c', CAN]).status === 0
-    ? needs('nft', 'tc', 'ip', 'faketime')
-    : needFor('no namespaces, cgroups and loop devices can be made here');
+const CAN = 'test -w /dev/loop-control && test -w /sys/fs/cgroup/cgroup.procs -o -w /sys/fs/cgroup/blkio';
+const probe = (): string =>
+  spawnSync('unshare', [...OWN, 'sh', '-c', CAN]).status === 0 ? '' : 'no namespaces, cgroups and loop devices can be made here';
+const need = needsCapability(probe, 'unshare', 'nft', 'tc', 'ip', 'faketime', 'mkfs.ext4');
 
 /** Beyond that something has changed. */
 const SHOWS: Readonly<Record<string, object>> = {

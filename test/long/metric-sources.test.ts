@@ -2,11 +2,11 @@
 // does not install atop and the exporter, because their Debian packages start services.
 
 import { expect, it } from 'vitest';
-import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 import type { SourceReading } from '../../node/report/analysis/types.ts';
 import type { RunSummary } from '../../node/report/summary-types.ts';
 import { needsOwnNetwork, runInOwnNetwork } from '../support/own-network.ts';
 import { needFor } from '../support/parts.ts';
+import { declarePrograms } from '../support/program-gate.ts';
 import { scratchFolder } from '../support/source-lab.ts';
 
 interface Seen {
@@ -15,7 +15,7 @@ interface Seen {
   readonly later: readonly SourceReading[];
 }
 
-const absent = ['atop', 'prometheus', 'prometheus-node-exporter'].filter((name) => findExecutable(name) === undefined);
+const absent = declarePrograms('atop', 'prometheus', 'prometheus-node-exporter');
 const need = absent.length > 0 ? needFor(`it needs the Debian packages ${absent.join(', ')}`) : needsOwnNetwork();
 
 const valuesOf = ({ series }: SourceReading, name: string): number[] =>

@@ -5,13 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import { accessToken } from '../../node/endpoints/webrtc/signalling/livekit/token.ts';
-import { layCable, missingForCable } from '../../tools/lab/janus/cable.ts';
+import { layCable } from '../../tools/lab/janus/cable.ts';
 import { API, LivekitRoom } from '../support/livekit-room.ts';
-import { needFor } from '../support/parts.ts';
+import { needsCable } from '../support/own-network.ts';
 import { startDaemon, whenReady } from '../support/peers/daemon.ts';
 import { startCrowd } from '../support/webrtc-crowd.ts';
 
-const need = needFor(missingForCable());
+const need = needsCable();
 
 it.skipIf(need.isMissing)(need.title("meets LiveKit's own client"), async () => {
   const cable = await layCable();

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
+import { needsRoot } from '../support/parts.ts';
 
 const entryPath = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-doctor-test-'));
@@ -50,9 +51,9 @@ function runDoctor({ candidate, aptGet }: Stage) {
 
 const bringSipp = `case "$*" in *install*) printf '#!/bin/sh\\necho SIPp v3.6.1; exit 99\\n' > "$BIN/sipp"; /bin/chmod +x "$BIN/sipp";; esac`;
 const options = '-o DPkg::Lock::Timeout=600 -y -q';
-const isRoot = process.getuid?.() === 0;
+const root = needsRoot();
 
-describe.skipIf(!isRoot)(`doctor --install ${isRoot ? '' : '(skipped: needs root)'}`, () => {
+describe.skipIf(root.isMissing)(root.title('doctor --install'), () => {
   it('installs the missing package, and finds what it brings', () => {
     const { status, sipp, asked } = runDoctor({ candidate: '3.6.1-1', aptGet: bringSipp });
     expect({ status, isOk: sipp?.isOk }).toEqual({ status: 0, isOk: true });

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { letOthersGoFirst } from '../support/courtesy.ts';
-import { foldersOfPath, olderNode } from '../support/older-node.ts';
+import { olderNode } from '../support/older-node.ts';
+import { declarePrograms } from '../support/program-gate.ts';
 import { linkProgram } from '../support/shared-build.ts';
 import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
@@ -29,6 +30,7 @@ const isAsked = process.env.QUILT_TEST_INSTALL !== undefined;
 
 /** The dearest of these tests wait for somebody who has the time. */
 const unlessAsked = isAsked ? '' : ': SKIPPED, npm run test:install does it';
+if (isAsked) declarePrograms('curl', 'git');
 
 const started: ChildProcess[] = [];
 afterAll(() => {
@@ -36,10 +38,17 @@ afterAll(() => {
   rmSync(scratchPath, { recursive: true, force: true });
 });
 
+/** A folder with nothing but this Node: the one that it lies in may hold all of the machine's programs. */
+function folderWith(node: string): string {
+  const folder = at(node === older ? 'older-node' : 'pinned-node');
+  if (mkdirSync(folder, { recursive: true }) !== undefined) symlinkSync(node, join(folder, 'node'));
+  return folder;
+}
+
 /** What npm itself and the installed command run on. */
 const environmentOn = (node: string): NodeJS.ProcessEnv => ({
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
-  PATH: [dirname(node), ...foldersOfPath()].join(delimiter),
+  PATH: [folderWith(node), process.env.PATH].join(delimiter),
   QUILT_LOCAL_MACHINES: at('machines'),
 });
 

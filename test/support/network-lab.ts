@@ -9,15 +9,18 @@ import type { Host, HostContext, HostFault, Run } from '../../node/faults/fault.
 import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
 import { type LabHost, missingForNetwork, openNetwork } from '../../tools/lab/network.ts';
 import type { Deeds } from './network-agent.ts';
-import { type Need, needFor } from './parts.ts';
+import { type Need, needsCapability } from './parts.ts';
 
 export const PORTS = { ssh: 22, dns: 53, lifeline: 4001, sip: 5060, redis: 6379 } as const;
 /** Of `here`, and leads to the container. */
 export const PUBLISHED_PORT = 8080;
 
 export function needsNetworkLab(): Need {
-  const missing = missingForNetwork();
-  return needFor(missing && `needs ${missing}`);
+  const probe = (): string => {
+    const missing = missingForNetwork();
+    return missing && `needs ${missing}`;
+  };
+  return needsCapability(probe, 'ip', 'nft', 'tc', 'unshare', 'nsenter', 'setpriv');
 }
 
 export interface Agent extends LabHost {

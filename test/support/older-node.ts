@@ -2,12 +2,11 @@
 // on a Debian or a CI image of today.
 
 import { spawnSync } from 'node:child_process';
-import { delimiter, join } from 'node:path';
-
-export const foldersOfPath = (): string[] => (process.env.PATH ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
+import { join } from 'node:path';
+import { isBare, machineFolders } from './program-gate.ts';
 
 export function olderNode(): string | undefined {
-  for (const folder of foldersOfPath()) {
+  for (const folder of isBare ? [] : machineFolders()) {
     const path = join(folder, 'node');
     const answer = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: 5000 });
     const major = Number(/^v(\d+)/.exec(answer.stdout ?? '')?.[1]);

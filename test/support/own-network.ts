@@ -4,7 +4,8 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { type Need, needFor, needs, type SystemPart } from './parts.ts';
+import { missingForCable } from '../../tools/lab/janus/cable.ts';
+import { type Need, needsCapability, type SystemPart } from './parts.ts';
 
 export const OWN_ADDRESS = '10.77.0.1';
 
@@ -19,8 +20,13 @@ const SET_UP = [
 const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
 
 export function needsOwnNetwork(...parts: SystemPart[]): Need {
-  return spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? needs(...parts) : needFor('no network namespace can be made here');
+  const probe = (): string => (spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? '' : 'no network namespace can be made here');
+  return needsCapability(probe, 'unshare', 'ip', ...parts);
 }
+
+/** For a server at the other end of a virtual cable (tools/lab/janus/cable.ts). */
+export const needsCable = (...parts: SystemPart[]): Need =>
+  needsCapability(missingForCable, 'ip', 'setpriv', 'unshare', 'nsenter', ...parts);
 
 export const needsChromiumInOwnNetwork = (): Need => needsOwnNetwork('chromium');
 
@@ -31,3 +37,6 @@ export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): P
   });
   return JSON.parse(stdout);
 }
+
+/** For machines that boot in containers (tools/lab/boot). */
+export const needsBootLab = (): Need => needsCable('systemd-nspawn');

@@ -1,31 +1,41 @@
-// System parts that a test needs and a machine may lack. A test asks with `needs`, and is skipped with the reason in
-// its title when a part is missing; in CI the same question throws, because there a missing part is a failure, not a
-// skip.
+// What a test needs that a machine may lack. `needs` puts optional programs on the PATH of the test file
+// (program-gate.ts). When one is missing, the test is skipped with the reason in its title; in CI, `needs` throws instead.
 //
 //   const sipp = needs('sipp');
 //   describe.skipIf(sipp.isMissing)(sipp.title('exec supervises SIPp'), () => { ... });
 
 import { isCi } from '../../node/adapters/environment.ts';
-import { chromiumProgram, findExecutable } from '../../node/commands/parts/doctor-parts.ts';
+import { declarePrograms, isBare } from './program-gate.ts';
 
+/** CI must have each of these: `doctor --for-tests --install` installs those that Debian does not always include. */
 export type SystemPart =
-  | 'sipp'
+  | 'baresip'
+  | 'chromium'
+  | 'curl'
+  | 'faketime'
+  | 'ffmpeg'
+  | 'git'
+  | 'ip'
+  | 'janus'
+  | 'kamailio'
+  | 'linphone-daemon'
+  | 'mkfs.ext4'
+  | 'nft'
+  | 'nginx'
+  | 'nsenter'
+  | 'openssl'
+  | 'prometheus'
   | 'python3'
   | 'setpriv'
-  | 'kamailio'
-  | 'tshark'
-  | 'nft'
+  | 'sipp'
+  | 'ssh'
+  | 'ssh-keygen'
+  | 'sshd'
+  | 'systemd-nspawn'
   | 'tc'
-  | 'ip'
-  | 'faketime'
-  | 'chromium'
-  | 'prometheus'
-  | 'curl'
-  | 'nginx'
-  | 'ffmpeg'
+  | 'tshark'
   | 'turnserver'
-  | 'baresip'
-  | 'linphone-daemon';
+  | 'unshare';
 
 export interface Need {
   isMissing: boolean;
@@ -35,29 +45,39 @@ export interface Need {
   title: (title: string) => string;
 }
 
-/**
- * The answer for given facts; `needs` asks the machine. Throws in CI, so that the file's tests fail instead of
- * vanishing.
- */
+/** The need for a given list of missing programs. Throws in CI, so that the file's tests fail instead of being skipped. */
 export function needOf(missing: readonly string[], isInCi: boolean): Need {
   const reason = missing.length === 0 ? '' : `${missing.join(' and ')} not found; npm test -- --install may install it`;
   if (reason !== '' && isInCi) throw new Error(`a part that this test needs is missing in CI: ${reason}`);
   return needFor(reason);
 }
 
-/** For a reason that nothing can be installed against, which is a skip in CI as well. */
+/** For a reason that no package can remove. The test is skipped in CI as well. */
 export const needFor = (reason: string): Need => ({
   isMissing: reason !== '',
   reason,
   title: (title) => (reason === '' ? title : `${title} (skipped: ${reason})`),
 });
 
+/** Either build of Chromium will do, and the product prefers the headless one. */
+const programsOf = (part: SystemPart): string[] => (part === 'chromium' ? ['chromium-headless-shell', 'chromium'] : [part]);
+
 export function needs(...parts: SystemPart[]): Need {
-  return needOf(
-    parts.filter((part) => findExecutable(part === 'chromium' ? chromiumProgram() : part) === undefined),
-    isCi(),
-  );
+  const missing = parts.filter((part) => declarePrograms(...programsOf(part)).length === programsOf(part).length);
+  return needOf(missing, isCi() && !isBare);
 }
 
-/** For a further case of something that `npm test` has a test of, where it costs a swarm, a browser or a build more. */
+/** Programs, and a capability of the machine that `probe` may use them to check. It returns why the test cannot run, or ''. */
+export function needsCapability(probe: () => string, ...parts: SystemPart[]): Need {
+  const programs = needs(...parts);
+  return programs.isMissing ? programs : needFor(probe());
+}
+
+export const needsRoot = (...parts: SystemPart[]): Need =>
+  needsCapability(() => (process.getuid?.() === 0 && !isBare ? '' : 'needs root'), ...parts);
+
+/** For an expensive additional case of something that `npm test` already covers. */
 export const long: Need = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:long runs it' : '');
+
+/** For an expensive case that is the only coverage of a feature. */
+export const longOrCi: Need = isCi() ? needFor('') : long;

@@ -2,12 +2,12 @@
 // are built once and only when somebody wants them: a worker asks by a file (shared-build.ts), and learns the place from
 // the environment. The build belongs to the run and not to who asked first, whose process may end before it.
 
-import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
+import { linkBasePrograms } from './program-gate.ts';
 import { BUILD_FOLDER_VARIABLE, placesIn } from './shared-build.ts';
 
 const script = fileURLToPath(new URL('../../tools/build.ts', import.meta.url));
@@ -36,19 +36,6 @@ function buildOnDemand(folder: string): () => void {
   };
 }
 
-/**
- * Puts the interpreter itself before the stand-in of a version manager (pyenv, asdf, mise), which costs three times as
- * much to start: tests start Python a hundred times.
- */
-function straightenPython(folder: string): void {
-  if (!findExecutable('python3')?.includes('/shims/')) return;
-  const interpreter = execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' }).trim();
-  const programs = join(folder, 'programs');
-  mkdirSync(programs);
-  symlinkSync(interpreter, join(programs, 'python3'));
-  process.env.PATH = [programs, process.env.PATH].join(delimiter);
-}
-
 export default function setup(): (() => void) | undefined {
   // Each project of the run comes here; they share one.
   if (process.env[BUILD_FOLDER_VARIABLE] !== undefined) return undefined;
@@ -68,7 +55,7 @@ export default function setup(): (() => void) | undefined {
   process.env.QUILT_WORKERS ??= '1';
   // Launches are recorded there; whoever tests has launches of his own.
   process.env.XDG_STATE_HOME = join(folder, 'state');
-  straightenPython(folder);
+  linkBasePrograms(folder);
   const stopBuilding = buildOnDemand(folder);
   return () => {
     stopBuilding();

@@ -23,10 +23,15 @@ export interface SharedBuild {
   readonly distFolder: string;
 }
 
-export async function sharedBuild(): Promise<SharedBuild> {
+/** The folder that all files of this test run share. */
+export function buildFolder(): string {
   const folder = process.env[BUILD_FOLDER_VARIABLE];
   if (folder === undefined) throw new Error(`${BUILD_FOLDER_VARIABLE} is not set: is run-setup.ts in the vitest config?`);
-  const { wanted, dist, said } = placesIn(folder);
+  return folder;
+}
+
+export async function sharedBuild(): Promise<SharedBuild> {
+  const { wanted, dist, said } = placesIn(buildFolder());
   writeFileSync(wanted, '');
   await until('the program is built for all tests', () => existsSync(said), BUILD_MS_MAX);
   return { ...(JSON.parse(readFileSync(said, 'utf8')) as Pick<SharedBuild, 'status' | 'stderr'>), distFolder: dist };

@@ -7,9 +7,9 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 import { type Need, needFor } from './parts.ts';
 import { freePort } from './peers/ports.ts';
+import { declarePrograms } from './program-gate.ts';
 import { until } from './until.ts';
 
 export interface SwiftKit {
@@ -29,7 +29,7 @@ const PACKAGES = 'swift-proxy swift-account swift-container swift-object memcach
 /** Asked for with `npm run test:swift`: it costs as much as both other stores together. */
 export function needSwift(): Need {
   if (process.env.QUILT_TEST_SWIFT === undefined) return needFor('npm run test:swift runs it');
-  const missing = PROGRAMS.filter((name) => findExecutable(name) === undefined);
+  const missing = declarePrograms(...PROGRAMS);
   if (!existsSync('/etc/swift/swift.conf')) missing.push('/etc/swift/swift.conf');
   if (missing.length > 0) throw new Error(`${missing.join(', ')} not found: apt-get install --no-install-recommends ${PACKAGES}`);
   return needFor('');

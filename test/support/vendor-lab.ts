@@ -3,9 +3,8 @@
 // a name of this process, so that two labs do not meet, and is taken away by `close`.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { isCi } from '../../node/adapters/environment.ts';
-import { type Need, needFor, needOf } from './parts.ts';
+import { needsOwnNetwork } from './own-network.ts';
+import type { Need } from './parts.ts';
 
 export const VENDORS = ['alder', 'birch', 'cedar'] as const;
 export type Vendor = (typeof VENDORS)[number];
@@ -20,16 +19,7 @@ export interface VendorLab {
   close(): void;
 }
 
-const isThere = (program: string): boolean =>
-  ['/usr/sbin', '/sbin', '/usr/bin', '/bin'].some((folder) => existsSync(`${folder}/${program}`));
-/** Who is not root has no network namespaces, in CI neither; programs that are missing can be installed. */
-export function needVendorLab(): Need {
-  if (process.getuid?.() !== 0) return needFor('network namespaces need root');
-  return needOf(
-    ['ip', 'nft'].filter((program) => !isThere(program)),
-    isCi(),
-  );
-}
+export const needVendorLab = (): Need => needsOwnNetwork('nft');
 
 const PREFIX = `q${process.pid}`;
 const ROUTER = '10.91.0.1';

@@ -1,7 +1,7 @@
 // A provider whose certificate is of an authority of its own: the message says what to set, with it the login works, and
 // a machine can delete itself there, also when the provider's identity service has a bad moment.
 
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -14,13 +14,17 @@ import type { CloudComponents } from '../../bootstrap/cloud.ts';
 import { cloudTypes } from '../../bootstrap/clouds/openstack/index.ts';
 import { openstackSettings } from '../../bootstrap/clouds/openstack/profiles.ts';
 import { endProgram } from '../../bootstrap/clouds/openstack/self-end.ts';
+import { selfSigned } from '../../tools/self-signed.ts';
+import { needs } from '../support/parts.ts';
 
-it("a provider's own authority is trusted when it is named", async () => {
+const python = needs('python3');
+it.skipIf(python.isMissing)(python.title("a provider's own authority is trusted when it is named"), async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-authority-'));
   const before = getCACertificates('default');
   const [key, ca] = [join(folder, 'key.pem'), join(folder, 'ca.pem')];
-  const made = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', '/CN=Own', '-days', '2'];
-  execFileSync('openssl', [...made, '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', ca], { stdio: 'ignore' });
+  const pair = selfSigned();
+  writeFileSync(key, pair.key);
+  writeFileSync(ca, pair.cert);
   const asked: string[] = [];
   const server = createServer({ key: readFileSync(key), cert: readFileSync(ca) }, ({ method, url, headers }, response) => {
     asked.push(`${method} ${url}`);

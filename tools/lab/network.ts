@@ -4,6 +4,7 @@
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { systemPath } from '../../node/adapters/environment.ts';
 
 export interface LabHost {
   /** Of a process in its namespace. */
@@ -29,7 +30,7 @@ export interface LabNetwork {
 const AS_ROOT = { unshare: [], enter: [] };
 const AS_USER = { unshare: ['--user', '--map-root-user'], enter: ['--user', '--preserve-credentials'] };
 /** Debian keeps nft and tc off the PATH of ordinary users. */
-const WITH_SBIN = ['sh', '-c', 'PATH="$PATH:/usr/sbin:/sbin" exec "$@"', 'sh'];
+const WITH_SBIN = ['sh', '-c', `PATH="$PATH:${systemPath('/usr/sbin:/sbin')}" exec "$@"`, 'sh'];
 
 const succeeds = (...command: string[]): boolean => spawnSync('env', [...WITH_SBIN, ...command]).status === 0;
 const findWay = () =>

@@ -34,7 +34,7 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
       const instances: Instance[] = [];
       for (let index = 0; index < order.count && !signal.aborted; index++) {
         const id = `${order.runId}-${order.orderId}-${index}`;
-        const machine = known.find((each) => each.id === id) ?? startMachine(folder, id, order);
+        const machine = known.find((each) => each.id === id) ?? startMachine(folder, id, order, environment('QUILT_SYSTEM_PATH'));
         if (!machine.isAlive()) return { instances, refusals: [notStarted(machine)] };
         instances.push(instanceOf(machine));
         // Lets a signal in between two machines.

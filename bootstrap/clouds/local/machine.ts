@@ -51,7 +51,7 @@ wait "$script"
 while kill -0 "$script" 2>/dev/null; do wait "$script"; done
 kill -9 "-$$"`;
 
-export function startMachine(stateFolder: string, id: string, order: LaunchOrder): Machine {
+export function startMachine(stateFolder: string, id: string, order: LaunchOrder, systemPath = '/usr/local/bin:/usr/bin:/bin'): Machine {
   const folder = resolve(stateFolder, id);
   const bin = join(folder, 'bin');
   mkdirSync(bin, { recursive: true, mode: 0o700 });
@@ -63,7 +63,7 @@ export function startMachine(stateFolder: string, id: string, order: LaunchOrder
     cwd: folder,
     detached: true,
     stdio: ['ignore', output, output],
-    env: { PATH: `${bin}:/usr/local/bin:/usr/bin:/bin`, HOME: folder, LANG: 'C.UTF-8' },
+    env: { PATH: `${bin}:${systemPath}`, HOME: folder, LANG: 'C.UTF-8' },
   });
   closeSync(output);
   child.on('error', () => {

@@ -2,7 +2,7 @@
 // gets none of our variables: these hold the ticket, and the mark of a fault.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import { childEnvironment } from '../../adapters/environment.ts';
+import { childEnvironment, systemPath } from '../../adapters/environment.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import type { HostClock, Machine } from '../../scout/machine.ts';
 import { entryPaths } from './entries.ts';
@@ -29,6 +29,6 @@ const clock: HostClock = {
 
 export function thisMachine(): Machine {
   const environment = Object.fromEntries(Object.entries(childEnvironment()).filter(([name]) => !name.startsWith('QUILT_')));
-  environment.PATH = environment.PATH ? `${environment.PATH}:${SYSTEM_PATH}` : SYSTEM_PATH;
+  environment.PATH = [environment.PATH, systemPath(SYSTEM_PATH)].filter(Boolean).join(':');
   return { clock, environment, watchdogPath: entryPaths().watchdog };
 }

@@ -2,18 +2,16 @@
 // client's configuration of its own. Nothing of the user's ssh is read or changed.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isCi } from '../../../node/adapters/environment.ts';
-import { needOf } from '../parts.ts';
+import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
+import { needsCapability } from '../parts.ts';
 import { freePort } from '../peers/ports.ts';
 import { until } from '../until.ts';
 
-export const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd', '/usr/bin/sshd'].find((path) => existsSync(path));
-const hasSshd = SSHD !== undefined && process.platform === 'linux';
-/** Throws in CI when it is missing. */
-export const sshd = needOf(hasSshd ? [] : ['sshd'], isCi());
+/** The hosts download the bundle with curl. */
+export const sshd = needsCapability(() => (process.platform === 'linux' ? '' : 'needs Linux'), 'sshd', 'ssh', 'ssh-keygen', 'curl');
 export const HOSTS = [1, 2, 3, 4].map((last) => `127.0.0.${last}`);
 
 export interface SshLab {
@@ -47,7 +45,8 @@ export async function startSshLab(): Promise<SshLab> {
   writeFileSync(join(folder, 'sshd_config'), `${lines.join('\n')}\n`);
   // Debian's sshd wants it, and its unit is not what starts it here.
   if (process.getuid?.() === 0) mkdirSync('/run/sshd', { recursive: true, mode: 0o755 });
-  const server: ChildProcess = spawn(SSHD as string, ['-D', '-e', '-f', join(folder, 'sshd_config')], {
+  // sshd insists on being started by its absolute path.
+  const server: ChildProcess = spawn(findExecutable('sshd') as string, ['-D', '-e', '-f', join(folder, 'sshd_config')], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   let said = '';

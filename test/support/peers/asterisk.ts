@@ -6,9 +6,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
 import { cachedDebian, debianFolder, type Recipe } from '../../../tools/lab/boot/debian.ts';
 import { type Need, needFor } from '../parts.ts';
+import { declarePrograms, withMachinePath } from '../program-gate.ts';
 import { startDaemon, whenReady } from './daemon.ts';
 import { freePort } from './ports.ts';
 
@@ -52,9 +52,9 @@ export function needsAsterisk(): Need {
   if (process.platform !== 'linux' || process.arch !== 'x64') return needFor('Asterisk is run on Linux for x64 only');
   if (existsSync(debianFolder(DEBIAN))) return needFor('');
   if (process.getuid?.() !== 0) return needFor('making the Debian for Asterisk needs root');
-  if (findExecutable('debootstrap') === undefined) return needFor('debootstrap not found: apt-get install debootstrap');
+  if (declarePrograms('debootstrap').length > 0) return needFor('debootstrap not found: apt-get install debootstrap');
   try {
-    cachedDebian(DEBIAN);
+    withMachinePath(() => cachedDebian(DEBIAN));
     return needFor('');
   } catch (error) {
     return needFor(`the Debian for Asterisk could not be made: ${String(error).trim().split('\n').at(-1)}`);

@@ -1,10 +1,10 @@
 // coturn on loopback, over UDP, TCP and TLS, with one user. It relays to 127.0.0.1 and refuses 127.0.0.9.
 
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { selfSigned } from '../../../tools/self-signed.ts';
 import { startDaemon, whenReady } from './daemon.ts';
 import { freePort, isUdpPortTaken } from './ports.ts';
 
@@ -27,8 +27,9 @@ const accepts = (port: number): Promise<boolean> =>
 
 export async function startCoturn(...flags: string[]): Promise<Coturn> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-coturn-'));
-  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout key.pem -out cert.pem';
-  execFileSync('openssl', request.split(' '), { cwd: folder, stdio: 'ignore' });
+  const { key, cert } = selfSigned('localhost');
+  writeFileSync(join(folder, 'key.pem'), key);
+  writeFileSync(join(folder, 'cert.pem'), cert);
   const port = await freePort();
   const settings = [
     `-n -v --listening-ip=127.0.0.1 --relay-ip=127.0.0.1 --listening-port=${port} --tls-listening-port=${port} --no-dtls --no-cli`,
