@@ -30,7 +30,7 @@ export interface Timing {
   readonly syncMs: number;
   /** Neighbours exchange digests this often even when nothing is new. */
   readonly syncIdleMs: number;
-  /** From `phase running` being written to T0: every node must have heard of it by then. */
+  /** The longest time from `phase running` being written to T0; start-lead.ts shortens it where nodes respond quickly. */
   readonly startLeadMs: number;
   /** A node that has no coordinator for this long ends itself with exit 112. */
   readonly graceMs: number;

@@ -40,7 +40,10 @@ export function drain(state: NodeState, effects: Effects): void {
     const meetings = meetingsOf(plan, shard.claim).filter((meeting) => facts.has(meeting) && !torndown.has(meeting));
     effects.start.push({ what: 'teardown', claim: shard.claim, meetings });
   }
-  if (!waiting && owner.lastWindowAfter === 0) owner.lastWindowAfter = owner.windowLast + 1;
+  if (waiting || owner.lastWindowAfter > 0) return;
+  owner.lastWindowAfter = owner.windowLast + 1;
+  // A scout's windows keep their length: thresholds read its rates, which are too coarse over a fraction of a second.
+  if (state.config.role === 'load') effects.start.push({ what: 'close-window' });
 }
 
 /** A coordinator that was deposed had ended the load, and its successor never heard of that: the run goes on. */

@@ -40,6 +40,13 @@ export function createElection(nowMs: number, restored: boolean, leaseMs: number
 const termKnown = (state: NodeState): number => Math.max(state.election.termMax, state.coordinator?.term ?? 0, state.election.votedTerm);
 
 /**
+ * Whether this node is the only seed of a swarm that has not voted yet. The other nodes hold back for it, so it needs no
+ * random delay and stands as soon as it knows a majority.
+ */
+export const isUnopposed = (state: NodeState): boolean =>
+  state.config.electionRank === 0 && state.config.expectWitnesses === 1 && termKnown(state) === 0 && state.election.attempts === 0;
+
+/**
  * Random delay before the next canvass; witnesses go first. While a lease may be running nobody would answer anyway.
  */
 export function rescheduleCanvass(state: NodeState, afterMs: number): void {
@@ -207,6 +214,8 @@ export function electionTick(state: NodeState, effects: Effects): number {
   if (isLeading(state) || state.leave !== 'no' || !mayStand(state)) return Number.POSITIVE_INFINITY;
   if (nowMs < election.promisedUntilMs) return Math.max(election.promisedUntilMs, election.canvassAtMs);
   if (nowMs >= election.canvassAtMs && !knowsMajority(state)) {
+    // The hello that completes the majority is an event, and this is checked again then.
+    if (isUnopposed(state)) return Number.POSITIVE_INFINITY;
     rescheduleCanvass(state, 0);
   } else if (nowMs >= election.canvassAtMs) {
     election.attempts += 1;

@@ -91,6 +91,8 @@ export type Start =
   | { readonly what: 'grant'; readonly untilMs: number }
   /** A scale order became effective: pass it to every running claim. */
   | { readonly what: 'scale'; readonly scale: ScaleOrder }
+  /** The load has ended: close the open window now instead of at the end of its second; answer 'window-closed'. */
+  | { readonly what: 'close-window' }
   | { readonly what: 'teardown'; readonly claim: Claim; readonly meetings: readonly number[] }
   /**
    * Coordinator: merge every window that this node's store holds (own spool, custody, earlier terms); more will come

@@ -55,6 +55,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     judged: null,
     gatheredSinceMs: Number.POSITIVE_INFINITY,
     claimingSinceMs: Number.POSITIVE_INFINITY,
+    probeSentMs: null,
     drainSinceMs: Number.POSITIVE_INFINITY,
     sealedMs: Number.POSITIVE_INFINITY,
   };
@@ -100,7 +101,7 @@ export function resign(state: NodeState, effects: Effects, leader: LeaderState, 
   effects.report.push({ event: 'lost-coordination', term: leader.term, reason });
 }
 
-function beat(state: NodeState, effects: Effects, leader: LeaderState): void {
+export function sendBeat(state: NodeState, effects: Effects, leader: LeaderState): void {
   leader.beat += 1;
   leader.beatSentMs.set(leader.beat, state.nowMs);
   leader.beatSentMs.delete(leader.beat - BEATS_KEPT);
@@ -259,6 +260,6 @@ export function leaderTick(state: NodeState, effects: Effects): number {
     resign(state, effects, leader, 'no majority answered within the lease');
     return Number.POSITIVE_INFINITY;
   }
-  if (state.nowMs >= leader.nextBeatMs) beat(state, effects, leader);
+  if (state.nowMs >= leader.nextBeatMs) sendBeat(state, effects, leader);
   return leader.nextBeatMs;
 }

@@ -15,6 +15,7 @@ import { declareDown, goneNodes, hasLeft, isActingLeader, noteAdmitted } from '.
 import { meetingsIn } from './meetings.ts';
 import { type EndReason, GAVE_BACK, type NodeId, type Phase, type RosterMember } from './messages.ts';
 import { decisiveTip } from './owned.ts';
+import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } from './state.ts';
 
 /**
@@ -199,9 +200,9 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
  * Decides T0. Nobody may start load before the leases of earlier terms have run out: T0 any earlier would be a late
  * start for everybody.
  */
-function start(state: NodeState, effects: Effects, leader: LeaderState, message: string): void {
+function start(state: NodeState, effects: Effects, leader: LeaderState, leadMs: number, message: string): void {
   const unsettledMs = Math.max(0, leader.settledAtMs - state.nowMs);
-  const t0SwarmMs = swarmNow(state) + unsettledMs + state.config.timing.startLeadMs;
+  const t0SwarmMs = swarmNow(state) + unsettledMs + leadMs;
   decidePhase(state, effects, leader, 'running', t0SwarmMs, null, message, null);
 }
 
@@ -210,7 +211,12 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
   if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
   const obstacle = notReady(state);
   const { manifest } = state.chain;
-  if (obstacle === null) return start(state, effects, leader, 'everything is claimed and ready');
+  if (obstacle === null) {
+    const leadMs = measureStartLeadMs(state, effects, leader);
+    if (leadMs !== null) start(state, effects, leader, leadMs, 'everything is claimed and ready');
+    return;
+  }
+  leader.probeSentMs = null;
   if (obstacle !== 'waiting') return end(state, effects, leader, obstacle.reason, obstacle.message);
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;
@@ -276,7 +282,7 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
   // T0 was decided on the clock of a coordinator that was lost before this node could read it: on this node's it may be
   // any moment, hours off.
   if (started !== undefined && started.body.term < leader.term && started.body.term > leader.clockTerm) {
-    return start(state, effects, leader, 'the clock that T0 was decided on was lost with its coordinator');
+    return start(state, effects, leader, state.config.timing.startLeadMs, 'the clock that T0 was decided on was lost with its coordinator');
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
     end(state, effects, leader, 'completed', 'the plan has been carried out');

@@ -12,7 +12,7 @@ import { createTold, reportChanges } from './changes.ts';
 import { createClock } from './clock.ts';
 import type { NodeConfig } from './config.ts';
 import { leave } from './drain.ts';
-import { createElection, electionTick, heardBeat, onBallot, onCanvass } from './election.ts';
+import { createElection, electionTick, heardBeat, isUnopposed, onBallot, onCanvass } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type Restored, type SignalMode } from './events.ts';
 import { absorb, createFacts } from './facts.ts';
 import { forgive, guardTick } from './guards.ts';
@@ -102,11 +102,9 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
   refreshDerived(state);
   // The run's limit is counted from the manifest: a restart must not begin it anew.
   if (restored !== undefined && firstManifest(state) !== null) state.manifestSeenMs = nowMs - knownForMs(restored);
-  state.election.canvassAtMs =
-    nowMs +
-    config.timing.syncMs +
-    config.electionRank * config.timing.electionJitterMs +
-    state.rng.float() * config.timing.electionJitterMs;
+  const { syncMs, electionJitterMs } = config.timing;
+  const delayMs = syncMs + (config.electionRank + state.rng.float()) * electionJitterMs;
+  state.election.canvassAtMs = isUnopposed(state) ? nowMs : nowMs + delayMs;
   return state;
 }
 

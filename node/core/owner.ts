@@ -13,6 +13,7 @@ import { acceptWindows, isLeading } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Claim, DecisionRef, MeetingFacts } from './messages.ts';
 import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
+import { pulseNow } from './pulse.ts';
 import { type NodeState, type OwnedShard, ordersOf } from './state.ts';
 
 /**
@@ -183,6 +184,8 @@ export function onLocal(state: NodeState, effects: Effects, event: NodeEvent): v
       if (owner.lastWindowAfter === 0 || event.window.number < owner.lastWindowAfter) return;
       owner.doneWritten = true;
       append(state, effects, 'done', { windowLast: event.window.number, teardownFailures: owner.teardownFailures });
+      // The verdict waits for this window.
+      pulseNow(state);
       return;
     default:
       return;

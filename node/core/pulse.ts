@@ -99,7 +99,7 @@ function grantSelf(state: NodeState, effects: Effects): void {
   if (state.nowMs >= leader.settledAtMs) state.owner.settledTerm = leader.term;
 }
 
-/** A beat was heard: answering at once keeps the coordinator's lease young. */
+/** Sends the next pulse in this step: to echo a heartbeat, which renews the coordinator's lease, or with the last window. */
 export function pulseNow(state: NodeState): void {
   state.owner.nextPulseMs = state.nowMs;
 }

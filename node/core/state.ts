@@ -134,9 +134,11 @@ export interface LeaderState {
   abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
   judge: 'no' | 'asked' | 'done';
   judged: { exit: ExitName; message: string } | null;
-  /** Since when this coordinator has been waiting for everything to be ready, and for the drain. */
   /** When all expected load nodes were there. */
   gatheredSinceMs: number;
+  /** When the heartbeat was sent that measures the lead before T0 (start-lead.ts); null while a node is not ready. */
+  probeSentMs: number | null;
+  /** Since when this coordinator has been waiting for everything to be ready, and for the drain. */
   claimingSinceMs: number;
   drainSinceMs: number;
   sealedMs: number;

@@ -236,6 +236,9 @@ class Running {
         return this.#pool?.grant(start.untilMs);
       case 'scale':
         return this.#pool?.scale(start.scale);
+      case 'close-window':
+        this.#pool?.flush();
+        return this.#windows.closeEarly();
       case 'collect':
         return this.#collector.start();
       case 'judge':
@@ -309,6 +312,7 @@ class Running {
         variables: bundle.variables,
         targets: manifest.targets,
         workFolder: `${dataFolder}/work`,
+        windowDueAtMs: this.#windows.dueAtMs(),
       },
       shardOf: (id) => plan.shards[id]!,
       connectionsOf: (shard) => connectionsOf(scenario, shard),

@@ -30,6 +30,10 @@ export interface WindowCloserInit {
 
 export interface WindowCloser {
   start(): void;
+  /** A moment at which a window closes; the others follow a second apart. */
+  dueAtMs(): number;
+  /** Closes the open window as soon as it holds a delta of every worker. */
+  closeEarly(): void;
   add(worker: number, delta: WorkerDelta): void;
   /** A worker died: nothing more is due from it until it speaks again. */
   forget(worker: number): void;
@@ -43,6 +47,8 @@ export interface WindowCloser {
 }
 
 const WINDOW_MS = 1000;
+/** A window that is closed early lasts at least this long: CPU time over less is mostly rounding. */
+const WINDOW_MS_MIN = 100;
 /** How long a window waits for a worker that is late: longer, and a stalled worker would delay everybody's figures. */
 const PATIENCE_MS = 400;
 /** Errors without a worker waiting for a window: deaths of workers, a handful. */
@@ -64,6 +70,8 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   let openedAtMs = 0;
   /** Swarm time. */
   let endedMs: number | null = null;
+  /** The end of the open window's second, and when it closes: earlier than that only at the end of the load. */
+  let secondEndsAtMs = 0;
   let dueAtMs = 0;
   let state: 'idle' | 'open' | 'stopped' = 'idle';
   let isClosing = false;
@@ -109,7 +117,8 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     cancelTimer();
     const nowMs = clock.nowMs();
     // Seconds missed in a pause are not made up: one longer window says what happened.
-    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - PATIENCE_MS - dueAtMs) / WINDOW_MS));
+    if (dueAtMs === secondEndsAtMs) secondEndsAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - PATIENCE_MS - dueAtMs) / WINDOW_MS));
+    dueAtMs = secondEndsAtMs;
     const window = take(nowMs);
     const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
     try {
@@ -130,7 +139,15 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       openedAtMs = clock.nowMs();
       // What the process did to get up is no second of the run.
       init.health.take(openedAtMs);
-      dueAtMs = openedAtMs + WINDOW_MS;
+      secondEndsAtMs = openedAtMs + WINDOW_MS;
+      dueAtMs = secondEndsAtMs;
+      schedule(dueAtMs);
+    },
+    dueAtMs: () => secondEndsAtMs,
+    closeEarly() {
+      // The window that is being written is the last one.
+      if (isClosing) return;
+      dueAtMs = Math.min(dueAtMs, Math.max(clock.nowMs(), openedAtMs + WINDOW_MS_MIN));
       schedule(dueAtMs);
     },
     add(worker, delta) {

@@ -47,6 +47,8 @@ export interface WorkerPool {
   /** For all workers, also those that start before it is over. */
   trouble(trouble: TimedTrouble): void;
   relieve(id: string): void;
+  /** Asks every worker for a delta now. */
+  flush(): void;
   pids(): number[];
   close(): void;
 }
@@ -191,6 +193,10 @@ class Pool implements WorkerPool {
   relieve(id: string): void {
     this.#troubles = this.#troubles.filter((trouble) => trouble.id !== id);
     this.#tellAll({ type: 'relieve', id });
+  }
+
+  flush(): void {
+    this.#tellAll({ type: 'flush' });
   }
 
   #troublesLeft(): TimedTrouble[] {

@@ -12,7 +12,8 @@ import type { FromWorker, WorkerHealth } from './protocol.ts';
 import type { Timers } from './timers.ts';
 
 export interface Deltas {
-  readonly start: () => void;
+  /** `windowDueAtMs`: a moment at which the node closes a window. Without it, the first delta is due in a second. */
+  readonly start: (windowDueAtMs?: number) => void;
   /** Sends what there is, at once. */
   readonly flush: () => void;
   readonly close: () => void;
@@ -30,6 +31,8 @@ export interface DeltasInit {
 }
 
 const PERIOD_MS = 1000;
+/** A delta is sent this long before its window closes, so that it is there in time. */
+const AHEAD_MS = 50;
 
 export function createDeltas({ timers, statistics, health, send, groups, claims, takeEnded }: DeltasInit): Deltas {
   let entry: TimerEntry | null = null;
@@ -53,7 +56,11 @@ export function createDeltas({ timers, statistics, health, send, groups, claims,
     });
   };
   return {
-    start: () => sleepUntil(timers.nowMs() + PERIOD_MS),
+    start(windowDueAtMs) {
+      const nowMs = timers.nowMs();
+      const phaseMs = windowDueAtMs === undefined ? nowMs : windowDueAtMs - AHEAD_MS;
+      sleepUntil(phaseMs + (Math.floor((nowMs - phaseMs) / PERIOD_MS) + 1) * PERIOD_MS);
+    },
     flush: () => deliver(timers.nowMs(), health.last()),
     close() {
       if (entry !== null) timers.cancel(entry);

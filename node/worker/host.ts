@@ -127,6 +127,9 @@ class Host implements WorkerHost {
       case 'relieve':
         this.#ready?.troubles.end(message.id);
         break;
+      case 'flush':
+        this.#deltas.flush();
+        break;
       case 'exit':
         this.close().finally(this.#init.onExit);
         break;
@@ -175,7 +178,7 @@ class Host implements WorkerHost {
     this.#ready = { scenario, groups, desk, troubles };
     // What the process did to get up (loading, parsing) is no second of the run.
     this.#health.take(this.#timers.nowMs(), 0);
-    this.#deltas.start();
+    this.#deltas.start(message.windowDueAtMs);
     this.#init.send({ type: 'ready' });
   }
 

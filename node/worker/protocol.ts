@@ -30,6 +30,8 @@ export type ToWorker =
       readonly targets: readonly string[];
       readonly workFolder: string;
       readonly workerIndex: number;
+      /** A moment at which the node closes a window. Deltas are sent just before, so samples land in their own second. */
+      readonly windowDueAtMs?: number;
     }
   | { readonly type: 'provision'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly number[] }
   | { readonly type: 'teardown'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly MeetingFacts[] }
@@ -50,6 +52,8 @@ export type ToWorker =
   | { readonly type: 'trouble'; readonly trouble: TimedTrouble }
   /** Ends a trouble before its time. */
   | { readonly type: 'relieve'; readonly id: string }
+  /** Asks for a delta now. */
+  | { readonly type: 'flush' }
   | { readonly type: 'exit' };
 
 export type FromWorker =

@@ -125,6 +125,9 @@ function performStart(world: World, node: SimNode, start: Start): void {
       });
       return;
     }
+    case 'close-window':
+      world.agenda.after(chance.between(2, 200), node.closeWindow);
+      return;
     case 'collect':
       mergeAll(node.disk, node.id);
       return;

@@ -75,6 +75,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     slowDiskUntilMs: 0,
     slowDiskSyncMs: 0,
     hasBundle: false,
+    closeWindow: () => {},
     exit: null,
     exitMs: 0,
     ghost: createGhost(),

@@ -14,10 +14,8 @@ export function closeWindows(world: World, node: SimNode): void {
   let openedMs = world.agenda.nowMs;
   let endedSwarmMs: number | null = null;
   const close = (): void => {
-    if (node.life !== life || !isUp(node)) return;
-    world.agenda.after(stepMs, close);
-    if (node.status !== 'live' || node.ghost.doneMs >= 0) return;
     const closedMs = world.agenda.nowMs;
+    if (node.life !== life || node.status !== 'live' || node.ghost.doneMs >= 0 || closedMs <= openedMs) return;
     const toSwarmMs = (trueMs: number): number => toNodeMs(node.clock, trueMs) + node.state!.clock.offsetMs;
     const { startMs: startSwarmMs, durationMs } = followingSpan(endedSwarmMs, toSwarmMs(openedMs), toSwarmMs(closedMs));
     endedSwarmMs = startSwarmMs + durationMs;
@@ -29,5 +27,11 @@ export function closeWindows(world: World, node: SimNode): void {
     world.counts.windows += 1;
     world.deliver(node, { type: 'window-closed', nowMs: 0, window: { number: node.disk.windowLast, payload: PAYLOAD } });
   };
-  world.agenda.after(stepMs * world.chance.nodes.between(0.1, 1), close);
+  const closeEachSecond = (): void => {
+    if (node.life !== life || !isUp(node)) return;
+    world.agenda.after(stepMs, closeEachSecond);
+    close();
+  };
+  node.closeWindow = close;
+  world.agenda.after(stepMs * world.chance.nodes.between(0.1, 1), closeEachSecond);
 }

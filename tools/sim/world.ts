@@ -48,6 +48,8 @@ export interface SimNode {
   slowDiskUntilMs: number;
   slowDiskSyncMs: number;
   hasBundle: boolean;
+  /** Closes the open window before its second is over. */
+  closeWindow: () => void;
   exit: ExitName | null;
   exitMs: number;
   readonly ghost: NodeGhost;

@@ -1,0 +1,45 @@
+// Decides how far ahead the coordinator sets T0. Every node must have received the decision and prepared its endpoints by
+// then. The coordinator measures what that takes with one extra heartbeat, which travels the same way as the decision
+// will, so a swarm on one machine or one network starts at once and a distant or busy one gets the full lead.
+
+import type { Effects } from './events.ts';
+import { sendBeat } from './leader.ts';
+import type { LeaderState, NodeState } from './state.ts';
+
+/** If gossip loses the decision, anti-entropy delivers it after one sync period and one and a half round trips. */
+const ROUND_TRIPS = 2;
+/** A worker needs about a third of this to work out the start and stop times of one endpoint session. */
+const PREPARE_MS_PER_SESSION = 0.01;
+/** The measurement is abandoned after this fraction of the full lead, because waiting longer would gain nothing. */
+const PROBE_FRACTION_MAX = 1 / 4;
+
+function prepareMs({ plan, assignment }: NodeState): number {
+  const sessions = new Map<string | null | undefined, number>();
+  for (const { id, kind, count } of plan?.shards ?? []) {
+    const owner = assignment?.owners[id];
+    if (kind === 'endpoints') sessions.set(owner, (sessions.get(owner) ?? 0) + count);
+  }
+  return Math.max(0, ...sessions.values()) * PREPARE_MS_PER_SESSION;
+}
+
+function haveAllEchoed({ chain, config }: NodeState, leader: LeaderState, sentMs: number): boolean {
+  for (const node of chain.roster.keys()) {
+    if (node === config.self || chain.down.has(node)) continue;
+    if ((leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < sentMs) return false;
+  }
+  return true;
+}
+
+/** Called while every node is ready. Returns the time from now to T0, or null while the measurement is under way. */
+export function measureStartLeadMs(state: NodeState, effects: Effects, leader: LeaderState): number | null {
+  const { startLeadMs, syncMs } = state.config.timing;
+  // A fault is dispatched seconds before it is due, and the first one may be due at T0.
+  if (state.facts.orders.some(({ signed }) => signed.order.order === 'fault')) return startLeadMs;
+  if (leader.probeSentMs === null) {
+    leader.probeSentMs = state.nowMs;
+    sendBeat(state, effects, leader);
+  }
+  const roundTripMs = state.nowMs - leader.probeSentMs;
+  if (haveAllEchoed(state, leader, leader.probeSentMs)) return Math.min(startLeadMs, syncMs + ROUND_TRIPS * roundTripMs + prepareMs(state));
+  return roundTripMs > startLeadMs * PROBE_FRACTION_MAX ? startLeadMs : null;
+}
