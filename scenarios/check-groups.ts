@@ -16,6 +16,8 @@ import type { EndpointKind } from './endpoint-kind.ts';
 import type { groupShape } from './schema.ts';
 import type { Finding } from './shape-problems.ts';
 
+export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
+
 export type WrittenGroup = z.output<typeof groupShape>;
 
 export interface GroupFacts {
@@ -50,7 +52,7 @@ export function kindOfGroup(
   findings.push({
     path: [...path, 'type'],
     part: 'value',
-    code: 'QUILT_ENDPOINT_TYPE',
+    code: UNKNOWN_TYPE,
     message: `there is no endpoint type ${type}`,
     hint: suggestion(type, known),
   });

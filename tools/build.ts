@@ -1,9 +1,8 @@
-// `npm run build`: bundles the node into one file, dist/quilt-swarm.mjs, the worker into dist/worker.mjs, each cloud
-// into dist/clouds, and what else few processes need into files of their own. One file starts in a tenth of the time,
-// because Node resolves and reads one module instead of some hundred packages, and it holds a third less memory. dist/
-// is whole: copied to another machine with Node 24, it runs there without node_modules; and it is what `npm pack` packs.
-// `--out` names another folder than dist/; whatever is in it is replaced. `--no-page` leaves the console's page out, for
-// tests that show none; no node needs it to run.
+// `npm run build`: bundles the node into dist/quilt-swarm.mjs and the worker into dist/worker.mjs, with their chunks
+// beside them, and each cloud provider into dist/clouds. The bundle starts several times faster than the sources and uses
+// a third less memory. dist/ is self-contained: copied to another machine with Node 24, it runs without node_modules, and
+// it is what `npm pack` packs. `npm ci` runs this script too.
+// `--out` names another folder than dist/; its content is replaced. `--no-page` leaves out the console's page.
 
 import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -99,6 +98,22 @@ const lateBundles: Plugin = {
   },
 };
 
+/** Removes start-up work that packages do for features which a process almost never uses. */
+const cheaperPackages: Plugin = {
+  name: 'cheaper-packages',
+  setup({ onResolve, onLoad }) {
+    // Half of zod is its messages in other languages.
+    onLoad({ filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }));
+    // numfmt builds its locale tables when it is imported (50 ms), and only .xlsx data needs it. esbuild defers a require().
+    const deferred = ['format', 'getFormatFromId', 'getFormatInfo'];
+    onResolve({ filter: /^numfmt$/ }, ({ path, kind }) => (kind === 'import-statement' ? { path, namespace: 'deferred' } : undefined));
+    onLoad({ filter: /./, namespace: 'deferred' }, ({ path }) => ({
+      contents: deferred.map((name) => `export const ${name} = (...args) => require('${path}').${name}(...args);`).join('\n'),
+      resolveDir: rootPath,
+    }));
+  },
+};
+
 /** A scout has no other verb, reads no scenario, runs no endpoint and asks no source (node/commands/parts/scout-lean.ts). */
 const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/|metrics\/)/;
 
@@ -110,8 +125,6 @@ const onlyScout: Plugin = {
       return kind === 'dynamic-import' && NOT_FOR_SCOUTS.test(source) ? { path: source, namespace: 'left-out' } : undefined;
     });
     onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in a scout')` }));
-    // Half of zod is its messages in other languages.
-    onLoad({ filter: /zod[\\/]v4[\\/]locales[\\/]index\.js$/ }, () => ({ contents: 'export {}' }));
   },
 };
 
@@ -182,15 +195,20 @@ for (const [source, bundle] of entries) {
   }
   await build({
     absWorkingDir: rootPath,
-    entryPoints: [source],
-    outfile,
+    entryPoints: [{ in: source, out: bundle.replace(/\.mjs$/, '') }],
+    outdir: distPath,
+    outExtension: { '.js': '.mjs' },
     bundle: true,
+    // Compiling is the largest part of a process's start, so each command compiles only the chunks that it imports. They
+    // lie beside the entry file, because code in them finds the worker and the addons relative to itself.
+    splitting: bundle === 'quilt-swarm.mjs' || bundle === 'worker.mjs',
+    chunkNames: 'part-[hash]',
     platform: 'node',
     format: 'esm',
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, lateBundles, ...(bundle === 'scout.mjs' ? [onlyScout] : [])],
+    plugins: [generatedRegistry, lateBundles, cheaperPackages, ...(bundle === 'scout.mjs' ? [onlyScout] : [])],
     // Names stay, so that a stack can be read; without comments and blanks a node holds 6 MB less. Node prints the
     // whole source line of an error that nobody caught, hence the limit.
     minifyWhitespace: true,

@@ -22,6 +22,7 @@ import { readTicket, settingsOf, watchJoining } from './parts/joining.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, consoleWords, openNodeConsole } from './parts/node-console.ts';
 import { labelOption, machineCores, usdArgument, workersFor, workersOption } from './parts/node-options.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
+import { ticketArgument } from './parts/parent-ticket.ts';
 import { programVersion } from './parts/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from './parts/signals.ts';
 
@@ -67,7 +68,7 @@ function sayUnstored(problems: readonly Problem[]): void {
 async function joinSwarm(argument: string | undefined, options: JoinOptions): Promise<void> {
   const wrong = consoleProblems(options);
   if (wrong.length > 0) return finishWithProblems(wrong);
-  const ticket = readTicket(argument, 'join');
+  const ticket = readTicket(await ticketArgument(argument, options.withParent === true), 'join');
   if (!ticket.ok) return finishWithProblems(ticket.problems);
   const { swarmId } = ticket.value;
   // A folder for each process: a machine may run several nodes of one swarm. --data makes a restarted node come back as
@@ -146,7 +147,7 @@ export function command(): Command {
     .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
     .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
     .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
-    .option('--with-parent', 'exit when standard input closes (used by run)')
+    .option('--with-parent', 'exit when standard input closes; without a ticket, read it from there (used by run)')
     .action(joinSwarm);
   for (const option of [...consoleOptions(), ...artifactOptions(), ...outputOptions()]) join.addOption(option);
   return join;

@@ -17,7 +17,7 @@ import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
 import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
-import { composeSeedIn, type Seed, saveTicket } from './parts/compose-seed.ts';
+import { composeSeedIn, saveTicket } from './parts/compose-seed.ts';
 import { type ConductInit, conductRun, type MadeNodes } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
@@ -115,6 +115,9 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words, ...started });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
+  const children = startNodes(folder, flags, extras, prepared);
+  const scouts = startScouts(folder, flags, hosts);
+  const endChildren = (): Promise<unknown> => Promise.all([children.end(0), scouts.end(0)]);
   const seed = await composeSeedIn(folder, {
     listen: [LISTEN],
     announce: [],
@@ -126,23 +129,26 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
     artifacts: artifacts.value,
     outputs: outputs.value,
   });
-  if (!seed.ok) return finishWithProblems(seed.problems);
-  const scouts = startScouts(seed.value, folder, flags, hosts);
+  if (!seed.ok) {
+    await endChildren();
+    return finishWithProblems(seed.problems);
+  }
+  scouts.invite(seed.value.ticket);
   const ended = await untilJoined(scouts, seed.value.node, clock);
   if (isInterrupted()) {
-    await scouts.end(0);
+    await endChildren();
     await leaveEarly(seed.value, flags);
     return dropRunFolder(folder);
   }
   if (ended !== undefined) {
     errLines(`${ended.name} ended before it had joined:\n${ended.output().trimEnd()}`);
     seed.value.node.signal('now');
-    await Promise.all([scouts.end(0), seed.value.exited]);
+    await Promise.all([endChildren(), seed.value.exited]);
     dropRunFolder(folder);
     return finish(ended.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
   }
   saveTicket(folder, seed.value);
-  const children = startNodes(seed.value, folder, flags, extras);
+  children.invite(seed.value.ticket);
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
   const made = madeNodes(children, scouts, join(folder, RUN_FILES.nodes, 'seed'), flags);
   finish(await conduct({ seed: seed.value, prepared, folder, flags, made }));
@@ -158,10 +164,13 @@ async function refusalOf({ scenario }: PreparedRun): Promise<Problem | null> {
   return { code: 'QUILT_TARGET_REFUSED', message: `nothing listens at ${place}: connection refused`, hint };
 }
 
-function startNodes({ ticket }: Seed, folder: string, flags: Flags, extras: Extras): ChildNodes {
+function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: PreparedRun): ChildNodes {
   const coresEach = machineCores() / flags.nodes;
+  // A shard runs in one worker, so more workers than shards would only slow the start.
+  const shardCount = Math.max(1, plan.shards.filter(({ kind }) => kind === 'endpoints').length);
+  const workers = flags.workers ?? Math.min(workersFor(coresEach), shardCount);
   const common = [
-    ...['--cores', String(coresEach), '--workers', String(flags.workers ?? workersFor(coresEach)), '--listen', LISTEN],
+    ...['--cores', String(coresEach), '--workers', String(workers), '--listen', LISTEN],
     ...artifactWords(flags),
     ...(extras.folder === null ? [] : ['--extras', extras.folder]),
   ];
@@ -169,15 +178,15 @@ function startNodes({ ticket }: Seed, folder: string, flags: Flags, extras: Extr
     const name = `node-${index + 1}`;
     return { name, words: ['join', '--label', `name=${name}`, ...common, ...localOutputWords(flags, index + 1)] };
   });
-  return startChildNodes({ clock, ticket, folder: join(folder, RUN_FILES.nodes), children });
+  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
 }
 
-function startScouts({ ticket }: Seed, folder: string, flags: Flags, hosts: readonly KnownHost[]): ChildNodes {
+function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]): ChildNodes {
   const children = hosts.map((host, index) => ({
     name: `scout-${index + 1}`,
     words: [...scoutWords(host), ...localOutputWords(flags, flags.nodes + index + 1)],
   }));
-  return startChildNodes({ clock, ticket, folder: join(folder, RUN_FILES.nodes), children });
+  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
 }
 
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>

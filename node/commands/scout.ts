@@ -14,6 +14,7 @@ import { finish, finishWithProblems, nameValue, runCommand } from './parts/finis
 import { healHostLeftovers, openHostHands } from './parts/host-hands.ts';
 import { readTicket, settingsOf, watchJoining } from './parts/joining.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
+import { ticketArgument } from './parts/parent-ticket.ts';
 import { deedLines } from './parts/play-view.ts';
 import { programVersion } from './parts/program-version.ts';
 import { hostLines, ownAddresses, readHost } from './parts/scout-host.ts';
@@ -64,7 +65,7 @@ const aloud = (hands: Hands, onStuck: () => void): Hands => ({
 });
 
 async function scout(argument: string | undefined, flags: Flags): Promise<void> {
-  const ticket = readTicket(argument, 'scout');
+  const ticket = readTicket(await ticketArgument(argument, flags.withParent === true), 'scout');
   // Before any complaint: after a reboot the ticket may well have expired.
   if (!(await maybeHeal(flags.journal))) return;
   const host = readHost(flags.allow, flags.label);

@@ -312,6 +312,7 @@ class Running {
         variables: bundle.variables,
         targets: manifest.targets,
         workFolder: `${dataFolder}/work`,
+        types: scenario.groups.map(({ type }) => type),
         windowDueAtMs: this.#windows.dueAtMs(),
       },
       shardOf: (id) => plan.shards[id]!,

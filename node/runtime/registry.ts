@@ -4,7 +4,7 @@
 
 import type { EndpointType } from '../endpoints/endpoint.ts';
 import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
-import { builtTypeNames, type ScannedModule, scan } from './registry-scan.ts';
+import { builtTypeNames, filesOf, load, type ScannedModule, scan } from './registry-scan.ts';
 
 /** Sorted by type. */
 export type EndpointRegistry = ReadonlyMap<string, EndpointType<unknown>>;
@@ -16,6 +16,24 @@ export function loadEndpointTypes(): Promise<EndpointRegistry> {
   loaded ??= scan('endpoints').then(endpointTypesOf);
   return loaded;
 }
+
+const typeOfFile = (file: string): string => file.replace(/(\/index)?\.ts$/, '');
+
+/**
+ * Loads only the named types, which saves a process a quarter of its start-up time. A type's file has the type's name; if
+ * one of them has no such file, all types are loaded.
+ */
+export async function loadNamedEndpointTypes(names: readonly string[]): Promise<EndpointRegistry> {
+  const files = filesOf('endpoints').filter((file) => names.includes(typeOfFile(file)));
+  const types = endpointTypesOf(await Promise.all(files.map(async (file) => ({ file, module: await load('endpoints', file) }))));
+  return names.every((name) => types.has(name)) ? types : loadEndpointTypes();
+}
+
+/** The types that a scenario may use, judging by its text alone. A type that comes from a variable may be missing. */
+export const typesMentionedIn = (text: string): string[] =>
+  filesOf('endpoints')
+    .map(typeOfFile)
+    .filter((type) => new RegExp(`\\b${type}\\b`).test(text));
 
 /**
  * Names of all types, sorted. Without loading the types where the build knows them: a node that waits for its run needs

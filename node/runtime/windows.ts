@@ -30,7 +30,7 @@ export interface WindowCloserInit {
 
 export interface WindowCloser {
   start(): void;
-  /** A moment at which a window closes; the others follow a second apart. */
+  /** When the open window closes; the others follow a second apart. */
   dueAtMs(): number;
   /** Closes the open window as soon as it holds a delta of every worker. */
   closeEarly(): void;
@@ -70,8 +70,6 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   let openedAtMs = 0;
   /** Swarm time. */
   let endedMs: number | null = null;
-  /** The end of the open window's second, and when it closes: earlier than that only at the end of the load. */
-  let secondEndsAtMs = 0;
   let dueAtMs = 0;
   let state: 'idle' | 'open' | 'stopped' = 'idle';
   let isClosing = false;
@@ -117,8 +115,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     cancelTimer();
     const nowMs = clock.nowMs();
     // Seconds missed in a pause are not made up: one longer window says what happened.
-    if (dueAtMs === secondEndsAtMs) secondEndsAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - PATIENCE_MS - dueAtMs) / WINDOW_MS));
-    dueAtMs = secondEndsAtMs;
+    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - PATIENCE_MS - dueAtMs) / WINDOW_MS));
     const window = take(nowMs);
     const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
     try {
@@ -139,11 +136,10 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       openedAtMs = clock.nowMs();
       // What the process did to get up is no second of the run.
       init.health.take(openedAtMs);
-      secondEndsAtMs = openedAtMs + WINDOW_MS;
-      dueAtMs = secondEndsAtMs;
+      dueAtMs = openedAtMs + WINDOW_MS;
       schedule(dueAtMs);
     },
-    dueAtMs: () => secondEndsAtMs,
+    dueAtMs: () => dueAtMs,
     closeEarly() {
       // The window that is being written is the last one.
       if (isClosing) return;

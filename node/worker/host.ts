@@ -30,7 +30,7 @@ export interface WorkerHostInit {
   readonly nowMs: () => number;
   readonly wallNowMs: () => number;
   readonly send: (message: FromWorker) => void;
-  readonly loadTypes: () => Promise<EndpointRegistry>;
+  readonly loadTypes: (names?: readonly string[]) => Promise<EndpointRegistry>;
   /** The node asked this worker to go; everything has been closed. */
   readonly onExit: () => void;
 }
@@ -154,7 +154,7 @@ class Host implements WorkerHost {
 
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
     const result = await setUp(message, {
-      types: await this.#init.loadTypes(),
+      types: await this.#init.loadTypes(message.types),
       statistics: this.#statistics,
       clock: this.#timers,
       wallNowMs: this.#init.wallNowMs,

@@ -4,7 +4,7 @@
 // signal.
 
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
-import { loadEndpointTypes } from '../runtime/registry.ts';
+import { loadEndpointTypes, loadNamedEndpointTypes } from '../runtime/registry.ts';
 import { createWorkerHost } from './host.ts';
 import type { FromWorker, ToWorker } from './protocol.ts';
 
@@ -15,7 +15,7 @@ const host = createWorkerHost({
     // A closed channel ends the process by 'disconnect'; until then a failed send has nobody to be told to.
     if (process.connected) process.send?.(message, undefined, undefined, () => {});
   },
-  loadTypes: loadEndpointTypes,
+  loadTypes: (names) => (names === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(names)),
   onExit: () => process.exit(0),
 });
 

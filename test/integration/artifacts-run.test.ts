@@ -261,7 +261,8 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
 
   it.skipIf(long.isMissing)(long.title('reads the S3 client only for a bucket'), async () => {
     const { dist } = kit;
-    expect(readFileSync(join(dist, 'quilt-swarm.mjs'), 'utf8')).not.toContain('ListObjectsV2Command');
+    const chunks = readdirSync(dist).filter((name) => name.endsWith('.mjs'));
+    expect(chunks.filter((name) => readFileSync(join(dist, name), 'utf8').includes('ListObjectsV2Command'))).toEqual([]);
     expect(readFileSync(join(dist, 'adapters', 's3-store.mjs'), 'utf8')).toContain('ListObjectsV2Command');
     renameSync(join(dist, 'adapters'), join(dist, 'away'));
     const ran = await kit.run('run', kit.scenario('small', { holdS: 1 }), '--nodes', '1', '--json', '--artifacts', 'dir:small-store');

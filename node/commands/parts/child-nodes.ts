@@ -1,6 +1,6 @@
-// The other nodes of a local swarm: processes of `quilt-swarm join` or `scout`, as on any other machine. The ticket goes
-// through the environment, not the argument list, which everybody can read. Their standard input stays open for as long
-// as this process lives: its closing tells them that `run` is gone, even by kill -9.
+// The other nodes of a local swarm: processes of `quilt-swarm join` or `scout`, as on any other machine. They get the ticket on
+// their standard input (parent-ticket.ts), which then stays open for as long as this process lives: its closing tells them
+// that `run` is gone, even by kill -9.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs';
@@ -13,7 +13,6 @@ import { entryPaths } from './entries.ts';
 
 export interface ChildNodesInit {
   readonly clock: RuntimeClock;
-  readonly ticket: string;
   /** One folder for each node is made in it. */
   readonly folder: string;
   /** `words`: the verb and its flags. */
@@ -31,6 +30,8 @@ export interface ChildNode {
 
 export interface ChildNodes {
   readonly nodes: readonly ChildNode[];
+  /** Gives them the ticket; until then they only load their code. */
+  invite(ticket: string): void;
   /** Puts a blob of the node with that data folder among theirs; where that fails, they ask for it as others do. */
   share(dataFolder: string, hash: string): void;
   /** All of them are gone when it resolves: by themselves within `graceMs`, else told to leave now, else killed. */
@@ -47,7 +48,8 @@ function startChild(init: ChildNodesInit, name: string, words: readonly string[]
   const output = openSync(join(folder, OUTPUT_FILE), 'a', 0o600);
   const child = spawn(process.execPath, [entryPaths().node, ...words, '--data', folder, '--with-parent'], {
     stdio: ['pipe', output, output],
-    env: childEnvironment({ QUILT_TICKET: init.ticket }),
+    // A ticket in the user's environment belongs to another swarm.
+    env: childEnvironment({ QUILT_TICKET: '' }),
   });
   closeSync(output);
   // A child that could not be started is one that never joins; its log says why, and the swarm says that it is missing.
@@ -76,6 +78,9 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
       exitCode: () => child.exitCode,
       output: () => readFileSync(join(init.folder, name, OUTPUT_FILE), 'utf8'),
     })),
+    invite(ticket) {
+      for (const { child } of children) child.stdin?.write(`${ticket}\n`);
+    },
     share(dataFolder, hash) {
       for (const { name } of children) {
         try {

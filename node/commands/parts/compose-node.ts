@@ -10,21 +10,20 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
 import { createLogger } from '../../adapters/logger.ts';
 import type { Mesh } from '../../adapters/mesh/types.ts';
-import { createMesh } from '../../adapters/mesh.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { DEFAULT_TIMING, type NodeConfig, standingOf } from '../../core/config.ts';
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import type { MachinePrice } from '../../report/spending.ts';
-import type { MeshHandlers } from '../../runtime/components.ts';
+import type { MeshHandlers, SpawnWorker } from '../../runtime/components.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
+import { startWorkersEarly } from '../../runtime/early-workers.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-contract.ts';
 import type { OutputsChoice } from '../../runtime/node-outputs.ts';
-import { startNode } from '../../runtime/node-process.ts';
 import { endpointTypeNames } from '../../runtime/registry.ts';
 import { openRunFolder } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
@@ -148,6 +147,9 @@ function lateHandlers(): MeshHandlers & { bind(handlers: MeshHandlers): void } {
   };
 }
 
+const workerSpawnerIn = (dataFolder: string): SpawnWorker =>
+  createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
+
 export async function composeNode(init: ComposeInit): Promise<Result<ComposedNode>> {
   const { swarm, dataFolder } = init;
   const folderProblem = tryInFolder(dataFolder, () => makeFolder(join(dataFolder, 'work'), 0o700));
@@ -164,6 +166,10 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     await store.value.close();
     return fail(pidProblem);
   }
+  const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
+  const spawnWorker = startWorkersEarly(workerSpawnerIn(dataFolder), workerCount);
+  // Imported only now, so that the workers load their code at the same time.
+  const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
   const handlers = lateHandlers();
   const mesh = await createMesh({
@@ -213,12 +219,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode),
     dataFolder,
     runFolder: openRunFolder(init.runFolder),
-    spawnWorker: createWorkerSpawner({
-      scriptPath: entryPaths().worker,
-      logPath: join(dataFolder, 'workers.log'),
-      runtimePath: process.execPath,
-    }),
-    workerCount: init.role === 'load' ? (init.workers ?? 0) : 0,
+    spawnWorker,
+    workerCount,
     openFilesMax: openFilesMax(),
     readScenario: readScenarioLater,
     extrasFolder: init.extrasFolder ?? undefined,

@@ -6,7 +6,6 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isLikeTicket } from '../../../bootstrap/ticket.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
-import { createMesh } from '../../adapters/mesh.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { askControl, type ControlAnswer, type ControlRequest, socketPathOf } from '../../runtime/control.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -68,6 +67,8 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
   if (!ticket.ok) return ticket;
   const { swarmId, swarmKey, seeds } = ticket.value;
   const request = () => Promise.reject(new Error('a client answers nothing'));
+  // Most commands that import this file never dial a swarm, and libp2p is slow to load.
+  const { createMesh } = await import('../../adapters/mesh.ts');
   const mesh = await createMesh({
     privateKey: makeIdentity().seed,
     swarmKey,

@@ -16,7 +16,7 @@ export interface EntryPaths {
 export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
   const isSource = moduleUrl.endsWith('.ts');
   return {
-    node: fileURLToPath(isSource ? new URL('../../quilt-swarm.mjs', moduleUrl) : moduleUrl),
+    node: fileURLToPath(new URL(isSource ? '../../quilt-swarm.mjs' : './quilt-swarm.mjs', moduleUrl)),
     worker: fileURLToPath(new URL(isSource ? '../../worker/worker.ts' : './worker.mjs', moduleUrl)),
     watchdog: fileURLToPath(new URL(isSource ? './watchdog-main.ts' : './watchdog.mjs', moduleUrl)),
   };

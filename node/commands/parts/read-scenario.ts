@@ -4,6 +4,7 @@
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
+import { UNKNOWN_TYPE } from '../../../scenarios/check-groups.ts';
 import type { ScenarioFiles } from '../../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../../scenarios/parse.ts';
 import { renderNote } from '../../../scenarios/problems.ts';
@@ -22,7 +23,7 @@ import { hostOf, targetsOf } from '../../base/host-port.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/bundle.ts';
 import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
-import { loadEndpointTypes } from '../../runtime/registry.ts';
+import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../../runtime/registry.ts';
 import { missingHint } from './scenario-argument.ts';
 
 function isExecutable(path: string): boolean {
@@ -62,10 +63,15 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
 }
 
 export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder }) => {
-  const endpointTypes = [...(await loadEndpointTypes()).values()];
   // Most scenarios have none, and their nodes do not pay for loading the types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
-  const parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files: scenarioFiles(folder, extrasFolder) });
+  const files = scenarioFiles(folder, extrasFolder);
+  let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
+  let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
+  if (!parsed.ok && parsed.problems.some(({ code }) => code === UNKNOWN_TYPE)) {
+    endpointTypes = [...(await loadEndpointTypes()).values()];
+    parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
+  }
   if (!parsed.ok) return parsed;
   const used = new Set(parsed.value.groups.map(({ type }) => type));
   const types = endpointTypes

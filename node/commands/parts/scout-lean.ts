@@ -4,8 +4,8 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { childEnvironment, environmentVariable, forgetVariable } from '../../adapters/environment.ts';
-import { entryPaths } from './entries.ts';
 
 /** A small heap, and neither optimising compilers nor their threads: nothing here runs often enough for them. */
 const V8_FLAGS = ['--optimize-for-size', '--no-opt', '--no-maglev', '--liftoff-only', '--single-threaded'];
@@ -14,7 +14,7 @@ const MALLOC = { name: 'MALLOC_MMAP_THRESHOLD_', value: '16384' } as const;
 
 /** Returns only in the process that is to be the scout. `argv`: the words after the verb. */
 export function becomeLean(argv: readonly string[]): void {
-  const own = entryPaths().node;
+  const own = fileURLToPath(import.meta.url);
   const lean = join(dirname(own), 'scout.mjs');
   const threshold = environmentVariable(MALLOC.name);
   // A service that a fault starts again must not inherit it.

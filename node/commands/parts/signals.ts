@@ -61,4 +61,6 @@ export function leaveWithParent(node: NodeProcess): void {
   process.stdin.on('end', () => node.signal('orphaned'));
   process.stdin.on('error', () => node.signal('orphaned'));
   process.stdin.resume();
+  // The input was already read for the ticket, and may have ended since.
+  if (process.stdin.readableEnded) node.signal('orphaned');
 }
