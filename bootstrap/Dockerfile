@@ -7,9 +7,8 @@
 
 FROM node:24-bookworm-slim AS build
 WORKDIR /source
-COPY package.json package-lock.json .npmrc ./
-RUN npm ci --no-audit --no-fund
 COPY . .
+RUN npm ci --no-audit --no-fund
 RUN npm start --silent -- bundle --out /bundle.tar.gz && mkdir /program && tar -xzf /bundle.tar.gz -C /program
 
 FROM debian:bookworm-slim

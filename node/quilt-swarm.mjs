@@ -24,11 +24,12 @@ const launchedVariable = 'QUILT_LAUNCHED';
 function newestSourceMs(path) {
   if (!existsSync(path)) return 0;
   const status = statSync(path);
-  let newestMs = status.mtimeMs;
-  if (!status.isDirectory()) return newestMs;
+  if (!status.isDirectory()) return status.mtimeMs;
+  // People save their own scenarios in this folder, which does not change the program.
+  let newestMs = path === join(rootPath, 'scenarios') ? 0 : status.mtimeMs;
   for (const entry of readdirSync(path, { withFileTypes: true })) {
     if (entry.isDirectory()) newestMs = Math.max(newestMs, newestSourceMs(join(path, entry.name)));
-    else if (entry.name.endsWith('.ts')) newestMs = Math.max(newestMs, statSync(join(path, entry.name)).mtimeMs);
+    else if (/\.tsx?$/.test(entry.name)) newestMs = Math.max(newestMs, statSync(join(path, entry.name)).mtimeMs);
   }
   return newestMs;
 }
@@ -127,6 +128,8 @@ if (!useBundle && !hasSources) {
 } else if (!useBundle && !hasPackages()) {
   giveUp(`the packages of this checkout are not installed: run npm ci in ${rootPath}`);
 } else if (major >= runtimeMajorMin && (useBundle || process.features.typescript)) {
+  if (!useBundle && process.stderr.isTTY)
+    process.stderr.write('quilt-swarm: running from the sources; `npm run build` makes it start faster\n');
   await import(pathToFileURL(useBundle ? bundlePath : sourcePath).href);
 } else {
   const runtimePath = launchedBy === undefined ? findRuntime() : undefined;

@@ -363,7 +363,14 @@ export function lifecycleTick(state: NodeState, effects: Effects): number {
   declareDown(state, effects, leader);
   noteGone(state, leader);
   if (state.leave === 'no') moveOn(state, effects, leader);
-  return Number.POSITIVE_INFINITY;
+  return Math.max(leader.nextReviewMs, plannedEndMs(state));
+}
+
+/** When the plan or the time limit ends the run, whichever comes first, on this node's clock. */
+function plannedEndMs({ chain, plan, clock, manifestSeenMs, leave }: NodeState): number {
+  if (chain.phase !== 'running' || chain.t0SwarmMs === null || plan === null || leave !== 'no') return Number.POSITIVE_INFINITY;
+  const limitMs = manifestSeenMs + (chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY);
+  return Math.min(chain.t0SwarmMs - clock.offsetMs + plan.durationMs, limitMs);
 }
 
 function moveOn(state: NodeState, effects: Effects, leader: LeaderState): void {

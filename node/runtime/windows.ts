@@ -141,9 +141,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     },
     dueAtMs: () => dueAtMs,
     closeEarly() {
-      // The window that is being written is the last one.
-      if (isClosing) return;
-      dueAtMs = Math.min(dueAtMs, Math.max(clock.nowMs(), openedAtMs + WINDOW_MS_MIN));
+      if (!isClosing) dueAtMs = Math.min(dueAtMs, Math.max(clock.nowMs(), openedAtMs + WINDOW_MS_MIN));
       schedule(dueAtMs);
     },
     add(worker, delta) {

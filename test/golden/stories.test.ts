@@ -77,7 +77,7 @@ const STORIES: Record<string, () => Story> = {
   'coordinator-lost-while-claiming': () => {
     const story = createStory(3);
     submit(story);
-    story.until(430);
+    story.until(130);
     story.kill('seed');
     story.until(60_000);
     return story;
@@ -109,9 +109,9 @@ const STORIES: Record<string, () => Story> = {
   'coordinator-leaves': () => {
     const story = createStory(4);
     submit(story, { onCoordinatorLoss: 'reelect' });
-    story.until(5000);
+    story.until(3300);
     story.kill('seed');
-    story.until(13_000);
+    story.until(11_300);
     const coordinator = story.nodes.get('n1')?.coordinator?.node ?? '';
     story.give(coordinator, { type: 'signal', mode: 'leave' });
     story.until(60_000);

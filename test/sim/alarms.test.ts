@@ -79,6 +79,12 @@ function withStarted(summary: Summary, by: number): Summary {
   return { ...summary, load: { ...summary.load, groups } };
 }
 
+/** A shard cannot begin before its node is told to run it, which is only moments before T0. */
+const withLateShards = (spec: ReturnType<typeof calmSpec>) => ({
+  ...spec,
+  plan: { ...spec.plan, shards: spec.plan.shards.map((shard) => ({ ...shard, startMs: shard.startMs + 3_000 })) },
+});
+
 const BUGS: readonly Bug[] = [
   {
     name: 'every node is its own majority',
@@ -167,7 +173,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a run starts three seconds early on one node',
-    spec: calmSpec(),
+    spec: withLateShards(calmSpec()),
     sabotage: {
       effects: (effects, _event, node) => {
         for (const start of effects.start) if (start.what === 'load' && node.index === 1) (start as { t0Ms: number }).t0Ms -= 3_000;

@@ -98,6 +98,12 @@ describe('the entry on the pinned runtime', () => {
 
   answersAsAlways(process.execPath, () => entryPath);
 
+  it('can fall back to the sources, which Node runs as they are', () => {
+    const { status, stdout } = start(process.execPath, join(rootPath, 'node', 'main.ts'), 'doctor', '--json');
+    expect(status).toBe(0);
+    expect(JSON.parse(stdout)).toMatchObject({ ready: true });
+  });
+
   it.each([
     { what: 'its program', files: [], says: /dist\/quilt-swarm\.mjs is missing: [^\n]*install quilt-swarm again/ },
     { what: 'the packages of its sources', files: ['node/main.ts'], says: /not installed: run npm ci in / },

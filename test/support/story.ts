@@ -128,6 +128,11 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   const wire = (delayMs: number, from: NodeId, to: NodeId, event: Local): void => {
     if (!cuts.has(`${from} ${to}`)) post(delayMs, to, structuredClone(event));
   };
+  const nextWindow = (id: NodeId): Local => {
+    const number = (windows.get(id) ?? 0) + 1;
+    windows.set(id, number);
+    return { type: 'window-closed', window: { number, payload: new Uint8Array() } };
+  };
   const answer = (id: NodeId, start: Start): void => {
     if (unanswered.includes(start.what)) return;
     if (start.what === 'load-plan') post(10, id, { type: 'plan-loaded', plan });
@@ -141,6 +146,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     }
     if (start.what === 'teardown')
       post(DELAY_MS.worker, id, { type: 'torn-down', claim: start.claim, meetings: start.meetings, failures: 0 });
+    if (start.what === 'close-window') post(1, id, nextWindow(id));
     if (start.what === 'judge')
       post(10, id, { type: 'judged', exit: start.reason === 'completed' ? 'pass' : 'quorumLost', message: 'judged' });
   };
@@ -188,12 +194,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   const tickAll = (): void => {
     for (const [id, state] of nodes) if (alive.has(id) && state.wakeAtMs <= nowMs) give(id, { type: 'tick' });
     if (nowMs % 1000 !== 500) return;
-    for (const id of [...alive]) {
-      if (id === 'seed') continue;
-      const number = (windows.get(id) ?? 0) + 1;
-      windows.set(id, number);
-      give(id, { type: 'window-closed', window: { number, payload: new Uint8Array() } });
-    }
+    for (const id of [...alive]) if (id !== 'seed') give(id, nextWindow(id));
   };
   const until = (ms: number): void => {
     while (nowMs < ms && alive.size > 0) {

@@ -139,7 +139,7 @@ describe('the coordinator', () => {
     const story = createStory(3);
     story.until(100);
     story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });
-    story.until(22_300);
+    for (let ms = 200; story.nodes.get('n0')?.chain.phase !== 'draining'; ms++) story.until(ms);
     story.cut('n0', 'seed', true);
     story.until(60_000);
     const left = story.lines.filter((line) => / exits /.test(line)).map((line) => line.trim().split(/ +/));

@@ -51,6 +51,29 @@ describe('windows', () => {
     expect(closed()).toHaveLength(3);
   });
 
+  it('close early at the end of the load, once every worker has sent its delta', async () => {
+    const { clock, windows, closed } = lab();
+    windows.start();
+    for (const worker of [0, 1]) windows.add(worker, delta(1, 1));
+    await clock.advance(1300);
+    windows.add(0, delta(0, 2));
+    windows.closeEarly();
+    await clock.advance(20);
+    expect(closed()).toHaveLength(1);
+    windows.add(1, delta(0, 3));
+    await clock.advance(1);
+    expect(closed()[1]).toMatchObject({ durationMs: 320, load: [{ started: 5 }], health: { tainted: [] } });
+  });
+
+  it('last at least 100 ms when they are closed early', async () => {
+    const { clock, windows, closed } = lab();
+    windows.start();
+    await clock.advance(1010);
+    windows.closeEarly();
+    await clock.advance(200);
+    expect(closed().map(({ durationMs }) => durationMs)).toEqual([1000, 100]);
+  });
+
   it('add levels of workers, not those of one worker', async () => {
     const { clock, windows, closed } = lab();
     windows.start();
