@@ -5,7 +5,8 @@
 /** Undefined when the store works; else what it said. The folder is the caller's, before and after. */
 export async function storeComplaint(folder: string): Promise<string | undefined> {
   try {
-    const { Level } = await import('level');
+    // In the split bundle, a CommonJS package that is imported dynamically has only its default export.
+    const { Level } = (await import('level')).default;
     const database = new Level<string, string>(folder);
     try {
       await database.put('probe', 'kept', { sync: true });
