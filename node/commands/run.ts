@@ -26,6 +26,7 @@ import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
 import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
+import { type OnceFlags, onceFlagProblems, onceOptions } from './parts/once/flags.ts';
 import { localOutputWords, openOutputs, sharedPortProblem } from './parts/outputs.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { tooSmallProblem } from './parts/placed-plan.ts';
@@ -227,8 +228,14 @@ export function command(words: readonly string[] = []): Command {
       (path, all: string[]) => [...all, path],
       [],
     )
-    .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => runScenario(file, flags, extras, words)));
-  for (const option of gateOptions()) runs.addOption(option);
+    .action((file: string, flags: WrittenFlags & OnceFlags, parsed: Command) => {
+      const problems = onceFlagProblems(parsed);
+      if (problems.length > 0) return finishWithProblems(problems);
+      return startWith(flags, async (extras) =>
+        flags.once ? (await import('./parts/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, words),
+      );
+    });
+  for (const option of [...onceOptions(), ...gateOptions()]) runs.addOption(option);
   return addRunFlags(runs);
 }
 

@@ -8,6 +8,7 @@ import type { Clock } from '../base/clock.ts';
 import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
+import type { Trace } from '../base/trace.ts';
 import type { Mile } from '../media/mile.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { ScoredMedia } from '../report/session-rows.ts';
@@ -63,8 +64,32 @@ export interface EndpointType<Options = unknown> {
    * workers for more. Left out: few at a time, which nobody needs to count.
    */
   readonly connections?: (options: Options) => HeldConnections;
+  /**
+   * Adapts the options for `run --once`, where an endpoint without a natural end stays for `stayMs`. If omitted, the
+   * endpoint runs with its options unchanged and is asked to leave after that time.
+   */
+  readonly once?: (options: Options, stayMs: number) => OncePlan<Options>;
   /** Called once per worker and group (and part of its `impairment`) before the run: shared agents, pools, compiled templates. */
   readonly prepare: (group: GroupContext<Options>) => Promise<EndpointFactory>;
+}
+
+/** Describes how `run --once` plays one endpoint of a group. */
+export interface OncePlan<Options> {
+  /** The options for a single pass, without repetition, reconnection or long waits. */
+  readonly options: Options;
+  /** The endpoint ends by itself, as a journey or a call does. Otherwise it is asked to leave. */
+  readonly endsItself?: boolean;
+  /**
+   * Set if other endpoints may depend on this one (a callee, a publisher, a listener): it starts first and leaves last. The
+   * others wait at most this long for it to join. Keep it below the join timeout, in case the endpoint needs them to join.
+   */
+  readonly headStartMs?: number | undefined;
+  /** The endpoint would keep trying to join after an error, so it is asked to leave at the first one. */
+  readonly retriesJoin?: boolean;
+  /** Explains the failure of an endpoint that neither joined nor reported an error. */
+  readonly notJoined?: string;
+  /** The endpoint fails with `problem` unless this trend has a sample, or this rate has a true one. */
+  readonly requires?: { readonly metric: string; readonly problem: string } | undefined;
 }
 
 export interface Admission {
@@ -88,6 +113,8 @@ export interface GroupContext<Options> {
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */
   readonly scenarioFolder: string;
+  /** Present only in `run --once`. Pass it to the shared clients, or report your own exchanges to it. */
+  readonly trace?: Trace | undefined;
 }
 
 export interface EndpointFactory {

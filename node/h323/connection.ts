@@ -1,13 +1,17 @@
 // One TCP connection that carries TPKT packets, of call signalling or of H.245. It bounds what a peer can cost: the time
 // to connect and to finish a packet, packets a second, bytes that wait. It ends once, and tells why unless we ended it.
 
+import type { TraceDirection } from '../base/trace.ts';
 import { encodeTpkt, TpktFramer } from '../wire/h323/tpkt.ts';
 import { addressText } from './addresses.ts';
 import type { Core, Sleeper } from './core.ts';
 import { socketFailure, targetFailure } from './failure.ts';
+import { traceH245, traceQ931 } from './trace.ts';
 import type { Address, H323Failure, Pipe, PipeReader } from './types.ts';
 
 export interface ConnectionOwner {
+  /** The connection carries H.245 instead of Q.931. */
+  readonly carriesH245?: true;
   onOpen?(): void;
   /** `payload` is valid during the call only. */
   onPacket(payload: Uint8Array, connection: Connection): void;
@@ -78,6 +82,7 @@ export class Connection implements PipeReader, Sleeper {
   /** In one write. */
   send(payloads: readonly Uint8Array[]): void {
     if (this.#pipe === null || !this.isOpen || payloads.length === 0) return;
+    for (const payload of payloads) this.#trace('sent', payload);
     const bytes = encodeTpkt(payloads);
     if (this.#pipe.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#pipe.write(bytes);
     else this.#refuse('connection-stuck', 'stuck', 'more waits to be sent than the peer reads');
@@ -118,6 +123,7 @@ export class Connection implements PipeReader, Sleeper {
 
   onPacket(payload: Uint8Array): void {
     if (this.#owner === null) return;
+    this.#trace('received', payload);
     // The time for the rest of a packet runs anew.
     if (this.isOpen) this.dueMs = Infinity;
     const nowMs = this.#core.nowMs();
@@ -142,6 +148,13 @@ export class Connection implements PipeReader, Sleeper {
   onWake(): void {
     if (this.isOpen) this.#refuse('malformed', 'timeout', 'the rest of a packet has not come');
     else this.onEnd('ETIMEDOUT');
+  }
+
+  #trace(direction: TraceDirection, payload: Uint8Array): void {
+    const { trace } = this.#core.init;
+    if (trace === undefined) return;
+    const peer = this.#to === null ? undefined : addressText(this.#to);
+    (this.#owner?.carriesH245 ? traceH245 : traceQ931)(trace, direction, payload, peer);
   }
 
   #waitFor(waitMs: number): void {

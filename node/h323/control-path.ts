@@ -28,6 +28,7 @@ const isBelow = (one: Address, other: Address): boolean =>
 const canName = ({ kind }: Signal): boolean => kind === 'setup' || kind === 'alerting' || kind === 'connect';
 
 export class ControlPath implements ConnectionOwner {
+  readonly carriesH245 = true;
   readonly #core: Core;
   readonly #owner: PathOwner;
   /** Once the peer has used it, only startH245 ends it: gatekeepers send messages of their own that lack the flag. */

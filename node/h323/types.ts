@@ -4,6 +4,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
+import type { Trace } from '../base/trace.ts';
 import type { UdpNetwork } from '../media/udp.ts';
 import type { Address, Alias } from './addresses.ts';
 import type { Channel, ControlEvent, LocalMedia } from './control/types.ts';
@@ -64,6 +65,7 @@ export interface PipeReader {
 }
 
 export interface H323StackInit {
+  readonly trace?: Trace | undefined;
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
   /** For the time stamps of H.235. */
   readonly wallMs: () => number;

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
+import type { Trace } from '../base/trace.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { Link } from '../http/link.ts';
@@ -42,6 +43,7 @@ export interface AudienceInit {
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
   readonly link: Link;
+  readonly trace?: Trace | undefined;
 }
 
 /** What the viewers of a group share in one worker. */
@@ -69,6 +71,7 @@ export class Audience {
       timeoutMs: options.timeout,
       link,
       figures: series.sockets,
+      trace: init.trace,
     });
     this.url = compileTemplate(options.url);
     const own = Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), value] as const);

@@ -252,6 +252,7 @@ export class Caller implements RequestObserver {
     for (const check of checks) {
       const holds = check.holds(seen);
       check.series?.add(holds);
+      this.#transport.trace?.({ kind: 'check', name: check.name, passed: holds, source: check.source, found: check.find(seen) ?? null });
       if (!holds && !(check.needsBody && problem !== null))
         this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, answer)}`, { request: name });
     }
@@ -260,6 +261,7 @@ export class Caller implements RequestObserver {
     let foundAll = true;
     for (const capture of captures) {
       const value = capture.take(seen);
+      this.#transport.trace?.({ kind: 'capture', name: capture.name, source: capture.says, found: value ?? null });
       if (value === undefined) {
         delete this.#captured[capture.key];
         if (capture.isOptional && problem === null) continue;

@@ -29,6 +29,9 @@ export interface Check {
   readonly name: string;
   readonly needsBody: boolean;
   readonly holds: (answer: Answer) => boolean;
+  /** The part of the response that the check examines, and its value. Only traces use them. */
+  readonly source: string;
+  readonly find: (answer: Answer) => string | undefined;
   /** Undefined where nobody counts checks. */
   readonly series: ReturnType<Recorder['rate']> | undefined;
 }
@@ -50,7 +53,15 @@ type Question = Pick<Check, 'holds' | 'needsBody'> & { readonly says: string };
 export function compileCheck(options: CheckOptions, recorder: Recorder | undefined): Check {
   const { says, holds, needsBody } = questionOf(options);
   const name = options.name ?? says;
-  return { name, holds, needsBody, series: recorder?.rate('checks', { check: name }) };
+  return { name, holds, needsBody, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
+}
+
+function sourceOf({ status, header, json, durationBelow }: CheckOptions): Pick<Check, 'source' | 'find'> {
+  if (status !== undefined) return { source: 'status', find: (answer) => String(answer.status) };
+  if (header !== undefined) return { source: `header ${header}`, find: (answer) => headerText(answer, header.toLowerCase()) };
+  if (json !== undefined) return { source: json, find: (answer) => JSON.stringify(lookUp(answer.json(), parseJsonPath(json) as JsonPath)) };
+  if (durationBelow !== undefined) return { source: 'duration', find: (answer) => `${answer.durationMs.toFixed(1)} ms` };
+  return { source: 'body', find: (answer) => answer.text };
 }
 
 function questionOf(options: CheckOptions): Question {

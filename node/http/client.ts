@@ -9,6 +9,7 @@ import { type CookieJar, withCookies } from './cookies.ts';
 import { Exchange, type ExchangeOwner } from './exchange.ts';
 import { redirected } from './redirect.ts';
 import type { SlowLine } from './slow-line.ts';
+import { traceRequest, traceResponse } from './trace.ts';
 import type { Transport } from './transport.ts';
 import type { HttpAnswer, HttpRequest, HttpTerms, RequestObserver } from './types.ts';
 
@@ -65,6 +66,11 @@ export class HttpClient implements ExchangeOwner {
     transport.sweeper.add(exchange);
     const headers = cookies === null ? request.headers : withCookies(request.headers, request, cookies, terms.nowMs);
     const wire = transport.connections.dispatcherOf(this.#own, origin);
+    if (transport.trace !== undefined) {
+      traceRequest(transport.trace, request, headers);
+      // The trace shows every body. One that would only be counted is not subject to the limits of shared memory.
+      if (body !== 'text') Object.assign(terms, { body: 'text', memory: null });
+    }
     exchange.start(wire, request, headers, terms);
   }
 
@@ -74,6 +80,7 @@ export class HttpClient implements ExchangeOwner {
     const request = this.#request as HttpRequest;
     const terms = this.#terms as HttpTerms;
     transport.sweeper.remove(exchange);
+    if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
     // A connection that is still being made is given up, and another made next time.
     if (exchange.isSpent && !exchange.wasSent) transport.connections.discard(this.#own, request.origin);
     if (ended === 'answered') cookies?.take(request, exchange.headers, exchange.endMs);

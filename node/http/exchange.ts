@@ -48,6 +48,7 @@ export class Exchange implements HttpAnswer {
   request = noRequest;
   redirects = 0;
   status = 0;
+  httpVersion: '1.1' | '2' = '1.1';
   error: Error | null = null;
   bodyBytes = 0;
   leadByte: number | undefined;
@@ -115,6 +116,7 @@ export class Exchange implements HttpAnswer {
     this.request = request;
     this.redirects = redirects;
     this.status = 0;
+    this.httpVersion = '1.1';
     this.error = null;
     this.bodyBytes = 0;
     this.leadByte = undefined;

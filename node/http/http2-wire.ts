@@ -261,6 +261,7 @@ class Stream implements StreamSink, Carrier {
     this.#link.cancel(this.id);
   }
   onHead(status: number, fields: readonly Field[]): void {
+    this.waiting.exchange.httpVersion = '2';
     this.waiting.exchange.begin(status, () => headersOf(fields), this.#link.readMs);
   }
   onData(bytes: Buffer): void {

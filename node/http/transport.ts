@@ -2,6 +2,7 @@
 // and the question whether the run's targets list an origin.
 
 import type { Clock } from '../base/clock.ts';
+import type { Trace } from '../base/trace.ts';
 import { type Connections, type ConnectionsOptions, createConnections } from './connections.ts';
 import type { Link } from './link.ts';
 import { createSockets, type SocketFigures } from './sockets.ts';
@@ -16,12 +17,14 @@ export interface TransportInit extends ConnectionsOptions {
   readonly link: Link;
   /** Null: nobody asks for the figures of connections. */
   readonly figures: SocketFigures | null;
+  readonly trace?: Trace | undefined;
 }
 
 export interface Transport {
   readonly clock: Clock;
   readonly connections: Connections;
   readonly sweeper: Sweeper;
+  readonly trace?: Trace | undefined;
   readonly isAdmitted: (origin: string) => boolean;
   /** Brings the figures up to date. */
   readonly countBytes: () => void;
@@ -56,6 +59,7 @@ export function createTransport(init: TransportInit): Transport {
     clock,
     connections,
     sweeper,
+    trace: init.trace,
     isAdmitted(origin) {
       let known = admitted.get(origin);
       if (known === undefined) {

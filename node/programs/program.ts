@@ -32,6 +32,8 @@ export interface Program {
   readonly stdin: Writable;
   /** Must be read or resumed, or the program stops when the pipe is full. */
   readonly stdout: Readable;
+  /** It is already being read into the log. */
+  readonly stderr: Readable;
   /** Kills the whole process group. */
   readonly kill: () => void;
   /** Resolves, and never rejects, when it is gone and what it said has been read. */
@@ -91,7 +93,7 @@ export function startProgram(init: ProgramInit): Program {
     // 'close' and not 'exit': what it said last is read first.
     child.once('close', (code, signal) => end(true, code, signal === null ? `exit code ${code}` : `signal ${signal}`));
   });
-  return { stdin: child.stdin, stdout: child.stdout, kill: () => killGroup(child), ended };
+  return { stdin: child.stdin, stdout: child.stdout, stderr: child.stderr, kill: () => killGroup(child), ended };
 }
 
 function killGroup(child: Child): void {

@@ -9,6 +9,8 @@ const SECRET_NAME = /token|key(?!word)|secret|pass|pwd|pin(?!g)|auth(?!or(?!i[sz
 /** Shorter values are parts of ordinary addresses too. */
 const SECRET_LENGTH_MIN = 6;
 
+export const isSecretName = (name: string): boolean => SECRET_NAME.test(name);
+
 export const secretsAmong = (variables: Readonly<Record<string, string>>): string[] =>
   Object.entries(variables)
     .filter(([name, value]) => SECRET_NAME.test(name) && value.length >= SECRET_LENGTH_MIN)
@@ -41,10 +43,10 @@ export function secretFieldValues(text: string): string[] {
 }
 
 /** Masks the given values, fields with secret names, bearer tokens and JWTs in text that the target sent. */
-export function maskCredentials(text: string, secrets: readonly string[]): string {
+export function maskCredentials(text: string, secrets: readonly string[], mask = '...'): string {
   const spellings = secrets.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]);
-  const withoutValues = longestFirst(spellings).reduce((rest, value) => rest.replaceAll(value, '...'), text);
-  return replaceSecretFields(withoutValues.replace(TOKEN, '$1...'), () => '...');
+  const withoutValues = longestFirst(spellings).reduce((rest, value) => rest.replaceAll(value, mask), text);
+  return replaceSecretFields(withoutValues.replace(TOKEN, `$1${mask}`), () => mask);
 }
 
 /** For the texts of one run. Requests that only a hidden value told apart are numbered, or one would stand for all. */

@@ -74,7 +74,7 @@ async function fetchBundle({ manifest, from, blobs, clock }: LoadRunInit): Promi
 }
 
 /** A folder of that name that came with the scenario is the scenario's. */
-function linkExtras(extrasFolder: string, folder: string): void {
+export function linkExtras(extrasFolder: string, folder: string): void {
   const at = join(folder, 'extras');
   if (!existsSync(at)) symlinkSync(resolve(extrasFolder), at);
 }

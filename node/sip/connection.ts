@@ -2,10 +2,12 @@
 // on what waits to be sent. It ends once, with a reason; who used it is told by its pool.
 
 import type { Socket } from 'node:net';
+import type { Trace } from '../base/trace.ts';
 import { createSipFramer, type SipFramer } from '../wire/sip/framing.ts';
 import type { SipMessage, SipParseFailure } from '../wire/sip/message.ts';
 import { bracketed } from '../wire/sip/text.ts';
 import { type Path, type Port, transportLabel } from './path.ts';
+import { traceSipMessage, traceSipText } from './trace.ts';
 import type { SipCountKind, SipTransportName } from './types.ts';
 
 const PING = '\r\n\r\n';
@@ -19,6 +21,7 @@ export interface ConnectionInit {
   readonly nowMs: () => number;
   readonly messageBytes: number;
   readonly queueBytes: number;
+  readonly trace?: Trace | undefined;
   readonly count: (kind: SipCountKind, count: number) => void;
   readonly onMessage: (message: SipMessage, connection: Connection) => void;
   readonly onMalformed: (failure: SipParseFailure, connection: Connection) => void;
@@ -54,6 +57,7 @@ export class Connection implements Path {
       bytesMax: init.messageBytes,
       onMessage: (message) => {
         this.#messages++;
+        if (init.trace !== undefined) traceSipMessage(init.trace, message, this);
         init.onMessage(message, this);
       },
       onFailure: (failure, isDead) => this.#onFailure(failure, isDead),
@@ -81,6 +85,7 @@ export class Connection implements Path {
   }
 
   #onFailure(failure: SipParseFailure, isDead: boolean): void {
+    this.#init.trace?.({ kind: 'state', protocol: 'sip', text: `received a malformed message (${failure.kind}): ${failure.detail}` });
     this.#init.onMalformed(failure, this);
     if (!isDead) return;
     if (failure.kind === 'too-large') this.#init.count('oversized', 1);
@@ -90,13 +95,14 @@ export class Connection implements Path {
   }
 
   send(message: string | Uint8Array): boolean {
-    const { socket, queueBytes, count, nowMs } = this.#init;
+    const { socket, queueBytes, count, nowMs, trace } = this.#init;
     if (!this.isOpen || socket.destroyed) return false;
     if (socket.writableLength + message.length > queueBytes) {
       count('connection-stuck', 1);
       this.end('stuck');
       return false;
     }
+    if (trace !== undefined) traceSipText(trace, 'sent', message, this);
     socket.write(message);
     this.activeAtMs = nowMs();
     return true;

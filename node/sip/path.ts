@@ -2,6 +2,7 @@
 // port and a remote address: a datagram's destination or a connection. Transactions keep a path and know nothing else
 // of transport.
 
+import type { Trace } from '../base/trace.ts';
 import type { SipMessage, SipParseFailure } from '../wire/sip/message.ts';
 import type { SipTransportName } from './types.ts';
 
@@ -30,6 +31,7 @@ export interface Port {
 }
 
 export interface PortEvents {
+  readonly trace?: Trace | undefined;
   /** Its body is valid during the call only. */
   readonly onMessage: (message: SipMessage, path: Path, atMs: number) => void;
   readonly onMalformed: (failure: SipParseFailure, path: Path) => void;

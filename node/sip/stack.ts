@@ -31,6 +31,7 @@ const defaultLimits: SipLimits = {
 export async function createSipStack(init: SipStackInit): Promise<SipStack> {
   const core = createCore(init);
   const events: PortEvents = {
+    trace: init.trace,
     onMessage: (message, path, atMs) => {
       if (!core.isClosed) onMessage(core, message, path, atMs);
     },

@@ -137,6 +137,7 @@ export class StreamPool {
       messageBytes: limits.messageBytes,
       queueBytes: limits.connectionQueueBytes,
       count,
+      trace: events.trace,
       onMessage: (message, path) => events.onMessage(message, path, path.activeAtMs),
       onMalformed: events.onMalformed,
       onEnd: (ended, detail) => this.#onEnd(ended, detail),

@@ -4,6 +4,7 @@
 // from due times. Nothing here throws for what a peer does.
 
 import type { Clock } from '../base/clock.ts';
+import type { Trace } from '../base/trace.ts';
 import type { UdpNetwork } from '../media/udp.ts';
 import type { SipRequest } from '../wire/sip/message.ts';
 
@@ -64,6 +65,7 @@ export type SipCountKind =
   | `malformed-${string}`;
 
 export interface SipStackInit {
+  readonly trace?: Trace | undefined;
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
   /** 0 <= x < 1. */
   readonly random: () => number;

@@ -7,6 +7,7 @@ import { parseSip } from '../wire/sip/parse.ts';
 import { bracketed } from '../wire/sip/text.ts';
 import type { Path, Port, PortEvents } from './path.ts';
 import type { StreamPool } from './stream-pool.ts';
+import { traceSipText } from './trace.ts';
 import type { SipCountKind, SipTransportName } from './types.ts';
 
 /** What IPv4 carries in one datagram. */
@@ -78,6 +79,7 @@ export class UdpPort implements Port {
     if (!this.#isOpen) return;
     if (isKeepAlive(bytes)) return this.#init.count('keep-alive', 1);
     const { events } = this.#init;
+    if (events.trace !== undefined) traceSipText(events.trace, 'received', bytes, this.#path(from));
     const parsed = parseSip(bytes);
     if (parsed.ok) events.onMessage(parsed.message, this.#path(from), atMs);
     else events.onMalformed(parsed.failure, this.#path(from));
@@ -85,6 +87,8 @@ export class UdpPort implements Port {
 
   send(message: string | Uint8Array, to: NetAddress): boolean {
     if (!this.#isOpen) return false;
+    const { trace } = this.#init.events;
+    if (trace !== undefined) traceSipText(trace, 'sent', message, this.#path(to));
     if (typeof message !== 'string') {
       if (message.length > DATAGRAM_BYTES_MAX) return false;
       this.#socket.send(message, to);

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import { networkCause } from '../base/network-cause.ts';
+import type { Trace, TraceEvent } from '../base/trace.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../wire/sdp-webrtc.ts';
 import type { Channel, Link, LinkFailure, LinkListener, LinkParameters, Links } from './link/types.ts';
 import { type Agreement, agree, answerSections, isMedia, MEDIA_KINDS, offerSections, type Party, sentCodecs } from './negotiation.ts';
@@ -23,7 +24,10 @@ export interface PeerComponents {
   readonly admitTarget: (hostPort: string) => void;
   readonly onPair: ((quality: PairQuality) => void) | undefined;
   readonly onClosed: (peer: Peer) => void;
+  readonly trace?: Trace | undefined;
 }
+
+const state = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc', text });
 
 export class PeerConnection implements Peer, LinkListener {
   readonly #init: PeerInit;
@@ -127,6 +131,7 @@ export class PeerConnection implements Peer, LinkListener {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#components.trace?.(state('peer connection closed'));
     this.#session?.close(this.#components.clock.nowMs());
     this.#link?.close();
     this.#session = null;
@@ -184,6 +189,7 @@ export class PeerConnection implements Peer, LinkListener {
     this.#hasReducedRtcp = theirs.hasReducedRtcp;
     this.#remote = { ...theirs.transport, setup: this.#remote?.setup ?? theirs.transport.setup };
     this.#session?.setAgreement(agreement, theirs.hasReducedRtcp, this.#components.clock.nowMs());
+    this.#components.trace?.(state(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`));
     link.setRemote(this.#remote);
     for (const line of theirs.candidates) link.addCandidate(line);
     if (theirs.hasAllCandidates) link.addCandidate(null);
@@ -241,6 +247,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   candidate(line: string | null): void {
+    this.#components.trace?.(state(line === null ? 'ICE gathering complete' : `local ICE ${line}`));
     this.#candidates.push(line);
     if (this.#told >= 0) this.#trickle();
     if (line === null) this.#onGathered?.();
@@ -248,6 +255,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   reached(atMs: number, kind: string): void {
     const { series } = this.#components;
+    this.#components.trace?.(state(`ICE connected through a ${kind} candidate`));
     series.countPath(kind);
     if (this.#reachedMs === null) series.iceMs.record(Math.max(0, atMs - this.#signalled()));
     this.#reachedMs ??= atMs;
@@ -258,6 +266,7 @@ export class PeerConnection implements Peer, LinkListener {
     const peer = this.#init;
     const link = this.#link;
     if (link === null || this.#agreement === null) return;
+    this.#components.trace?.(state('DTLS handshake complete'));
     series.dtlsMs.record(Math.max(0, atMs - (this.#reachedMs ?? atMs)));
     series.joinMs.record(Math.max(0, atMs - peer.dueMs));
     this.#session = new Session(

@@ -10,7 +10,7 @@ import { Schedule } from './schedule.ts';
 import { createPeerSeries } from './series.ts';
 import type { PairQuality, Peer, Peers } from './types.ts';
 
-export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget'> {
+export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget' | 'trace'> {
   readonly onPair?: (quality: PairQuality) => void;
 }
 
@@ -45,14 +45,14 @@ function createShared(clock: Clock) {
 
 const sharedBy = new WeakMap<Clock, ReturnType<typeof createShared>>();
 
-export function openPeers({ clock, recorder, health, admitTarget, onPair }: PeersInit): Peers {
+export function openPeers({ clock, recorder, health, admitTarget, onPair, trace }: PeersInit): Peers {
   const shared = sharedBy.get(clock) ?? createShared(clock);
   sharedBy.set(clock, shared);
   shared.users++;
   const { links, schedule } = shared;
   const series = createPeerSeries(recorder);
   const peers = new Set<Peer>();
-  const components: PeerComponents = { clock, links, schedule, series, admitTarget, onPair, onClosed: (peer) => peers.delete(peer) };
+  const components: PeerComponents = { clock, links, schedule, series, admitTarget, onPair, trace, onClosed: (peer) => peers.delete(peer) };
   return {
     fallback: links.fallback,
     open(init) {

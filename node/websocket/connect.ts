@@ -11,6 +11,7 @@ import type { Streams } from './stream.ts';
 import { LinuxStreams } from './stream-linux.ts';
 import { NodeStreams } from './stream-node.ts';
 import { ThinConnection } from './thin-connection.ts';
+import { tracedConnect } from './trace.ts';
 import { WsConnection } from './ws-connection.ts';
 
 /** What unfinished messages of a whole worker may take: four of the largest that a scenario can allow. */
@@ -48,6 +49,11 @@ function sharedBy(clock: Clock): Shared {
 }
 
 export function connectBy(carrier: Carrier, group: ConnectionGroup): Connect {
+  const connect = clientOf(carrier, group);
+  return group.trace === undefined ? connect : tracedConnect(connect, group.trace, group.subprotocols);
+}
+
+function clientOf(carrier: Carrier, group: ConnectionGroup): Connect {
   if (carrier === 'ws') return (init, listener) => new WsConnection(group, init, listener);
   const { plain, secure, room } = sharedBy(group.clock);
   const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[carrier]) };

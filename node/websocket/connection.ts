@@ -7,8 +7,9 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
 import { networkCause, networkDetail, networkFields } from '../base/network-cause.ts';
+import type { Trace } from '../base/trace.ts';
 import type { CookieFields } from '../http/cookies.ts';
-import { bodySuffix, secretsSent } from '../http/excerpt.ts';
+import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
 import type { Link } from '../http/link.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import { withLogin } from '../http/url.ts';
@@ -20,6 +21,7 @@ export interface ConnectionGroup {
   readonly link: Link;
   readonly subprotocols: readonly string[];
   readonly clock: Clock;
+  readonly trace?: Trace | undefined;
 }
 
 export interface ConnectionInit {
@@ -49,6 +51,8 @@ export interface Refusal {
   readonly fields?: ErrorFields;
   /** How long the target asks to wait before another attempt; 0 when it does not. */
   readonly retryAfterMs?: number;
+  /** The HTTP response, if the target rejected the upgrade. */
+  readonly response?: RefusedHandshake;
 }
 
 export interface Closed {
@@ -119,6 +123,8 @@ export function statusRefusal(init: ConnectionInit, address: string, { status, h
     example: `the WebSocket handshake returned ${status}${bodySuffix(body, headers, secrets)}`,
     fields: { stage: 'upgrade', address },
     retryAfterMs: retryAfterMs(headers),
+    // The body is copied because its buffer belongs to the connection.
+    response: { status, headers, body: Buffer.from(body.subarray(0, EXCERPT_SOURCE_BYTES)) },
   };
 }
 

@@ -5,6 +5,7 @@
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type JsonPath, jsonText, lookUp } from '../base/json-path.ts';
+import type { Trace } from '../base/trace.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
@@ -29,6 +30,7 @@ export interface SessionGroup {
   readonly sentIds: SentIds;
   /** Null unless all are meant to hear each message. */
   readonly audience: Audience | null;
+  readonly trace?: Trace | undefined;
 }
 
 /** What a participant's endpoint is to its connection. */
@@ -300,6 +302,7 @@ export class Session {
     for (const { when, message: answer, captures, after } of compiled.replies) {
       if (!when(message, values, this.#captured)) continue;
       if (captures.length > 0) {
+        this.#traceCaptures(captures, message);
         const found = captures
           .map(([name, path]) => [name, lookUp(message.json(), path)] as const)
           .filter(([, value]) => value !== undefined);
@@ -314,6 +317,16 @@ export class Session {
       };
       if (after === null) send();
       else clock.until(dueMs, context.signal).then((how) => how === 'due' && send());
+    }
+  }
+
+  #traceCaptures(captures: CompiledWebsocket['replies'][number]['captures'], message: Incoming): void {
+    const { trace } = this.#group;
+    if (trace === undefined) return;
+    for (const [key, path] of captures) {
+      const value = lookUp(message.json(), path);
+      const source = ['$', ...path].join('.');
+      trace({ kind: 'capture', name: key.replace(/^captured\./, ''), source, found: value === undefined ? null : jsonText(value) });
     }
   }
 

@@ -1,6 +1,7 @@
 // What all who stay on a WebSocket by the same options share in one worker.
 
 import type { Clock } from '../base/clock.ts';
+import type { Trace } from '../base/trace.ts';
 import type { Link } from '../http/link.ts';
 import type { Recorder } from '../report/stats-types.ts';
 import { Audience } from './audience.ts';
@@ -18,10 +19,11 @@ export interface StayingGroupInit {
   readonly recorder: Recorder;
   readonly clock: Clock;
   readonly link: Link;
+  readonly trace?: Trace | undefined;
   readonly admitTarget: (url: string) => void;
 }
 
-export function createStayingGroup(options: StayingOptions, { recorder, clock, link, admitTarget }: StayingGroupInit): StayingGroup {
+export function createStayingGroup(options: StayingOptions, { recorder, clock, link, admitTarget, trace }: StayingGroupInit): StayingGroup {
   const compiled = compileWebsocket(options);
   const series = createWebsocketSeries(recorder);
   return {
@@ -33,7 +35,8 @@ export function createStayingGroup(options: StayingOptions, { recorder, clock, l
     clock,
     reader: new MessageReader(compiled.jsonAfter),
     sentIds: new SentIds(),
-    connect: connectBy(carrierFor(options), { options, link, subprotocols: compiled.subprotocols, clock }),
+    connect: connectBy(carrierFor(options), { options, link, subprotocols: compiled.subprotocols, clock, trace }),
     admitTarget,
+    trace,
   };
 }

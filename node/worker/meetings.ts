@@ -2,6 +2,7 @@
 // out in pieces, so that endpoints elsewhere can start while the rest is still being made.
 
 import type { Clock } from '../base/clock.ts';
+import type { Trace } from '../base/trace.ts';
 import type { MeetingFacts } from '../core/messages.ts';
 import type { FileReader } from '../http/bodies.ts';
 import type { MeetingCall, ValidScenario } from '../plan/scenario-types.ts';
@@ -23,18 +24,19 @@ export interface MeetingDeskInit {
   readonly admitTarget: (url: string) => void;
   readonly send: (message: FromWorker) => void;
   readonly readFile: FileReader;
+  readonly trace?: Trace | undefined;
 }
 
 /** Facts in one answer; smaller pieces reach the waiting endpoints sooner, and cost the log an entry each. */
 const FACTS_PER_ANSWER = 25;
 
-export function createMeetingDesk({ scenario, clock, admitTarget, send, readFile }: MeetingDeskInit): MeetingDesk {
+export function createMeetingDesk({ scenario, clock, admitTarget, send, readFile, trace }: MeetingDeskInit): MeetingDesk {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
   const provisionerOf = (call: MeetingCall | null | undefined, makes: boolean): Provisioner | null => {
     if (call === null || call === undefined) return null;
     const valuesOf = (meeting: number) => meetingValues(scenario, meeting, makes ? null : (known.get(meeting) ?? null));
-    return createProvisioner({ call, clock, admitTarget, valuesOf, signal: stopping.signal, readFile }, makes);
+    return createProvisioner({ call, clock, admitTarget, valuesOf, signal: stopping.signal, readFile, trace }, makes);
   };
   const maker = provisionerOf(scenario.meetings?.provision, true);
   const remover = provisionerOf(scenario.meetings?.teardown, false);

@@ -4,6 +4,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import { createRng } from '../base/rng.ts';
+import type { Trace } from '../base/trace.ts';
 import type { MeetingFacts } from '../core/messages.ts';
 import type { FileReader } from '../http/bodies.ts';
 import { type Call, compileCall } from '../http/call.ts';
@@ -23,6 +24,7 @@ export interface ProvisionInit {
   readonly valuesOf: (meeting: number) => Values;
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
+  readonly trace?: Trace | undefined;
 }
 
 export interface Provisioner {
@@ -55,7 +57,7 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   const call = compileCall({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, quotesAnswers: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
   const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadLink(init.call, readFile) } as const;
-  const transport = createTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null });
+  const transport = createTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null, trace: init.trace });
   const made = new Map<number, MeetingFacts>();
   let nextAtMs = 0;
 

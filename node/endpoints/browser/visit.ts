@@ -2,6 +2,7 @@
 // Nothing that Chromium does or fails to do holds up the leaving.
 
 import type { BrowserContext, Page } from 'playwright-core';
+import type { Trace } from '../../base/trace.ts';
 import type { PairQuality } from '../../webrtc/types.ts';
 import type { Endpoint, EndpointContext, GroupContext } from '../endpoint.ts';
 import { type Chromium, NO_BYPASS } from './chromium.ts';
@@ -19,6 +20,16 @@ export interface VisitComponents {
   readonly chromium: Chromium;
   readonly steps: readonly Step[];
   readonly onPair: (quality: PairQuality) => void;
+}
+
+/** Reports only the start lines, because one page makes many requests. */
+function traceRequests(session: BrowserContext, trace: Trace): void {
+  session.on('request', (request) =>
+    trace({ kind: 'message', protocol: 'browser', direction: 'sent', summary: `${request.method()} ${request.url()}` }),
+  );
+  session.on('response', (response) =>
+    trace({ kind: 'message', protocol: 'browser', direction: 'received', summary: `HTTP ${response.status()}`, peer: response.url() }),
+  );
 }
 
 export class Visit implements Endpoint {
@@ -65,10 +76,11 @@ export class Visit implements Endpoint {
   }
 
   async #browse(session: BrowserContext): Promise<void> {
-    const { options, admitTarget, recorder, clock } = this.#components.group;
+    const { options, admitTarget, recorder, clock, trace } = this.#components.group;
     const witness = this.#witness;
     session.setDefaultTimeout(options.timeout);
     session.on('response', (response) => witness.answered(response));
+    if (trace !== undefined) traceRequests(session, trace);
     session.on('requestfailed', (request) => witness.requestFailed(request));
     session.on('weberror', (thrown) => witness.blame('target', 'page-error', firstLineOf(thrown.error())));
     session.on('close', () => this.#lose('browser-crashed', 'Chromium ended in the middle of a life'));
@@ -88,7 +100,8 @@ export class Visit implements Endpoint {
   };
 
   async #perform({ name, perform }: Step, page: Page): Promise<void> {
-    const { recorder, clock } = this.#components.group;
+    const { recorder, clock, trace } = this.#components.group;
+    if (name !== null) trace?.({ kind: 'state', protocol: 'browser', text: `step ${name}` });
     const { values, signal } = this.#context;
     const startMs = clock.nowMs();
     try {

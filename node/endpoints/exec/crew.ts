@@ -90,7 +90,7 @@ export function createCrew(group: GroupContext<ExecOptions>): Crew {
 const SEATED_MAX = 1_000_000;
 
 function createMember(group: GroupContext<ExecOptions>, number: number, onGone: () => void): Member {
-  const { options, clock, recorder, scenarioFolder, workFolder } = group;
+  const { options, clock, recorder, scenarioFolder, workFolder, trace } = group;
   const sink = createSampleSink(options.metrics, recorder);
   const seats = new Map<number, Seat>();
   const onEnd = (cause: string | null, example: string): void => {
@@ -105,7 +105,7 @@ function createMember(group: GroupContext<ExecOptions>, number: number, onGone: 
     onGone();
   };
   const logPath = logPathOf(workFolder, group.group, number);
-  const program = startProgram({ options, clock, scenarioFolder, logPath, onMessage: (message) => listen(member, message), onEnd });
+  const program = startProgram({ options, clock, scenarioFolder, logPath, trace, onMessage: (message) => listen(member, message), onEnd });
   const member: Member = { program, seats, sink, startedMs: clock.nowMs(), isReady: false, isEnded: false, seated: 0 };
   program.send({ type: 'setup', group: group.group, settings: options.settings, workFolder, endpointsMax: options.endpointsPerProcess });
   return member;

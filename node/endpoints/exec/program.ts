@@ -3,7 +3,9 @@
 // killed for certain is node/programs/program.ts.
 
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import type { Clock } from '../../base/clock.ts';
+import type { Trace } from '../../base/trace.ts';
 import { type ProgramEnd, startProgram as startProcess } from '../../programs/program.ts';
 import { type FromProgram, parseLine, type ToProgram } from './contract.ts';
 import { createLineSplitter } from './lines.ts';
@@ -26,6 +28,7 @@ export interface ProgramInit {
   readonly options: ExecOptions;
   readonly clock: Clock;
   readonly scenarioFolder: string;
+  readonly trace?: Trace | undefined;
   /** Where what the program prints on stderr goes. */
   readonly logPath: string;
   readonly onMessage: (message: FromProgram) => void;
@@ -38,13 +41,19 @@ const DISMISS_MS = 1_000;
 
 export function startProgram(init: ProgramInit): Program {
   const { command, environment, logBytesMax, lineBytesMax } = init.options;
-  const { stdin, stdout, kill, ended } = startProcess({
+  const { stdin, stdout, stderr, kill, ended } = startProcess({
     command,
     environment,
     folder: init.scenarioFolder,
     logPath: init.logPath,
     logBytesMax,
   });
+  const { trace } = init;
+  if (trace !== undefined) {
+    createInterface({ input: stderr }).on('line', (body) =>
+      trace({ kind: 'message', protocol: 'exec', direction: 'received', summary: 'stderr', body }),
+    );
+  }
   let lastHeardMs = init.clock.nowMs();
   let isEnded = false;
   let isDismissed = false;
@@ -69,7 +78,10 @@ export function startProgram(init: ProgramInit): Program {
   });
   return {
     send(message) {
-      if (!isEnded && stdin.writable) stdin.write(`${JSON.stringify(message)}\n`);
+      if (isEnded || !stdin.writable) return;
+      const line = JSON.stringify(message);
+      trace?.({ kind: 'message', protocol: 'exec', direction: 'sent', summary: 'stdin', body: line });
+      stdin.write(`${line}\n`);
     },
     kill,
     dismiss() {
@@ -91,7 +103,11 @@ export function startProgram(init: ProgramInit): Program {
  * Judges each line: its rate, its form. `heard` notes that the program lives, and answers whether it is still listened
  * to.
  */
-function lineJudge({ options, clock, onMessage }: ProgramInit, breach: Program['breach'], heard: () => boolean): (line: string) => void {
+function lineJudge(
+  { options, clock, onMessage, trace }: ProgramInit,
+  breach: Program['breach'],
+  heard: () => boolean,
+): (line: string) => void {
   let secondMs = clock.nowMs();
   let lines = 0;
   return (line) => {
@@ -103,6 +119,7 @@ function lineJudge({ options, clock, onMessage }: ProgramInit, breach: Program['
     }
     lines++;
     if (lines > options.linesPerSecondMax) return breach('simulator-flood', `more than ${options.linesPerSecondMax} lines in a second`);
+    trace?.({ kind: 'message', protocol: 'exec', direction: 'received', summary: 'stdout', body: line });
     const message = parseLine(line);
     if (typeof message === 'string') breach('simulator-garbage', message);
     else onMessage(message);

@@ -60,6 +60,7 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
     network: media.engine.network,
     host: media.host,
     product: options.userAgent,
+    trace: context.trace,
     timers: timersOf(options),
     admit: (host, port) => admit(addressText({ host, port })),
     onCount: (kind, count) => countOfStack(series, kind, count),

@@ -7,6 +7,7 @@ import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../calls/metrics.ts';
+import { callOnce } from '../../calls/once.ts';
 import { mediaMetrics } from '../../media/metrics.ts';
 import { streamBitsPerSecond } from '../../media/stream-scripts.ts';
 import type { HeldAtPlaces } from '../../plan/held-connections.ts';
@@ -83,6 +84,7 @@ export const endpointType: EndpointType<H323Options> = {
   type: 'h323',
   summary: 'a room system: registers, calls or answers by H.323, with audio, video and presentations of measured quality',
   options: optionsShape,
+  once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
   check,
   remarks,
   connections,

@@ -13,6 +13,7 @@ import { Caller } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
 import { linkProblems, loadLink, missingFiles } from '../../http/link.ts';
 import { performSteps, type Step } from '../../http/steps.ts';
+import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
 import { type HlsOptions, optionsShape } from './options.ts';
 
@@ -81,7 +82,14 @@ class Viewer implements Endpoint {
   }
 }
 
-async function prepare({ options, recorder, clock, admitTarget, scenarioFolder }: GroupContext<HlsOptions>): Promise<EndpointFactory> {
+async function prepare({
+  options,
+  recorder,
+  clock,
+  admitTarget,
+  scenarioFolder,
+  trace,
+}: GroupContext<HlsOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const audience = new Audience({
@@ -90,6 +98,7 @@ async function prepare({ options, recorder, clock, admitTarget, scenarioFolder }
     recorder,
     clock,
     admitTarget,
+    trace,
     link: loadLink(options, readFile),
   });
   const before = compileAround(options.before, recorder, 'hls_http_req_duration', readFile);
@@ -110,5 +119,9 @@ export const endpointType: EndpointType<HlsOptions> = {
   costMillicores: () => MILLICORES,
   uplinkBps: () => UPLINK_BPS,
   connections: () => ({ each: CONNECTIONS, areSpread: false }),
+  once: (options) => ({
+    options: { ...options, before: withoutThinkTimes(options.before), repeat: false },
+    notJoined: 'playback did not start',
+  }),
   prepare,
 };

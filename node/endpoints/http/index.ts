@@ -16,6 +16,7 @@ import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts
 import { compileJourneys, namesOfRequests, requestsOf } from './compile.ts';
 import { Journey, type JourneyGroup } from './journey.ts';
 import { createSocketFigures, httpMetrics } from './metrics.ts';
+import { journeyOnce } from './once.ts';
 import { type HttpOptions, optionsShape, type StepOptions } from './options.ts';
 import { callsIn } from './program.ts';
 
@@ -107,7 +108,14 @@ function requestsPerSecond(options: HttpOptions): number {
 
 const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
 
-async function prepare({ options, recorder, clock, admitTarget, scenarioFolder }: GroupContext<HttpOptions>): Promise<EndpointFactory> {
+async function prepare({
+  options,
+  recorder,
+  clock,
+  admitTarget,
+  scenarioFolder,
+  trace,
+}: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const journeys = compileJourneys(options, recorder, readFile);
   const calls = [...journeys.before, ...journeys.after].map(({ call }) => call);
@@ -116,7 +124,7 @@ async function prepare({ options, recorder, clock, admitTarget, scenarioFolder }
   const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
   const figures = createSocketFigures(recorder);
   const link = loadLink(options, readFile);
-  const transport = createTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, figures });
+  const transport = createTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, figures, trace });
   const group: JourneyGroup = {
     options,
     journeys,
@@ -159,5 +167,6 @@ export const endpointType: EndpointType<HttpOptions> = {
   costMillicores,
   uplinkBps: (options) => requestsPerSecond(options) * REQUEST_BITS,
   connections: ({ connections }) => ({ each: connections === 'per-endpoint' ? 1 : 0, areSpread: false }),
+  once: journeyOnce,
   prepare,
 };

@@ -98,7 +98,7 @@ export class Journey implements Endpoint {
         this.#dueMs = nextMs;
         return true;
       }
-      if (options.onFailure === 'leave' || signal.aborted) return false;
+      if (options.onFailure === 'leave' || failures + 1 === options.beforeAttemptsMax || signal.aborted) return false;
       const pauseMs = Math.min(LOGIN_PAUSE_MS_MAX, Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) * 2 ** failures);
       this.#dueMs = Math.max(clock.nowMs(), this.#caller.overMs) + pauseMs;
       this.#caller.forget();

@@ -113,4 +113,7 @@ const journeyShape = z.strictObject({
 /** Who logs in first keeps the cookie. */
 export const optionsShape = journeyShape.overwrite((options) => ({ ...options, cookies: options.cookies ?? options.before !== undefined }));
 
-export type HttpOptions = z.output<typeof optionsShape>;
+export type HttpOptions = z.output<typeof optionsShape> & {
+  /** Limits the attempts at `before`. It is not a scenario key: `run --once` sets it. */
+  readonly beforeAttemptsMax?: number;
+};

@@ -119,6 +119,7 @@ export const endpointType: EndpointType<RtpOptions> = {
   type: 'rtp',
   summary: 'bare RTP streams to and from given addresses, with measured quality',
   options: optionsShape,
+  once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
   check,
   targets: ({ streams }) => streams.map(({ to }) => to),
   metrics: [

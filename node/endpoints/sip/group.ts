@@ -47,6 +47,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       // The server itself was admitted; where its redirects, routes and contacts lead is asked hop by hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),
       lookup: addressOf,
+      trace: context.trace,
       onCount: (kind, count) => countOfStack(series, kind, count),
     });
     return {

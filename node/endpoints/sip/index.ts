@@ -6,6 +6,7 @@
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
+import { callOnce } from '../../calls/once.ts';
 import { Participant } from '../../calls/participant.ts';
 import { mediaMetrics } from '../../media/metrics.ts';
 import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
@@ -51,6 +52,7 @@ export const endpointType: EndpointType<SipOptions> = {
   type: 'sip',
   summary: 'a phone: registers, calls or answers, sends and receives audio and video with measured quality',
   options: optionsShape,
+  once: (options, stayMs) => callOnce(options, stayMs, 'sip'),
   check,
   targets: targetsOf,
   metrics: [...signallingMetrics, ...mediaMetrics('sip')],

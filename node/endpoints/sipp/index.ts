@@ -125,5 +125,10 @@ export const endpointType: EndpointType<SippOptions> = {
   targets: ({ server }) => [targetOf(server)],
   metrics: sippMetrics,
   costMillicores,
+  once: (options, stayMs) => ({
+    options: { ...options, calls: { length: Math.min(options.calls.length ?? 0, stayMs) }, args: [...options.args, '-m', '1'] },
+    endsItself: true,
+    notJoined: 'the call was not answered',
+  }),
   prepare,
 };

@@ -18,6 +18,7 @@ import {
   STATISTICS_FILE,
 } from './command.ts';
 import { partOf, readInjection } from './injection.ts';
+import { MESSAGES_FILE, type MessageLog, openMessageLog } from './message-log.ts';
 import { isFile, type SippOptions } from './options.ts';
 import { firstErrorIn, type Outcome, outcomeOf } from './outcome.ts';
 import { freePort } from './ports.ts';
@@ -64,10 +65,11 @@ const UNEXPECTED_ANSWER = /received 'SIP\/2\.0 (\d{3} ?[^'\r]*)/;
 const STDERR_BYTES_MAX = 1_000_000;
 
 export function startSipp(init: SippProcessInit): SippProcess {
-  const { options, recorder } = init.group;
+  const { options, recorder, trace } = init.group;
   let answer: string | null = null;
   const statistics = createStatistics(recorder, (cause) => init.onFailedCall(cause, cause === 'unexpected-message' ? answer : null));
   let files: Files | null = null;
+  let messages: MessageLog | null = null;
   let controlPort = 0;
   let killProgram: (() => void) | null = null;
   let isKilled = false;
@@ -82,6 +84,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
   };
   const read = (): void => {
     let isRow = false;
+    messages?.read();
     files?.errors.read((line) => {
       answer = UNEXPECTED_ANSWER.exec(line)?.[1] ?? answer;
     });
@@ -117,6 +120,10 @@ export function startSipp(init: SippProcessInit): SippProcess {
     const slots = Math.max(1, init.slots());
     sentSlots = slots;
     const command = commandOf(options, { ...launch, destination: init.destination, scenarioFolder: init.group.scenarioFolder, slots });
+    if (trace !== undefined) {
+      messages = openMessageLog(join(launch.folder, MESSAGES_FILE), trace);
+      command.splice(-1, 0, '-trace_msg', '-message_file', MESSAGES_FILE);
+    }
     const program = startProgram({ command, folder: launch.folder, logPath: files.stderrPath, logBytesMax: STDERR_BYTES_MAX });
     program.stdout.resume();
     killProgram = program.kill;
@@ -131,6 +138,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     .finally(() => {
       statistics.close();
       files?.close();
+      messages?.close();
     });
   return {
     poll() {

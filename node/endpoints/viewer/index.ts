@@ -11,13 +11,15 @@ import { compileAround } from '../../http/around.ts';
 import { filesOf } from '../../http/bodies.ts';
 import { linkProblems, loadLink, missingFiles } from '../../http/link.ts';
 import type { HeldAtPlaces } from '../../plan/held-connections.ts';
+import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { MetricDeclaration } from '../../report/stats-types.ts';
 import { MESSAGE_NAMES } from '../../websocket/compile.ts';
 import { carrierFor } from '../../websocket/connect.ts';
 import { websocketMetrics } from '../../websocket/metrics.ts';
 import { sendingBps, sendingMillicores, socketProblems } from '../../websocket/needs.ts';
+import { sessionOnce } from '../../websocket/once.ts';
 import { createStayingGroup } from '../../websocket/staying-group.ts';
-import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext, MachineFacts, OncePlan } from '../endpoint.ts';
 import { optionsShape, type ViewerOptions } from './options.ts';
 import { Viewer, type ViewerGroup } from './viewer.ts';
 
@@ -58,11 +60,33 @@ const metrics: readonly MetricDeclaration[] = [
   ...websocketMetrics.filter(({ name }) => !hlsMetrics.some((known) => known.name === name) && name !== 'ws_http_req_duration'),
 ];
 
-async function prepare({ options, recorder, clock, admitTarget, scenarioFolder }: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
+function once({ before, after, stream, socket }: ViewerOptions, stayMs: number): OncePlan<ViewerOptions> {
+  const session = socket && sessionOnce(socket, stayMs);
+  return {
+    options: {
+      before: withoutThinkTimes(before),
+      after: withoutThinkTimes(after),
+      stream: { ...stream, repeat: false },
+      socket: session?.options,
+    },
+    headStartMs: session?.headStartMs,
+    requires: session?.requires,
+    notJoined: 'playback did not start',
+  };
+}
+
+async function prepare({
+  options,
+  recorder,
+  clock,
+  admitTarget,
+  scenarioFolder,
+  trace,
+}: GroupContext<ViewerOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const { stream, socket } = options;
-  const shared = { recorder, clock, admitTarget };
+  const shared = { recorder, clock, admitTarget, trace };
   const audience = new Audience({ ...shared, options: stream, series: createHlsSeries(recorder), link: loadLink(stream, readFile) });
   const group: ViewerGroup = {
     audience,
@@ -91,5 +115,6 @@ export const endpointType: EndpointType<ViewerOptions> = {
   costMillicores: ({ socket }) => MILLICORES_STREAM + (socket === undefined ? 0 : MILLICORES_SOCKET + sendingMillicores(socket)),
   uplinkBps: ({ socket }) => UPLINK_BPS + (socket === undefined ? 0 : sendingBps(socket)),
   connections,
+  once,
   prepare,
 };

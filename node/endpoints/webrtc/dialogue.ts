@@ -214,7 +214,7 @@ export class Dialogue {
 
   /** Opens the one WebSocket. That it closes is a fault. */
   connect({ url, headers = [], subprotocols = [], onMessage }: SocketWish): Promise<void> {
-    const { clock, link, timeoutMs, admitTarget } = this.#group;
+    const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
     const { cookies, onError } = this.#init;
     const opening = this.ask('connect');
     const listener: ConnectionListener = {
@@ -225,7 +225,7 @@ export class Dialogue {
       onClosed: ({ code, example, fields }) => onError(targetFault(`closed-${code}`, `signaling connection ${example}`, fields)),
     };
     const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
-    const connect = connectBy(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock });
+    const connect = connectBy(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace: transport.trace });
     try {
       admitTarget(url);
       const place = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };

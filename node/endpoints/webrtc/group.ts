@@ -39,7 +39,7 @@ export interface Group extends DialogueGroup {
 const CONNECTIONS_MAX = 1_000;
 
 export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair: (quality: PairQuality) => void): Promise<Group> {
-  const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder } = context;
+  const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
   const { signalling, own, abilities, sends, subscription } = behaviorOf(options);
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
@@ -65,7 +65,7 @@ export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair:
     wallNowMs,
     compileCall: callOf,
   });
-  const peers = openPeers({ clock, recorder, health, admitTarget, onPair });
+  const peers = openPeers({ clock, recorder, health, admitTarget, onPair, trace });
   const library = peers.fallback !== null || data !== undefined || abilities.needsChannels ? dataChannelLibrary() : null;
   if (typeof library === 'string') {
     peers.close();
@@ -95,6 +95,7 @@ export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair:
       timeoutMs,
       link,
       figures: null,
+      trace,
     }),
     iceServers: ice.servers.map(({ url, username = '', credential = '' }) => ({
       url: compileTemplate(url),

@@ -2,15 +2,16 @@
 // may say, participant.ts a life, visit.ts one stay in a meeting, signalling/ the ways to get there. Peer connections and
 // their media are node/webrtc.
 
+import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { peerMetrics } from '../../webrtc/metrics.ts';
 import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
-import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../endpoint.ts';
 import { check } from './check.ts';
 import { prepareGroup } from './group.ts';
 import { visitMetrics } from './metrics.ts';
 import { behaviorOf, optionsShape, type WebrtcOptions } from './options.ts';
 import { Participant } from './participant.ts';
-import { packetsReceivedPerS, packetsSentPerS, sentBps } from './role.ts';
+import { kindsOf, packetsReceivedPerS, packetsSentPerS, sentBps } from './role.ts';
 import { targetsOf } from './targets.ts';
 
 /** Thousandths of a core: for one packet a second, sent or received, and for signalling, consent and reports. */
@@ -46,10 +47,18 @@ async function prepare(context: GroupContext<WebrtcOptions>): Promise<EndpointFa
   };
 }
 
+function once(options: WebrtcOptions): OncePlan<WebrtcOptions> {
+  return {
+    options: { ...options, before: withoutThinkTimes(options.before), after: withoutThinkTimes(options.after), reconnect: undefined },
+    headStartMs: kindsOf(behaviorOf(options).sends).length > 0 ? options.joinTimeout / 2 : undefined,
+  };
+}
+
 export const endpointType: EndpointType<WebrtcOptions> = {
   type: 'webrtc',
   summary: 'a WebRTC participant without a browser: publishes and subscribes, with measured quality',
   options: optionsShape,
+  once,
   check,
   targets: targetsOf,
   metrics: [...peerMetrics, ...visitMetrics],

@@ -139,10 +139,12 @@ export class Visit implements Stage {
       },
       onScore: (kind, score) => this.#init.context.scored?.(kind, score),
       onMedia: () => {
+        if (!this.#hasMedia) this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: 'first media packet received' });
         this.#hasMedia = true;
         this.#reached('media');
       },
       onChannel: (channel) => {
+        this.#group.transport.trace?.({ kind: 'state', protocol: 'webrtc', text: `data channel ${channel.label} open` });
         this.#messages?.take(channel, isSending && channel.label === channels?.[0], wish.envelope);
         this.#reached('data channel');
       },

@@ -10,10 +10,12 @@ import { compileAround } from '../../http/around.ts';
 import { filesOf } from '../../http/bodies.ts';
 import { linkProblems, loadLink, missingFiles } from '../../http/link.ts';
 import { createTransport } from '../../http/transport.ts';
+import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { MESSAGE_NAMES } from '../../websocket/compile.ts';
 import { carrierFor } from '../../websocket/connect.ts';
 import { websocketMetrics } from '../../websocket/metrics.ts';
 import { sendingBps, sendingMillicores, socketProblems } from '../../websocket/needs.ts';
+import { sessionOnce } from '../../websocket/once.ts';
 import { createStayingGroup } from '../../websocket/staying-group.ts';
 import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
 import { optionsShape, type WebsocketOptions } from './options.ts';
@@ -44,6 +46,7 @@ async function prepare({
   clock,
   admitTarget,
   scenarioFolder,
+  trace,
 }: GroupContext<WebsocketOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   const link = loadLink(options, readFile);
@@ -57,8 +60,9 @@ async function prepare({
     timeoutMs: Math.max(0, ...[...options.before, ...options.after].map(({ timeout }) => timeout)),
     link,
     figures: null,
+    trace,
   });
-  const staying = createStayingGroup(options, { recorder, clock, link, admitTarget });
+  const staying = createStayingGroup(options, { recorder, clock, link, admitTarget, trace });
   const participants: ParticipantGroup = {
     staying,
     transport,
@@ -86,5 +90,7 @@ export const endpointType: EndpointType<WebsocketOptions> = {
     const isThin = carrierFor(options) === 'thin';
     return { each: 1, areSpread: isThin, ...(isThin ? { millicoresOfMany: MILLICORES_HELD } : {}) };
   },
+  once: (options, stayMs) =>
+    sessionOnce({ ...options, before: withoutThinkTimes(options.before), after: withoutThinkTimes(options.after) }, stayMs),
   prepare,
 };

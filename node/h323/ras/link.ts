@@ -10,6 +10,7 @@ import { RasMessage } from '../../wire/h323/ras.ts';
 import { commonFields, encodeRas, isAnswer, notUnderstood, reasonName } from '../../wire/h323/ras-messages.ts';
 import { decodePer } from '../../wire/per/codec.ts';
 import { addressText } from '../addresses.ts';
+import { traceRas } from '../trace.ts';
 import type { Address } from '../types.ts';
 import { type RasFailure, rejection, targetFailure } from './failure.ts';
 import type { RasComponents } from './types.ts';
@@ -133,7 +134,11 @@ export class RasLink {
   send(message: RasMessage, to = this.#gatekeeper): void {
     // Discovery is where the kind of password is agreed on, so it goes without.
     const signer = message.gatekeeperRequest === undefined ? this.#signer : null;
-    if (to !== null) this.#socket?.send(encodeRas(message, signer), to);
+    if (to === null || this.#socket === null) return;
+    const bytes = encodeRas(message, signer);
+    const { trace } = this.#components;
+    if (trace !== undefined) traceRas(trace, 'sent', bytes, addressText(to));
+    this.#socket.send(bytes, to);
   }
 
   /** Once, as soon as no request waits for its answer. */
@@ -199,6 +204,8 @@ export class RasLink {
 
   #receive(bytes: Uint8Array, from: NetAddress, atMs: number): void {
     if (this.#isClosed) return;
+    const { trace } = this.#components;
+    if (trace !== undefined) traceRas(trace, 'received', bytes, addressText(from));
     const decoded = decodePer(RasMessage, bytes);
     if (!decoded.ok) return this.#components.onCount('malformed', 1);
     const message = decoded.value;

@@ -7,7 +7,7 @@ import type { Address, Alias, H323Failure, H323StackInit, Registration, Terminal
 
 /** One for all terminals of a stack. */
 export interface RasComponents
-  extends Pick<H323StackInit, 'clock' | 'wallMs' | 'random' | 'network' | 'host' | 'product' | 'admit' | 'onCount'> {
+  extends Pick<H323StackInit, 'clock' | 'wallMs' | 'random' | 'network' | 'host' | 'product' | 'admit' | 'onCount' | 'trace'> {
   readonly rasMs: number;
 }
 
