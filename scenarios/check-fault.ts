@@ -58,7 +58,7 @@ export function checkFault(checking: Checking, name: string, written: Mapping, p
   const concerned = type.actor === 'scout' ? type.where?.(options.output) : undefined;
   if (concerned !== undefined || type.actor === 'coordinator') {
     for (const key of ['where', 'pick'])
-      if (written[key] !== undefined) complain(checking, [...path, key], `${type.type} says itself who is concerned`, 'leave it out');
+      if (written[key] !== undefined) complain(checking, [...path, key], `${type.type} selects its own targets`, 'leave it out');
   }
   if (checking.findings.length > before) return null;
   const usual = CARRIED_OUT[type.actor];

@@ -81,10 +81,9 @@ function sizeOf(written: WrittenLoad, facts: LoadFacts, complain: Complain): num
 }
 
 function checkSessions(written: WrittenLoad, { stay, pause }: LoadFacts, complain: Complain): void {
-  if (written.rate !== undefined && stay === null)
-    complain(['load', 'rate'], 'needs to know how long an arrival lives', 'add stay: 30s to the group');
+  if (written.rate !== undefined && stay === null) complain(['load', 'rate'], 'needs a session duration', 'add stay: 30s to the group');
   if (written.rate !== undefined && pause !== null)
-    complain(['pause'], 'has no meaning with load.rate: an arrival lives once', 'use load.endpoints for churn');
+    complain(['pause'], 'has no meaning with load.rate: each arrival runs one session', 'use load.endpoints for churn');
   if (written.rate === undefined && written.arrivals === 'poisson')
     complain(['load', 'arrivals'], 'poisson is a way of spreading arrivals of a rate', 'give load.rate, or leave arrivals out');
   if (written.rate === undefined && pause !== null && stay === null)
@@ -102,7 +101,7 @@ function checkCurve(written: WrittenLoad, segments: readonly Segment[], facts: L
   if (lives > LIVES_MAX) {
     complain(
       ['load'],
-      `makes about ${Math.round(lives).toLocaleString('en')} endpoint lives, more than ${LIVES_MAX.toLocaleString('en')}`,
+      `makes about ${Math.round(lives).toLocaleString('en')} endpoint sessions, more than ${LIVES_MAX.toLocaleString('en')}`,
       'lower the level, or lengthen stay and pause',
     );
   }

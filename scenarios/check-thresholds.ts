@@ -108,7 +108,7 @@ function checkList(
     if (!expression.ok || !selector.ok) continue;
     const empty = declaration === null || wrong ? null : emptyPromise(declaration, expression.value);
     if (empty !== null) {
-      const hint = declaration?.kind === 'rate' ? 'one in a hundred is 1%, or 0.01' : 'write the limit that you mean';
+      const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'write the limit that you mean';
       remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
     }
     const behaviour = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
@@ -203,7 +203,7 @@ function checkTags(
     if (tag === 'group') continue;
     if (declaration.tags?.includes(tag)) {
       if (tag === 'status' && metric.startsWith('http_req') && !HTTP_STATUS.test(value))
-        complain(`no answer has the status ${value}`, 'write status:503, status:5xx, or status:0 for no answer at all');
+        complain(`${value} is not a valid status`, 'write status:503, status:5xx, or status:0 for no response');
       const possible = valuesOf(tag, emitters);
       if (possible !== null && !possible.includes(value)) complain(`nothing has the ${tag} ${value}`, suggestion(value, possible));
       continue;

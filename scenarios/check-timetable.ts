@@ -166,7 +166,7 @@ function searchOf(checking: Checking, { path, written }: WrittenFault, fault: Fa
   if (bound.pick === undefined || bound.for !== undefined)
     return complain(checking, at, 'must have either for or pick', '{ for: 2m } is longer each round, { pick: all } on more hosts');
   if (fault.actor === 'coordinator' || !mayBeMore(bound.pick, fault.pick))
-    return complain(checking, [...at, 'pick'], 'is no more than the fault begins with', hint);
+    return complain(checking, [...at, 'pick'], 'must be larger than what the fault starts with', hint);
   return { grow: 'hosts', pickMax: bound.pick };
 }
 

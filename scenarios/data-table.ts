@@ -66,7 +66,7 @@ export function makeTable({ name, file, unique }: TableInit, framed: Grid): Resu
   const columns = columnsOf(grid, header);
   const odd = columns.find((column, index) => column.name === '' || columns.findIndex((other) => other.name === column.name) !== index);
   if (odd !== undefined) {
-    const message = odd.title === '' ? `column ${odd.at + 1} has no name` : `'${odd.title}' is there twice, or is no name`;
+    const message = odd.title === '' ? `column ${odd.at + 1} has no name` : `'${odd.title}' is a duplicate or not a valid column name`;
     return problem(message, 'the first line names the columns: user,password', headerLine);
   }
   const rows = rowsBelow(grid, header, columns);
@@ -166,7 +166,12 @@ function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes
   const code = 'QUILT_DATA_READ';
   for (let row = 0; row < header; row++) {
     if (filled(grid, row) === 0) continue;
-    notes.push({ code, line, column: 1, message: `the columns are named here; what stands above ('${grid.cell(row, 0)}') is a title` });
+    notes.push({
+      code,
+      line,
+      column: 1,
+      message: `this row is used as the header; the row above ('${grid.cell(row, 0)}') is treated as a title`,
+    });
     break;
   }
   const last = grid.height - 1;

@@ -32,13 +32,13 @@ export function noScenario(source: ImportSource): Problem | null {
   const problem = (about: string, hint: string): Problem => ({
     code: 'QUILT_IMPORT',
     file: name,
-    message: `is ${about}, and no scenario`,
+    message: `is ${about}, not a scenario`,
     hint,
   });
   const other = otherThan(source);
   if (other !== null) return problem(other.about, other.remedy);
   const importer = IMPORTERS.find((each) => each.recognizes(source) && (each !== curl || BEGINS_WITH_CURL.test(text)));
   if (importer === undefined) return null;
-  const about = importer === curl ? 'a file of curl commands' : importer === sipp ? 'a scenario of SIPp' : importer.about;
-  return problem(about, `quilt-swarm new --from ${name} makes one of it`);
+  const about = importer === curl ? 'a file of curl commands' : importer === sipp ? 'a SIPp scenario' : importer.about;
+  return problem(about, `quilt-swarm new --from ${name} converts it`);
 }

@@ -47,12 +47,12 @@ const KINDS: readonly Kind[] = [
     // UTF-8 that was read as Latin; letters that an encoding did not have.
     isOdd: /[\u00c2-\u00c5][\u0080-\u00bf]|\u00e2\u20ac|\ufffd|^[\p{L}? -]*\p{L}\?\p{Ll}[\p{L}? -]*$/u,
     message: (value) => `'${value}' was spoilt by an encoding before it came here`,
-    hint: 'export it anew as UTF-8',
+    hint: 'export it again as UTF-8',
   },
   {
     isOdd: /[\u00ad\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff]/,
-    message: (value) => `'${value}' holds characters that nobody sees`,
-    hint: 'type it anew',
+    message: (value) => `'${value}' contains invisible characters`,
+    hint: 'retype the value',
   },
 ];
 

@@ -54,5 +54,5 @@ export const guessNote = ({ encoding, line, sample }: { encoding: string; line: 
   line,
   column: 1,
   message: `is not UTF-8, and was read as ${encoding}: '${sample}'`,
-  hint: 'if that is not what it says, save it as UTF-8',
+  hint: 'if that text looks wrong, save the file as UTF-8',
 });

@@ -40,7 +40,7 @@ export const dataShape = z.strictObject({
   delimiter: z.string().length(1).optional().describe('Between the fields of a CSV; seen from the file when it is not said.'),
   encoding: z
     .string()
-    .refine(isEncoding, { message: 'is no encoding that is known' })
+    .refine(isEncoding, { message: 'is not a known encoding' })
     .optional()
     .describe('Of a CSV that is not Unicode, e.g. windows-1251.'),
   sheet: z.string().optional().describe('Of a workbook; the first one that is not hidden when it is not said.'),
@@ -114,7 +114,7 @@ export const stageShape = z
     const named = STAGE_NAMES.filter((name) => stage[name] !== undefined);
     const name = named[0];
     if (name === undefined || named.length > 1) {
-      const message = name === undefined ? 'is no stage' : `is ${named.join(' and ')} at once`;
+      const message = name === undefined ? 'is not a valid stage' : `is ${named.join(' and ')} at once`;
       context.addIssue({ code: 'custom', message, params: { hint: `each stage is one of ${STAGE_NAMES.join(', ')}` } });
       return;
     }
@@ -125,7 +125,7 @@ export const stageShape = z
     const own: Readonly<Record<string, boolean>> = STAGES[name];
     for (const key of ['over', 'for', 'low', 'period', 'times'] as const) {
       if (stage[key] !== undefined && !(key in own)) {
-        const hint = Object.keys(own).length === 0 ? `${name} stands alone` : `${name} takes ${Object.keys(own).join(', ')}`;
+        const hint = Object.keys(own).length === 0 ? `${name} takes no other keys` : `${name} takes ${Object.keys(own).join(', ')}`;
         context.addIssue({ code: 'custom', path: [key], message: `is not part of ${name}`, params: { hint } });
       }
       if (stage[key] === undefined && own[key] === true) {
@@ -189,7 +189,7 @@ const pickShape = z
   .union([
     z.enum(['one', 'all']),
     z.int().min(1).max(10_000),
-    z.string().regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be one, all, a number, or a share such as 50%'),
+    z.string().regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be one, all, a number, or a percentage such as 50%'),
   ])
   .transform((pick): HostPick => {
     if (pick === 'one') return { count: 1 };

@@ -20,19 +20,19 @@ type Issue = z.core.$ZodIssue;
 export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unknown, path: readonly PropertyKey[]): Finding[] {
   const findings = issues.flatMap((issue) => findingsOfIssue(issue, schema, value, path));
   // `ovr` was meant to be `over`: that `over` is missing is the same mistake.
-  const meant = new Set(
-    findings.flatMap(({ code, path: at, hint }) => {
-      const near = code === 'QUILT_SCENARIO_UNKNOWN_KEY' ? /^did you mean (.+)\?$/.exec(hint ?? '')?.[1] : undefined;
-      return near === undefined ? [] : [[...at.slice(0, -1), near].join('\u0000')];
-    }),
-  );
-  return findings.filter(
-    ({ code, path: at, message }) =>
-      code === 'QUILT_SCENARIO_UNKNOWN_KEY' || !message.startsWith('is missing') || !meant.has(at.join('\u0000')),
-  );
+  const meant = new Set(findings.flatMap(({ path: at, meantKey }) => (meantKey ? [[...at.slice(0, -1), meantKey].join('\u0000')] : [])));
+  return findings
+    .filter(({ path: at, isMissing }) => !isMissing || !meant.has(at.join('\u0000')))
+    .map(({ meantKey: _meantKey, isMissing: _isMissing, ...finding }) => finding);
 }
 
-function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: readonly PropertyKey[]): Finding[] {
+interface ShapeFinding extends Finding {
+  /** Of an unknown key: the known key of which it is probably a misspelling. */
+  readonly meantKey?: string | null;
+  readonly isMissing?: boolean;
+}
+
+function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: readonly PropertyKey[]): ShapeFinding[] {
   const path = [...base, ...issue.path];
   if (issue.code === 'unrecognized_keys') {
     const known = keysAt(schema, issue.path);
@@ -41,7 +41,7 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
       part: 'key',
       code: 'QUILT_SCENARIO_UNKNOWN_KEY',
       message: 'is not known here',
-      hint: hintForKey(
+      ...adviceForKey(
         key,
         // Another form of the same value may know it.
         known.filter((each) => each !== key),
@@ -59,16 +59,29 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
   if (issue.code === 'invalid_key') {
     const [reason] = issue.issues;
     const hint = nameHint(String(path.at(-1)));
-    const message = reason?.message ?? 'is no valid name';
+    const message = reason?.message ?? 'is not a valid name';
     return [{ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message, ...(hint === undefined ? {} : { hint }) }];
   }
   const found = valueAt(value, issue.path);
   if (issue.code === 'invalid_type' && found === undefined) {
-    return [{ path, part: 'key', code: 'QUILT_SCENARIO_MISSING', message: `is missing: it must be ${article(issue.expected)}` }];
+    return [
+      { path, part: 'key', code: 'QUILT_SCENARIO_MISSING', message: `is missing: it must be ${article(issue.expected)}`, isMissing: true },
+    ];
   }
+  if (issue.code === 'invalid_type' && issue.expected === 'string' && typeof found === 'number' && looksLikeDuration(path))
+    return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) }];
   const hint = issue.code === 'custom' ? hintOf(issue.params) : hintFor(issue, found, path);
   const code = issue.code === 'invalid_type' ? 'QUILT_SCENARIO_TYPE' : 'QUILT_SCENARIO_VALUE';
-  return [{ path, part: 'value', code, message: messageOf(issue, found), ...(hint === undefined ? {} : { hint }) }];
+  return [
+    {
+      path,
+      part: 'value',
+      code,
+      isMissing: found === undefined && issue.code === 'custom',
+      message: messageOf(issue, found),
+      ...(hint === undefined ? {} : { hint }),
+    },
+  ];
 }
 
 const QUOTE_IT = 'quote it: ';
@@ -96,6 +109,8 @@ const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> =
   users: ['endpoints', 'endpoints'],
   duration: ['shape', 'shape: [{ step: 100%, for: 30s }]'],
   stages: ['shape', 'shape: [{ ramp: 100%, over: 1m }, { hold: 5m }]'],
+  setup: ['groups', 'meetings.provision for requests before the run, or behavior.before for each endpoint'],
+  teardown: ['groups', 'meetings.teardown for requests after the run, or behavior.after for each endpoint'],
   thinkTime: ['think', 'think'],
   sleep: ['think', 'think'],
   fastStart: ['fastConnect', 'fastConnect'],
@@ -114,12 +129,17 @@ const OF_LOAD: Readonly<Record<string, string>> = {
   rate: 'rate: 10',
 };
 
-function hintForKey(key: string, known: readonly string[]): string {
+function adviceForKey(key: string, known: readonly string[]): Pick<ShapeFinding, 'hint' | 'meantKey'> {
+  const hint = habitHint(key, known);
+  return hint === null ? { hint: suggestion(key, known), meantKey: nearest(key, known) } : { hint };
+}
+
+function habitHint(key: string, known: readonly string[]): string | null {
   // `{ endpoints: 1,000 }` has a key 000.
-  if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without';
-  if (known.includes('load') && Object.hasOwn(OF_LOAD, key)) return `here it is a part of load: { ${OF_LOAD[key]}, shape: ... }`;
+  if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without thousands separators';
+  if (known.includes('load') && Object.hasOwn(OF_LOAD, key)) return `it belongs under load: { ${OF_LOAD[key]}, shape: ... }`;
   const habit = HABITS[key];
-  return habit !== undefined && known.includes(habit[0]) ? `here it is ${habit[1]}` : suggestion(key, known);
+  return habit !== undefined && known.includes(habit[0]) ? `here it is ${habit[1]}` : null;
 }
 
 function messageOf(issue: Issue, found: unknown): string {
@@ -149,7 +169,7 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
     return typoHint(found, issue.values.map(String));
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean')) {
-    if (looksLikeDuration(path)) return `with its unit: ${String(found)}s`;
+    if (looksLikeDuration(path)) return 'write a duration such as 10s';
     return shareHint(found, path) ?? `${QUOTE_IT}'${String(found)}'`;
   }
   if (issue.code === 'invalid_type' && issue.expected === 'object') return SHORTEST_MAPS.get(path.at(-1));
@@ -167,8 +187,15 @@ const durationKeys =
   /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
 
+const unitlessDuration = (found: number): Pick<Finding, 'message' | 'hint'> => ({
+  message: `must be a duration, not ${found}`,
+  hint: `with its unit: ${found}s`,
+});
+
 const shareHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
-  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut)$/.test(String(path.at(-1))) ? 'write it in per cent: 2%' : undefined;
+  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut)$/.test(String(path.at(-1)))
+    ? 'write it as a percentage: 2%'
+    : undefined;
 
 function hintOf(params: Record<string, unknown> | undefined): string | undefined {
   return typeof params?.hint === 'string' ? params.hint : undefined;
@@ -209,6 +236,8 @@ function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], 
   const [list, key] = path.slice(-2);
   // `captures: { text: true }` says where to look, and not what it is called.
   const isUnnamed = (list === 'captures' || list === 'save') && /^(json|header|regex|text)$/.test(String(key));
+  if (typeof found === 'number' && wanted.includes('text') && looksLikeDuration(path))
+    return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) };
   const hint = isUnnamed
     ? `name it: NAME: { ${String(key)}: ... }`
     : typeof found === 'string'

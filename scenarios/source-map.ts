@@ -126,7 +126,7 @@ function duplicateKeys(document: Document.Parsed): number[] {
 
 function duplicateProblem(at: number, file: string, lineCounter: LineCounter): Problem {
   const { line, col } = lineCounter.linePos(at);
-  return { code: 'QUILT_YAML_DUPLICATE_KEY', file, line, column: col, message: 'the key is there twice', hint: 'keep one of them' };
+  return { code: 'QUILT_YAML_DUPLICATE_KEY', file, line, column: col, message: 'duplicate key', hint: 'keep one of them' };
 }
 
 interface Spelled {

@@ -46,7 +46,7 @@ export function resolveVariables(
       path: [`-e ${name}`],
       part: 'key',
       code: 'QUILT_VARIABLE_UNDECLARED',
-      message: 'is no variable of this scenario',
+      message: 'is not a variable of this scenario',
       hint,
     });
   }
@@ -162,7 +162,7 @@ function checkReferences(text: string, path: readonly PropertyKey[], resolved: R
   const broken = malformedReference(text);
   if (broken !== null) {
     const hint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
-    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE', message: `'${broken}' is no reference`, hint });
+    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE', message: `'${broken}' is not a valid reference`, hint });
   }
   const local = namesAt(path);
   for (const name of namesIn(text)) {

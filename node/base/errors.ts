@@ -44,7 +44,25 @@ export const EXIT = {
 
 export type ExitName = keyof typeof EXIT;
 
-/** `thresholdFailed` as people say it: threshold failed. Load that was missing has the code of an overloaded generator. */
-export const exitWords = (exit: ExitName): string =>
-  exit === 'generatorOverloaded' ? 'not measured as planned' : exit.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+const EXIT_WORDS: Readonly<Record<ExitName, string>> = {
+  pass: 'pass',
+  internalFault: 'internal error',
+  abortedBySwarm: 'too many nodes lost',
+  thresholdFailed: 'threshold failed',
+  setupFailed: 'setup failed',
+  teardownFailed: 'teardown failed',
+  badConfiguration: 'invalid configuration',
+  stoppedByOperator: 'stopped by operator',
+  simulatorBrokeContract: 'endpoint program violated its contract',
+  abortedByScenario: 'aborted by scenario',
+  quorumLost: 'quorum lost',
+  capacityNeverReached: 'not enough nodes',
+  faultNotReverted: 'fault not reverted',
+  budgetReached: 'time or cost limit reached',
+  // Missing load and missing measurements have this code too.
+  generatorOverloaded: 'not measured as planned',
+};
+
+/** A short description of an exit code. A stored run of a later release may have a name that is not known here. */
+export const exitWords = (exit: ExitName): string => EXIT_WORDS[exit] ?? exit;
 export type ExitCode = (typeof EXIT)[ExitName];

@@ -153,7 +153,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
   const made = madeNodes(children, scouts, join(folder, RUN_FILES.nodes, 'seed'), flags);
   finish(await conduct({ seed: seed.value, prepared, folder, flags, made }));
-  if (isAddress(file)) err(`the same as a file, to go on with: ${join(folder, RUN_FILES.scenario)}`);
+  if (isAddress(file)) err(`this run as a scenario file: ${join(folder, RUN_FILES.scenario)}`);
 }
 
 /** Somebody's first run: half a minute of refusals says no more than one. A scenario may have its reasons. */
@@ -161,7 +161,7 @@ async function refusalOf({ scenario }: PreparedRun): Promise<Problem | null> {
   const place = targetsOf(scenario).find((target) => !target.endsWith('*')) ?? '';
   const isOverTcp = scenario.groups.every(({ type }) => type !== 'sip');
   if (!isOverTcp || !(await isRefused(hostOf(place), Number(place.slice(place.lastIndexOf(':') + 1))))) return null;
-  const hint = 'start the service, or give another address; quilt-swarm target serves one to try things on';
+  const hint = 'start the service, or give another address; quilt-swarm target starts a test server';
   return { code: 'QUILT_TARGET_REFUSED', message: `nothing listens at ${place}: connection refused`, hint };
 }
 

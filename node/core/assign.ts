@@ -43,14 +43,14 @@ export function canRun(shard: Shard, capabilities: Capabilities): boolean {
 }
 
 function whyUnplaceable(shard: Shard, bins: readonly Bin[]): string {
-  if (bins.length === 0) return 'no node is left that claims load';
+  if (bins.length === 0) return 'no load node is left';
   const typed = bins.filter((bin) => bin.capabilities.types.includes(shard.type));
   if (typed.length === 0) return `no node can run endpoints of type '${shard.type}'`;
   const fitting = typed.filter((bin) => canRun(shard, bin.capabilities));
   const labels = Object.entries(shard.constraints).map(([label, value]) => `${label}=${value}`);
-  if (fitting.length === 0) return `no node that runs '${shard.type}' carries the label ${labels.join(', ')}`;
+  if (fitting.length === 0) return `no node that runs '${shard.type}' has the label ${labels.join(', ')}`;
   const free = Math.max(...fitting.map((bin) => bin.capabilities.capacityMillicores - bin.filledMillicores));
-  return `needs ${shard.costMillicores} millicores, the emptiest fitting node has ${Math.max(0, Math.round(free))} left`;
+  return `needs ${shard.costMillicores} millicores, but the least loaded eligible node has ${Math.max(0, Math.round(free))} left`;
 }
 
 /** Larger is better; a node of twice the capacity wins twice as often. Score -w / ln(h), h uniform in (0, 1). */

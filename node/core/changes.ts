@@ -70,7 +70,7 @@ function reportMoves(state: NodeState, effects: Effects): void {
   const [misfit, ...more] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
   if (misfit === undefined || state.leader === null || state.leader.resigned) return;
   const others = more.length > 0 ? ` (and ${more.length} more)` : '';
-  effects.report.push({ event: 'problem', message: `shard ${misfit.shard} has no place any more: ${misfit.reason}${others}` });
+  effects.report.push({ event: 'problem', message: `shard ${misfit.shard} no longer fits on any node: ${misfit.reason}${others}` });
 }
 
 /**

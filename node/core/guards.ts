@@ -10,6 +10,8 @@ import { isActingLeader } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
 import type { LeaderState, NodeState } from './state.ts';
 
+export const WALL_LIMIT_MESSAGE = 'the time limit of the run was reached';
+
 /** When a node exits although nobody sealed the run: everything a drain may take, and then the grace period. */
 function hardLimitMs(state: NodeState): number {
   const { flushMs, graceMs, stopMs } = state.config.timing;
@@ -84,12 +86,11 @@ function localLimits(state: NodeState): void {
     leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, `no coordinator with a majority for ${Math.round(orphanMs / 1000)} s`, nowMs);
   }
   const wallMs = chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY;
-  if (nowMs - state.manifestSeenMs > wallMs + hardLimitMs(state))
-    leaveWith(state, 'budgetReached', 'the limit of the run has passed', nowMs);
+  if (nowMs - state.manifestSeenMs > wallMs + hardLimitMs(state)) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
   // A scout does not know the plan, and so not how long a drain may take.
   if (chain.phase === 'draining' && config.role !== 'scout' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
     const exit = EXIT_OF_REASON[chain.endReason ?? 'quorum-lost'];
-    leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, 'the run was drained but nobody sealed it', nowMs);
+    leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, 'the load ended, but no coordinator finalized the run', nowMs);
   }
 }
 

@@ -126,7 +126,7 @@ function commonEnd(state: NodeState, leader: LeaderState): { reason: EndReason; 
   if (leader.abort !== null) return leader.abort;
   if (ordersOf(state, manifest.runId).stop !== 'no') return { reason: 'stopped', message: 'stopped by the operator' };
   if (state.nowMs - state.manifestSeenMs > manifest.wallMsMax) {
-    return { reason: 'wall-limit', message: `the run's limit of ${Math.round(manifest.wallMsMax / 1000)} s has passed` };
+    return { reason: 'wall-limit', message: `the time limit is ${Math.round(manifest.wallMsMax / 1000)} s` };
   }
   return lossEnd(state, manifest.onNodeLoss);
 }
@@ -148,7 +148,7 @@ function lossEnd(
   // void.
   const missed = lost.filter((node) => !hasGivenBack(state, node));
   if (missed.length === 0) return null;
-  if (policy.kind === 'fail') return { reason: 'node-lost', message: `${missed.length} node(s) lost, the policy is to fail` };
+  if (policy.kind === 'fail') return { reason: 'node-lost', message: `${missed.length} node(s) lost, and onNodeLoss is fail` };
   if (policy.kind === 'reassign' || state.assignment === null || state.plan === null) return null;
   let lostCount = 0;
   let count = 0;
@@ -175,7 +175,7 @@ function misfitText(state: NodeState, plan: Plan, unplaceable: Assignment['unpla
   const example = misfit === undefined ? '' : `shard ${misfit.shard} cannot be placed: ${misfit.reason}${more}`;
   if (neededMillicores <= thereMillicores) return example;
   const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
-  return `the nodes are too small: ${cores(neededMillicores)} cores needed at the peak, ${cores(thereMillicores)} there; ${example}`;
+  return `the nodes are too small: ${cores(neededMillicores)} cores needed at the peak, ${cores(thereMillicores)} available; ${example}`;
 }
 
 /** Null when every live load node has everything it owns ready for the latest decision. */
@@ -213,7 +213,7 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
   const { manifest } = state.chain;
   if (obstacle === null) {
     const leadMs = measureStartLeadMs(state, effects, leader);
-    if (leadMs !== null) start(state, effects, leader, leadMs, 'everything is claimed and ready');
+    if (leadMs !== null) start(state, effects, leader, leadMs, 'all nodes are ready');
     return;
   }
   leader.probeSentMs = null;
@@ -222,7 +222,7 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
     const why = state.hold === null ? '' : `: ${state.hold}`;
-    end(state, effects, leader, 'setup-failed', `not everything was ready within ${Math.round(manifest.setupMsMax / 1000)} s${why}`);
+    end(state, effects, leader, 'setup-failed', `the nodes were not ready within ${Math.round(manifest.setupMsMax / 1000)} s${why}`);
   }
 }
 
@@ -285,7 +285,7 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
     return start(state, effects, leader, state.config.timing.startLeadMs, 'the clock that T0 was decided on was lost with its coordinator');
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
-    end(state, effects, leader, 'completed', 'the plan has been carried out');
+    end(state, effects, leader, 'completed', 'the planned load is complete');
   }
 }
 

@@ -182,7 +182,7 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
 
 export const exitOfSignal = (mode: SignalMode): { exit: ExitName; message: string } =>
   mode === 'orphaned'
-    ? { exit: 'quorumLost', message: 'who started this node is gone' }
+    ? { exit: 'quorumLost', message: 'the process that started this node has exited' }
     : { exit: 'stoppedByOperator', message: 'stopped by a signal' };
 
 function onSignal(state: NodeState, mode: SignalMode, why: Departure | undefined): void {

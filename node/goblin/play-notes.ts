@@ -45,7 +45,7 @@ export function notesOf(play: Play, nowSwarmMs: number): Map<string, Note> {
     const text = `is ${isHealed ? 'healed' : over}${why === undefined ? '' : `: ${why}`}`;
     say('end', 'info', text, mark('end', endMs));
   }
-  if (settled?.isSteady === false) say('settled', 'error', `is over, and the steady state is not back: ${settled.why}`);
+  if (settled?.isSteady === false) say('settled', 'error', `is over, but the target has not returned to its steady state: ${settled.why}`);
   return notes;
 }
 

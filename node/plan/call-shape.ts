@@ -39,7 +39,7 @@ export const checkShape = z
     matches: regexShape.optional(),
     exists: z.boolean().optional(),
   })
-  .refine((check) => kindsOf(check, CHECK_KINDS).length === 1, { message: `a check says one of: ${CHECK_KINDS.join(', ')}` })
+  .refine((check) => kindsOf(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
   .refine((check) => 'header' in check || 'json' in check || kindsOf(check, COMPARISONS).length === 0, {
     message: 'equals, contains, matches and exists belong to header or json',
   });
@@ -66,7 +66,7 @@ export const captureShape = z.union([
       optional: z.boolean().optional().describe('Nothing there is no failure: the last page has no next one.'),
     })
     .refine((capture) => kindsOf(capture, PLACES).length === 1 || isMatchedHeader(capture), {
-      message: 'a capture says one of: json, header, regex, text; or header with a regex for it',
+      message: 'a capture needs exactly one of: json, header, regex, text; or header with a regex for it',
     })
     .refine((capture) => 'json' in capture || kindsOf(capture, ['where', 'value']).length === 0, {
       message: 'where and value belong to json: they speak of the items of a list',
@@ -119,7 +119,7 @@ export const authShape = z
     bearer: z.string().min(1).optional().describe('A token: ${captured.token}.'),
     digest: loginShape.optional().describe('Answers the challenge of a 401, and sends credentials unasked from then on.'),
   })
-  .refine((auth) => Object.keys(auth).length === 1, { message: 'auth says one of: basic, bearer, digest' });
+  .refine((auth) => Object.keys(auth).length === 1, { message: 'auth needs exactly one of: basic, bearer, digest' });
 
 /** How connections to a target are made, for all who hold some. */
 export const linkFields = {

@@ -16,13 +16,12 @@ export function audienceRemarks(aggregate: Aggregate, group: string): string[] {
   const late = valuesOf(select(aggregate, DELIVERY, { group }), 0);
   const silence = valuesOf(select(aggregate, SILENCE, { group }), 0);
   if (silence?.kind !== 'trend' || silence.count === 0) return [];
-  if (heard?.kind !== 'rate' || heard.total === 0 || late?.kind !== 'trend')
-    return [`the audience heard no message that fits \`delivery\` (${group})`];
+  if (heard?.kind !== 'rate' || heard.total === 0 || late?.kind !== 'trend') return [`no received message matched \`delivery\` (${group})`];
   const error = valuesOf(select(aggregate, METRIC.swarmTimeError, {}), 0);
   const ms = (value: number): string => formatValue(value, 'ms');
-  const exact = error?.kind === 'trend' ? `; between nodes times are right to within ${ms(error.max)}` : '';
+  const exact = error?.kind === 'trend' ? `; times between nodes are accurate to ${ms(error.max)}` : '';
   const counts = `${heard.pass.toLocaleString('en')} of ${heard.total.toLocaleString('en')}`;
   return [
-    `messages were heard by ${formatPercent(heard.pass / heard.total)} of the audience (${counts}), half within ${ms(late.p50)}, the last after ${ms(late.max)}; the longest silence was ${ms(silence.max)}${exact} (${group})`,
+    `messages reached ${formatPercent(heard.pass / heard.total)} of the audience (${counts}), median delay ${ms(late.p50)}, maximum ${ms(late.max)}; the longest silence was ${ms(silence.max)}${exact} (${group})`,
   ];
 }

@@ -21,7 +21,7 @@ export const createBreaches = (): Breaches => new Map();
 export function noteFound(results: readonly ThresholdResult[]): Note[] {
   const met = results.filter(({ state }) => state === 'pass').map(({ selector, expression }) => `${selector} ${expression}`);
   if (met.length === 0) return [];
-  const text = `thresholds that the new coordinator finds met: ${met.join(', ')}`;
+  const text = `thresholds met after the change of coordinator: ${met.join(', ')}`;
   // Of another kind than its marks, so that it ends what is open, and is nothing where nothing is.
   return [{ kind: 'phase', level: 'info', text, spans: met.map((key) => ({ kind: 'threshold', key, is: 'end' })) }];
 }
@@ -66,7 +66,7 @@ export function noteEnd(notes: readonly Pick<Note, 'spans'>[], results: readonly
   return results.flatMap((result): Note[] => {
     const key = `${result.selector} ${result.expression}`;
     if (result.state !== 'pass' || !broken.has(key)) return [];
-    const text = `threshold met in the end: ${measuredOf(result)}`;
+    const text = `threshold met at the end: ${measuredOf(result)}`;
     return [{ kind: 'threshold', level: 'info', text, spans: [{ kind: 'threshold', key, is: 'end' }] }];
   });
 }

@@ -22,7 +22,7 @@ export const STILL_MS_MIN = 2000;
 /** Of a run; further ones are the same again. */
 const MISHAPS_MAX = 200;
 
-export const stoodStill = (name: string, ms: number): string => `${name} stood still for ${formatDuration(ms)}`;
+export const stoodStill = (name: string, ms: number): string => `${name} was unresponsive for ${formatDuration(ms)}`;
 
 export function noteMishaps(mishaps: Mishap[], node: NodeId, { startMs, durationMs, health }: Window): void {
   if (mishaps.length >= MISHAPS_MAX) return;

@@ -9,7 +9,7 @@ const whatOf = ({ group }: Pick<ScaleOrder, 'group'>): string => (group === '*' 
 function doneTo({ factor }: Pick<ScaleOrder, 'factor'>): string {
   // Of several orders it is a product, with the digits of one.
   const times = Number(factor.toPrecision(3));
-  return factor === 0 ? 'is paused' : times === 1 ? 'as planned again' : `is scaled x${times}`;
+  return factor === 0 ? 'is paused' : times === 1 ? 'is back to the plan' : `is scaled x${times}`;
 }
 
 export const orderText = (order: Pick<ScaleOrder, 'group' | 'factor'>): string => `${whatOf(order)} ${doneTo(order)}`;
@@ -18,5 +18,5 @@ export const orderText = (order: Pick<ScaleOrder, 'group' | 'factor'>): string =
 export function ordersText(orders: readonly ScaleOrder[], endMs: number): string {
   const carriedOut = orders.filter(({ atMs }) => atMs < endMs);
   const told = carriedOut.slice(0, SHOWN).map((order) => `${orderText(order)} from ${formatDuration(order.atMs)}`);
-  return [...told, ...(carriedOut.length > SHOWN ? [plural(carriedOut.length - SHOWN, 'more order')] : [])].join(', ');
+  return [...told, ...(carriedOut.length > SHOWN ? [plural(carriedOut.length - SHOWN, 'more change')] : [])].join(', ');
 }

@@ -38,7 +38,10 @@ export function redirectRemarks(aggregate: Aggregate, group: string): string[] {
     const login = logsIn ? undefined : places.find(({ to }) => isLoginPage(to));
     const place = login ?? (names.length === 1 ? places[0] : undefined);
     if (place === undefined) return [];
-    const isAll = names.length === 1 ? `${name} leads to ${place.to}, and the figures are of that page` : `${name} leads to ${place.to}`;
-    return [`${isAll}${login === undefined ? '' : ', which looks like a login: nobody was logged in'} (${group})`];
+    const isAll =
+      names.length === 1 ? `${name} redirects to ${place.to}, and the metrics describe that page` : `${name} redirects to ${place.to}`;
+    return [
+      `${isAll}${login === undefined ? '' : ', which looks like a login page: the endpoints were probably not logged in'} (${group})`,
+    ];
   });
 }

@@ -48,7 +48,7 @@ export function remarksOf(
       const text = reason === undefined ? remark.text : `${remark.text}: ${reason}`;
       return share > SHARE_MIN ? [`${formatPercent(share)} of the ${text} (${group})`] : [];
     });
-    const ofChecks = `${formatPercent(unheld)} of the checks did not hold, and no threshold is on them (${group})`;
+    const ofChecks = `${formatPercent(unheld)} of the checks failed, but no threshold covers them (${group})`;
     return [
       ...redirectRemarks(aggregate, group),
       ...audienceRemarks(aggregate, group),

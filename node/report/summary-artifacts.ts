@@ -14,7 +14,7 @@ export function withArtifacts(summary: Summary, artifacts: ArtifactsSummary): Su
 }
 
 function missing({ store, gaps, gapsLeftOut, problem }: ArtifactsSummary): Reason | null {
-  if (problem !== null) return { code: CODE, level: 'note', message: `whether the artifacts are in ${store} is unknown: ${problem}` };
+  if (problem !== null) return { code: CODE, level: 'note', message: `the artifacts in ${store} could not be verified: ${problem}` };
   const count = gaps.length + gapsLeftOut;
   if (count === 0) return null;
   const names = [...new Set(gaps.map(({ name }) => name))];
@@ -22,6 +22,6 @@ function missing({ store, gaps, gapsLeftOut, problem }: ArtifactsSummary): Reaso
   return {
     code: CODE,
     level: 'note',
-    message: `artifacts are missing in ${store}: ${plural(count, 'gap')}, of ${shown}`,
+    message: `artifacts are missing in ${store}: ${plural(count, 'gap')} from ${shown}`,
   };
 }

@@ -52,5 +52,7 @@ export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupF
 
 export function browserRemarks(webrtc: WebrtcSummary | null): string[] {
   const unlike = webrtc?.besideBrowsers.filter(({ isAlike }) => !isAlike).map(({ metric }) => metric) ?? [];
-  return unlike.length === 0 ? [] : [`the light WebRTC participants are not to be believed: real browsers differ in ${unlike.join(', ')}`];
+  return unlike.length === 0
+    ? []
+    : [`results of the simulated WebRTC participants are unreliable: real browsers differ in ${unlike.join(', ')}`];
 }

@@ -195,6 +195,7 @@ function groupVerdictFacts(
   const targetErrors = errors.reduce((sum, { side, count }) => sum + (side === 'target' ? count : 0), 0);
   return {
     group: group.group,
+    type: group.type,
     livesDue: group.livesDue,
     livesStarted: Math.min(group.started, group.livesDue - livesUnseen),
     livesFinished: group.finished,

@@ -56,7 +56,8 @@ const TAG = /\s*([A-Za-z_]\w*)\s*[:=]\s*(?:"([^"]*)"|'([^']*)'|([^,{}]*?))\s*(,|
 /** `name` or `name{tag:value,tag:value}`; values may be quoted. */
 export function parseSelector(text: string): Result<MetricSelector> {
   const match = SELECTOR.exec(text);
-  if (match === null) return problem(`'${text}' is no metric`, 'write metric or metric{tag:value}, e.g. http_req_duration{group:viewers}');
+  if (match === null)
+    return problem(`'${text}' is not a valid metric`, 'write metric or metric{tag:value}, e.g. http_req_duration{group:viewers}');
   const tags: Record<string, string> = {};
   const inner = (match[2] ?? '').trim();
   let at = 0;
@@ -66,7 +67,10 @@ export function parseSelector(text: string): Result<MetricSelector> {
     const value = tag?.[2] ?? tag?.[3] ?? tag?.[4] ?? '';
     if (tag === null || value === '') {
       const part = inner.slice(at).split(',')[0]!.trim();
-      return problem(`'${part}' is no tag`, 'write {tag:value}, several separated by commas, and quote what holds one');
+      return problem(
+        `'${part}' is not a valid tag`,
+        'write {tag:value}, separate tags with commas, and quote a value that contains a comma',
+      );
     }
     tags[tag[1]!] = value;
     at = TAG.lastIndex;
@@ -89,11 +93,11 @@ const MS_PER: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, mi
 export function parseExpression(text: string, metric?: string): Result<ThresholdExpression> {
   const match = EXPRESSION.exec(text);
   if (match === null)
-    return problem(`'${text}' is no threshold`, "write aggregation, operator, number: 'p(95)<200', 'rate>0.99', 'count<10'");
+    return problem(`'${text}' is not a valid threshold`, "write aggregation, operator, number: 'p(95)<200', 'rate>0.99', 'count<10'");
   const [, word = '', argument, joined, sign = '', number = '', written] = match;
   // Faults last minutes. Of a latency, 200m is a slip for 200ms that would never fail.
   if (written?.toLowerCase() === 'm' && !FAULT_METRICS.some(({ name }) => name === metric))
-    return problem(`'${text}' is no threshold`, `of a time, write ${number}ms or ${number}min`);
+    return problem(`'${text}' is not a valid threshold`, `for a duration, write ${number}ms or ${number}min`);
   const aggregation = aggregationOf(word.toLowerCase(), argument ?? joined);
   if (!aggregation.ok) return aggregation;
   if (THOUSANDS.test(number))
@@ -116,7 +120,7 @@ function aggregationOf(word: string, argument: string | undefined): Result<Aggre
   if (word === 'p') {
     const percentile = Number(argument);
     if (argument === undefined || !(percentile > 0 && percentile <= 100))
-      return problem(`p wants a percentile above 0 and up to 100`, 'e.g. p(95)');
+      return problem(`p() needs a percentile above 0 and up to 100`, 'e.g. p(95)');
     if (percentile < 1) return problem(`p(${argument}) is nearly the minimum`, `write p(${Number((percentile * 100).toPrecision(12))})`);
     return ok({ name: 'p', percentile });
   }
@@ -142,17 +146,21 @@ export function checkExpression({ name: metric, kind, unit }: Measured, expressi
 /** A share is never above 100 %. */
 function checkShare(metric: string, { operator, limit, unit }: ThresholdExpression): Problem | null {
   const code = 'QUILT_THRESHOLD_LIMIT';
-  if (unit === 'ms') return { code, message: `${metric} is a share, not a time`, hint: `write rate${operator}1%` };
+  if (unit === 'ms') return { code, message: `${metric} is a rate, not a duration`, hint: `write rate${operator}1%` };
   // `rate<5` is read as 5 %: nobody means 500.
   if (limit <= 100 && limit >= 0) return null;
-  return { code, message: `${metric} is a share: this always holds, or never`, hint: `write rate${operator}1%` };
+  return {
+    code,
+    message: `${metric} is a rate between 0 and 100 %, so this threshold would always or never pass`,
+    hint: `write rate${operator}1%`,
+  };
 }
 
 /** What a threshold says that holds whatever happens, or unless nothing at all went well; null for all others. */
 export function emptyPromise({ kind }: Pick<Measured, 'kind'>, { operator, limit, unit }: ThresholdExpression): string | null {
   const isShare = kind === 'rate';
-  if ((operator === '>=' && limit <= 0) || (isShare && operator === '<=' && limit === 1)) return 'this always holds';
-  return isShare && operator === '<' && limit === 1 && unit === undefined ? 'this holds until all of them are so' : null;
+  if ((operator === '>=' && limit <= 0) || (isShare && operator === '<=' && limit === 1)) return 'this threshold always passes';
+  return isShare && operator === '<' && limit === 1 && unit === undefined ? '1 means 100 %, so this fails only at a rate of 100 %' : null;
 }
 
 function checkUnit(metric: string, measured: MetricUnit, { unit }: ThresholdExpression): Problem | null {

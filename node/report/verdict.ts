@@ -29,6 +29,7 @@ export const VERDICT_LIMITS = {
 
 export interface GroupVerdictFacts {
   readonly group: string;
+  readonly type?: string;
   /** Endpoint lives that the plan had due before the end, and those started; a restart makes up for nothing that never ran. */
   readonly livesDue: number;
   readonly livesStarted: number;
@@ -138,7 +139,7 @@ function missingText(facts: VerdictFacts, isTooMuch: boolean): string {
 }
 
 function originText({ madeAloneBy, piecedFrom }: VerdictFacts): string {
-  if (piecedFrom === undefined) return `what ${madeAloneBy} knew alone`;
+  if (piecedFrom === undefined) return `only the data that ${madeAloneBy} had`;
   return `the windows of ${firstFew(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
 }
 
@@ -148,6 +149,12 @@ const refusedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =
     ({ livesStarted, livesFailed, targetErrors = livesFailed }) =>
       Math.min(livesFailed, targetErrors) > livesStarted * VERDICT_LIMITS.failedShareMax,
   );
+
+function refusedText({ group, type, livesStarted, livesFailed, trouble }: GroupVerdictFacts): string {
+  // An HTTP endpoint counts as joined after its first successful request, and nothing disconnects it.
+  const outcome = type === 'http' ? 'had no successful request' : 'failed to join or were disconnected';
+  return `group ${group}: ${formatCount(livesFailed)} of ${plural(livesStarted, 'endpoint')} ${outcome}: ${trouble}`;
+}
 
 const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
 
@@ -159,7 +166,7 @@ const stalledGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =
       group.unanswered > Math.max(group.activePeakPlanned, group.livesStarted) * VERDICT_LIMITS.unansweredShareMax,
   );
 
-const under = (fault: string | undefined): string => (fault === undefined ? '' : ` under the fault ${fault}`);
+const under = (fault: string | undefined): string => (fault === undefined ? '' : ` during the fault ${fault}`);
 
 function stalledText(group: GroupVerdictFacts): string {
   const outage = lastOutage(group);
@@ -174,7 +181,7 @@ const interruptedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts
 function interruptedText({ group, outages }: GroupVerdictFacts): string {
   const passed = outages.filter(({ toMs }) => toMs !== null);
   const spans = passed.map(({ fromMs, toMs, fault }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}${under(fault)}`);
-  return `${group} ${firstFew(spans, 3, (rest) => ` and ${rest} more times`)}`;
+  return `group ${group} ${firstFew(spans, 3, (rest) => ` and ${rest} more times`)}`;
 }
 
 /** The first few in words. */
@@ -186,7 +193,7 @@ const missingShare = (facts: VerdictFacts): number => facts.windowsMissing / Mat
 
 function lossOutcome({ onNodeLoss: policy, nodesLostUnderLoad }: VerdictFacts): string {
   // Who is missed only when the load is over leaves nothing to hand on.
-  if (policy.kind === 'reassign') return nodesLostUnderLoad > 0 ? ' and the load reassigned' : '';
+  if (policy.kind === 'reassign') return nodesLostUnderLoad > 0 ? ' and the load was reassigned' : '';
   return policy.kind === 'tolerate' ? `, which the policy tolerates up to ${policy.percent} %` : '';
 }
 
@@ -228,7 +235,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.faultsNotReverted > 0 && !facts.faults?.['fault-stuck'],
     level: 'fail',
     exit: 'faultNotReverted',
-    message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted: the target is still broken`,
+    message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
   },
   { code: 'setup-failed', when: endedBy('setup-failed'), level: 'fail', exit: 'setupFailed', message: told('setup failed') },
   {
@@ -236,14 +243,14 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: endedBy('unplaceable'),
     level: 'fail',
     exit: 'capacityNeverReached',
-    message: told('not all load could be placed'),
+    message: told('the load could not be assigned to the available nodes'),
   },
   {
     code: 'capacity-never-reached',
     when: endedBy('capacity-never-reached'),
     level: 'fail',
     exit: 'capacityNeverReached',
-    message: told('the expected nodes never came'),
+    message: told('the expected nodes did not join'),
   },
   {
     code: 'contract-broken',
@@ -252,15 +259,15 @@ export const VERDICT_TABLE: readonly Row[] = [
     exit: 'simulatorBrokeContract',
     message: (facts) =>
       facts.contractBreaks > 0
-        ? `endpoint simulators broke their contract ${facts.contractBreaks === 1 ? 'once' : `${formatCount(facts.contractBreaks)} times`}`
-        : told('an endpoint simulator broke its contract')(facts),
+        ? `endpoint programs violated their contract ${facts.contractBreaks === 1 ? 'once' : `${formatCount(facts.contractBreaks)} times`}`
+        : told('an endpoint program violated its contract')(facts),
   },
   {
     code: 'quorum-lost',
     when: endedBy('quorum-lost'),
     level: 'fail',
     exit: 'quorumLost',
-    message: told('the majority of the swarm was lost'),
+    message: told('quorum was lost: a majority of the nodes became unreachable'),
   },
   {
     code: 'coordinator-lost',
@@ -288,7 +295,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: endedBy('aborted-by-threshold'),
     level: 'fail',
     exit: 'thresholdFailed',
-    message: told('a threshold with abortOnFail was crossed'),
+    message: told('a threshold with abortOnFail failed'),
   },
   {
     code: 'wall-limit',
@@ -304,18 +311,13 @@ export const VERDICT_TABLE: readonly Row[] = [
     exit: 'budgetReached',
     message: told('the cost limit of the run was reached'),
   },
-  { code: 'stopped', when: endedBy('stopped'), level: 'fail', exit: 'stoppedByOperator', message: told('stopped before its planned end') },
+  { code: 'stopped', when: endedBy('stopped'), level: 'fail', exit: 'stoppedByOperator', message: told('the run was stopped early') },
   {
     code: 'not-in',
     when: (facts) => facts.end === 'completed' && refusedGroups(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
-    message: (facts) =>
-      each(
-        refusedGroups(facts),
-        ({ group, livesStarted, livesFailed, trouble }) =>
-          `${formatCount(livesFailed)} of ${plural(livesStarted, 'endpoint')} of ${group} never got in, or were thrown out: ${trouble}`,
-      ),
+    message: (facts) => each(refusedGroups(facts), refusedText),
   },
   {
     code: 'stopped-answering',
@@ -336,7 +338,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => missingShare(facts) > VERDICT_LIMITS.missingShareMax,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `${plural(facts.windowsMissing, 'window')} of surviving nodes never arrived`,
+    message: (facts) => `${plural(facts.windowsMissing, 'window')} from surviving nodes never arrived, so the results are incomplete`,
   },
   {
     code: 'load-short',
@@ -357,7 +359,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.generatorErrors > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `${plural(facts.generatorErrors, 'error')} of the generator, not of the target: ${facts.generatorTrouble}`,
+    message: (facts) => `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorTrouble}`,
   },
   faultRow('steady-not-back', 'thresholdFailed'),
   faultRow('not-steady', 'thresholdFailed'),
@@ -381,7 +383,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.madeAloneBy !== undefined || facts.piecedFrom !== undefined,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `no report of the whole run was written; this one is of ${originText(facts)}`,
+    message: (facts) => `no report of the whole run was written; this one is built from ${originText(facts)}`,
   },
   faultRow('fault-unconfirmed'),
   faultRow('scouts-lost'),
@@ -394,21 +396,21 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => interruptedGroups(facts).length > 0,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `nothing succeeded for a while: ${each(interruptedGroups(facts), interruptedText)}`,
+    message: (facts) => `temporary outage: ${each(interruptedGroups(facts), interruptedText)}`,
   },
   {
     code: 'no-thresholds',
     when: (facts) => facts.thresholds.length === 0 && facts.hasSteady !== true && facts.end === 'completed',
     level: 'note',
     exit: 'pass',
-    message: () => 'no thresholds: the load was run, and nobody said what the target must do under it',
+    message: () => 'no thresholds defined, so performance was not evaluated',
   },
   {
     code: 'ordered',
     when: (facts) => facts.orders !== '',
     level: 'note',
     exit: 'pass',
-    message: (facts) => `the load was not that of the plan, by order: ${facts.orders}`,
+    message: (facts) => `the operator changed the planned load: ${facts.orders}`,
   },
   {
     code: 'remarks',
@@ -446,8 +448,8 @@ export const VERDICT_TABLE: readonly Row[] = [
     exit: 'pass',
     message: (facts) =>
       facts.lostSeconds === null
-        ? 'an unknown number of seconds that lost nodes and workers measured is missing'
-        : `at most ${plural(facts.lostSeconds, 'second')} of what lost nodes and workers measured ${facts.lostSeconds === 1 ? 'is' : 'are'} missing`,
+        ? 'an unknown number of seconds of measurements from lost nodes and workers is missing'
+        : `at most ${plural(facts.lostSeconds, 'second')} of measurements from lost nodes and workers ${facts.lostSeconds === 1 ? 'is' : 'are'} missing`,
   },
   {
     code: 'some-tainted',

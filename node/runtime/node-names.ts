@@ -27,7 +27,7 @@ const lossOf = ({ node, silentMs, shards }: Extract<Report, { event: 'down' }>):
 
 function scaledNote({ group, factor, fromMs, agoMs }: Extract<Report, { event: 'scaled' }>): Note {
   const spans: SpanMark[] = [{ kind: 'scale', key: group, is: factor === 1 ? 'end' : 'begin', agoMs }];
-  return { kind: 'scale', level: 'info', text: `order: ${orderText({ group, factor })} from ${Math.round(fromMs / 1000)} s`, spans };
+  return { kind: 'scale', level: 'info', text: `operator: ${orderText({ group, factor })} from ${Math.round(fromMs / 1000)} s`, spans };
 }
 
 function movedNote(report: Extract<Report, { event: 'moved' | 'moved-more' }>, name: (node: NodeId) => string): Note {
@@ -78,7 +78,7 @@ export function noteOf(report: Report, name: (node: NodeId) => string, self: Nod
       return { kind: 'election', level: 'warning', text, spans: election('goes-on', report.silentMs) };
     }
     case 'coordinator-heard':
-      return { kind: 'election', level: 'info', text: `the coordinator ${name(report.node)} is heard again`, spans: election('end') };
+      return { kind: 'election', level: 'info', text: `the coordinator ${name(report.node)} is reachable again`, spans: election('end') };
     case 'joined':
       return { kind: 'join', level: 'info', text: `${name(report.node)} joined` };
     case 'down':
@@ -92,11 +92,11 @@ export function noteOf(report: Report, name: (node: NodeId) => string, self: Nod
       return {
         kind: 'loss',
         level: 'info',
-        text: `${name(report.node)} is a member again`,
+        text: `${name(report.node)} rejoined`,
         spans: [{ kind: 'loss', key: report.node, is: 'end' }],
       };
     case 'left': {
-      const text = `${name(report.node)} leaves and gives ${plural(report.claims, 'shard')} back: ${report.reason}`;
+      const text = `${name(report.node)} is leaving and releases ${plural(report.claims, 'shard')}: ${report.reason}`;
       return { kind: 'leave', level: 'warning', text };
     }
     case 'moved':
@@ -109,7 +109,7 @@ export function noteOf(report: Report, name: (node: NodeId) => string, self: Nod
       return { kind: 'phase', level: 'info', text: `${report.phase}${why === '' ? '' : `: ${why}`}` };
     }
     case 'lapsed':
-      return { kind: 'trouble', level: 'warning', text: `lease lapsed: ${name(self)} stopped ${plural(report.claims, 'claim')}` };
+      return { kind: 'trouble', level: 'warning', text: `lease expired: ${name(self)} stopped ${plural(report.claims, 'shard')}` };
     case 'refused':
       return { kind: 'trouble', level: 'warning', text: `refused ${report.count} x ${report.what}` };
     case 'clock-jumped': {

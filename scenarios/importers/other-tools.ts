@@ -1,28 +1,30 @@
-// Files of load testing tools that nothing can be made of: known by their own words, so that whoever gives one hears what
-// can be done instead.
-
-const OTHERS: readonly (readonly [about: string, words: RegExp])[] = [
-  ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/],
-  ['a JMeter test plan', /<jmeterTestPlan\b/],
-  ['a Gatling simulation', /\bio\.gatling\b|from\s+['"]@gatling\.io/],
-  ['a Locust file', /^\s*(from\s+locust\b|import\s+locust\b)/m],
-  ['an Artillery script', /^config:[\s\S]*^scenarios:|^scenarios:[\s\S]*^config:/m],
-  ['a Postman collection', /"_postman_id"|schema\.getpostman\.com/],
-];
-/** They say at their beginning what they are. */
-const LENGTH_MAX = 20_000;
+// Recognizes the files of other load testing tools, which cannot be imported, and says what to do instead.
 
 export interface OtherTool {
   readonly about: string;
   readonly remedy: string;
 }
 
+const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a HAR recording';
+const BY_GUIDE = `scenarios/COMING-FROM.md shows how to write it as a scenario; ${FROM_RECORDING}`;
+const BY_HAND = `quilt-swarm new writes a scenario to start from; ${FROM_RECORDING}`;
+
+const OTHERS: readonly (readonly [about: string, signature: RegExp, remedy: string])[] = [
+  ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/, BY_GUIDE],
+  ['a JMeter test plan', /<jmeterTestPlan\b/, BY_HAND],
+  ['a Gatling simulation', /\bio\.gatling\b|from\s+['"]@gatling\.io/, BY_HAND],
+  ['a Locust file', /^\s*(from\s+locust\b|import\s+locust\b)/m, BY_GUIDE],
+  ['an Artillery script', /^config:[\s\S]*^scenarios:|^scenarios:[\s\S]*^config:/m, BY_GUIDE],
+  [
+    'a Postman collection',
+    /"_postman_id"|schema\.getpostman\.com/,
+    'copy its requests as cURL into a file, then convert that with quilt-swarm new --from requests.sh',
+  ],
+];
+/** The signatures appear near the start of a file. */
+const LENGTH_MAX = 20_000;
+
 export function otherTool(text: string): OtherTool | null {
-  const found = OTHERS.find(([, words]) => words.test(text.slice(0, LENGTH_MAX)));
-  if (found === undefined) return null;
-  const [about] = found;
-  const remedy = about.includes('Postman')
-    ? 'copy its requests as cURL into a file: quilt-swarm new --from requests.sh makes a scenario of them'
-    : 'do the same in a browser and save it as HAR: quilt-swarm new --from visit.har makes a scenario of it';
-  return { about, remedy };
+  const found = OTHERS.find(([, signature]) => signature.test(text.slice(0, LENGTH_MAX)));
+  return found === undefined ? null : { about: found[0], remedy: found[2] };
 }

@@ -25,7 +25,7 @@ it('an address without its scheme gives a result, and the file that says the sam
   expect(thresholds).toHaveLength(2);
   // So small a load needs one node, which is there in a third of the time of four.
   expect(nodes.filter(({ role }) => role === 'load')).toHaveLength(1);
-  const file = /the same as a file, to go on with: (.*)/.exec(ran.err())?.[1] ?? '';
+  const file = /this run as a scenario file: (.*)/.exec(ran.err())?.[1] ?? '';
   expect((await kit.run('validate', file)).code).toBe(0);
 });
 

@@ -161,7 +161,7 @@ describe('a run', () => {
     expect(summary.run.end).toBe('completed');
     expect(summary.nodes.find(({ name }) => name === 'spot')).toMatchObject({ state: 'left' });
     expect(summary.events.map(({ text }) => text)).toContainEqual(
-      `spot leaves and gives ${shards} shard${shards === 1 ? '' : 's'} back: AWS takes this spot machine back (terminate)`,
+      `spot is leaving and releases ${shards} shard${shards === 1 ? '' : 's'}: AWS takes this spot machine back (terminate)`,
     );
     expect(summary.integrity.gaps).toEqual([]);
   });

@@ -117,6 +117,6 @@ describe('regions and vendors', () => {
     const { code, out } = await kit.run('run', placedScenario('nowhere', [group('far', 2, 'region: ap')]), '--nodes', '2');
     expect(code).toBe(113);
     expect(out()).toContain('never started');
-    expect(out().replace(/\s+/g, ' ')).toContain("no node that runs 'http' carries the label region=ap");
+    expect(out().replace(/\s+/g, ' ')).toContain("no node that runs 'http' has the label region=ap");
   });
 });

@@ -13,20 +13,20 @@ const scout: RosterMember = { ...memberOf('scout', 9000), role: 'scout' };
 
 describe('a shard that cannot be placed says why', () => {
   it.each<[string, Partial<Shard>, RosterMember[], string]>([
-    ['no nodes', {}, [], 'no node is left that claims load'],
-    ['witnesses and scouts only', {}, [witness, scout], 'no node is left that claims load'],
+    ['no nodes', {}, [], 'no load node is left'],
+    ['witnesses and scouts only', {}, [witness, scout], 'no load node is left'],
     ['a type that nobody runs', { type: 'exec' }, [memberOf('a', 2000)], "no node can run endpoints of type 'exec'"],
     [
       'a region where nobody is',
       { constraints: { region: 'ap' } },
       [memberOf('a', 2000, { region: 'eu' })],
-      "no node that runs 'http' carries the label region=ap",
+      "no node that runs 'http' has the label region=ap",
     ],
     [
       'too little room',
       { costMillicores: 2500 },
       [memberOf('a', 2000), memberOf('b', 1000)],
-      'needs 2500 millicores, the emptiest fitting node has 2000 left',
+      'needs 2500 millicores, but the least loaded eligible node has 2000 left',
     ],
   ])('%s', (_, shard, nodes, reason) => {
     const { owners, unplaceable } = assign(planOf([shardOf(0, shard)]), nodes);

@@ -43,7 +43,7 @@ describe('the first reason', () => {
   });
 
   it('is that all is well when it is, with what is remarkable all the same', () => {
-    const remark = 'checks did not hold, and no threshold is on them (viewers)';
+    const remark = 'checks failed, but no threshold covers them (viewers)';
     expect(firstReason(sample)).toEqual({ text: `all thresholds are met; 0.20 % of the ${remark}`, remedy: null });
     const { thresholds, ...facts } = sampleFacts();
     const judged = thresholds.map((threshold) => ({ ...threshold, metric: 'checks', tags: {} }));

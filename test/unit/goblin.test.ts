@@ -148,7 +148,7 @@ describe('the load', () => {
   });
 
   it.each([
-    [{ scoutsExpected: 3 }, 'not everything was ready within 20 s: waiting for scouts: 2 of 3 are there'],
+    [{ scoutsExpected: 3 }, 'the nodes were not ready within 20 s: waiting for scouts: 2 of 3 are there'],
     [{ refusing: ['scout1'] }, 'one is refused by scout1: its file does not allow pause'],
   ])('does not start with %j', async (init, message) => {
     const { story, view } = await played({ ...init, faults: [faultOf('one', { pick: ALL })] });

@@ -78,7 +78,7 @@ describe('a run ends', () => {
   it.each(['prepare', 'provision'] as const)('when setting up takes too long: no answer to %s', (what) => {
     const story = createStory(3, STORY_PLAN, [what]);
     submit(story, { setupMsMax: 5000 });
-    expect(endOf(story)).toMatchObject({ reason: 'setup-failed', message: 'not everything was ready within 5 s' });
+    expect(endOf(story)).toMatchObject({ reason: 'setup-failed', message: 'the nodes were not ready within 5 s' });
   });
 
   it('not because the scenario waited longer for its nodes than setting up may take', () => {
@@ -220,7 +220,7 @@ describe('a lost node', () => {
     const story = started({}, 2, plan);
     story.kill('n1');
     story.until(20_000);
-    const told = story.lines.filter((line) => line.includes('has no place any more: needs 1200 millicores'));
+    const told = story.lines.filter((line) => line.includes('no longer fits on any node: needs 1200 millicores'));
     expect(told.map((line) => line.trim().split(/ +/)[1])).toEqual(['seed']);
   });
 

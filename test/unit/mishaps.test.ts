@@ -24,7 +24,7 @@ it('are events of the report, once each, with their time, and as long as they la
   const events = mishapEvents(mishaps, new Map([['a', 'node-1']]));
   expect(events.map(({ atSwarmMs, text }) => `${atSwarmMs} ${text}`)).toEqual([
     '4000 a worker of b died',
-    '7000 node-1 stood still for 4 s',
+    '7000 node-1 was unresponsive for 4 s',
   ]);
   expect(events[1]?.spans).toMatchObject([{ is: 'whole', agoMs: 4000 }]);
 });

@@ -178,6 +178,6 @@ describe('a summary with artifacts', () => {
   });
 
   it('says that it is unknown when nobody could look', () => {
-    expect(shown({ ...whole, problem: 'no entry' })).toContain('whether the artifacts are in dir:/x is unknown: no entry');
+    expect(shown({ ...whole, problem: 'no entry' })).toContain('the artifacts in dir:/x could not be verified: no entry');
   });
 });

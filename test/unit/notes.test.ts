@@ -119,7 +119,7 @@ describe('thresholds', () => {
     const notes = noteBreaches(createBreaches(), [result('fail')], 0);
     expect(noteEnd(notes, [result('fail')])).toEqual([]);
     const ended = noteEnd(notes, [result('pass')]);
-    expect(ended.map(({ text }) => text)).toEqual(['threshold met in the end: m p(95)<200, measured 150 ms']);
+    expect(ended.map(({ text }) => text)).toEqual(['threshold met at the end: m p(95)<200, measured 150 ms']);
     const rows = [...notes.map((note) => ({ ...note, atMs: 1000 })), ...ended.map((note) => ({ ...note, atMs: 3000 }))];
     expect(bandsOf(rows, all).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[1000, 3000]]);
   });

@@ -4,10 +4,10 @@ import { expect, it } from 'vitest';
 import { importScenario, noScenario } from '../../scenarios/import-scenario.ts';
 
 it.each([
-  ['visit.har', '{"log": {"entries": []}}', 'is a HAR file, and no scenario', 'quilt-swarm new --from visit.har makes one of it'],
-  ['a.json', `{"log": {"title": "from 'k6'"}}`, 'is a HAR file, and no scenario', 'quilt-swarm new --from a.json makes one of it'],
-  ['visit.har', '', 'is a HAR file, and no scenario', 'quilt-swarm new --from visit.har makes one of it'],
-  ['a.sh', '#!/bin/sh\n\ncurl http://h/', 'is a file of curl commands, and no scenario', 'quilt-swarm new --from a.sh makes one of it'],
+  ['visit.har', '{"log": {"entries": []}}', 'is a HAR file, not a scenario', 'quilt-swarm new --from visit.har converts it'],
+  ['a.json', `{"log": {"title": "from 'k6'"}}`, 'is a HAR file, not a scenario', 'quilt-swarm new --from a.json converts it'],
+  ['visit.har', '', 'is a HAR file, not a scenario', 'quilt-swarm new --from visit.har converts it'],
+  ['a.sh', '#!/bin/sh\n\ncurl http://h/', 'is a file of curl commands, not a scenario', 'quilt-swarm new --from a.sh converts it'],
 ])('%s is made into a scenario first', (name, text, message, hint) => {
   expect(noScenario({ name, text })).toEqual({ code: 'QUILT_IMPORT', file: name, message, hint });
 });
@@ -21,11 +21,15 @@ it.each([
   ['shop.json', '{"info": {"_postman_id": "1", "name": "curl shop"}}', 'a Postman collection'],
 ])('%s is known, and told what can be done instead', (name, text, about) => {
   const hint = expect.stringContaining('quilt-swarm new --from');
-  expect(noScenario({ name, text })).toMatchObject({ message: `is ${about}, and no scenario`, hint });
+  expect(noScenario({ name, text })).toMatchObject({ message: `is ${about}, not a scenario`, hint });
   expect(importScenario({ name, text })).toMatchObject({
     ok: false,
     problems: [{ message: `is ${about}, which cannot be imported`, hint }],
   });
+});
+
+it('a k6 script is pointed to the migration guide', () => {
+  expect(noScenario({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^scenarios\/COMING-FROM\.md/);
 });
 
 it('a scenario with mistakes is one, whatever it speaks of', () => {

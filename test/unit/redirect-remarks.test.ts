@@ -26,17 +26,19 @@ it.each<[string, Parameters<typeof remarksFor>[0], string[]]>([
   [
     'a single address leads to another',
     { 'GET /': ['http://h/home', 100] },
-    ['GET / leads to http://h/home, and the figures are of that page (people)'],
+    ['GET / redirects to http://h/home, and the metrics describe that page (people)'],
   ],
   [
     'a single address leads to a login',
     { 'GET /': ['http://h/login', 100] },
-    ['GET / leads to http://h/login, and the figures are of that page, which looks like a login: nobody was logged in (people)'],
+    [
+      'GET / redirects to http://h/login, and the metrics describe that page, which looks like a login page: the endpoints were probably not logged in (people)',
+    ],
   ],
   [
     'a page of a journey needs a login',
     { 'GET /': null, 'GET /me': ['http://h/users/sign_in', 100] },
-    ['GET /me leads to http://h/users/sign_in, which looks like a login: nobody was logged in (people)'],
+    ['GET /me redirects to http://h/users/sign_in, which looks like a login page: the endpoints were probably not logged in (people)'],
   ],
   ['a journey is led on as it should be', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
   ['a journey logs in itself', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],

@@ -73,7 +73,7 @@ it('puts a run whose coordinator was killed together from what its nodes kept', 
   expect(summary.thresholds).toHaveLength(facts.thresholds.length);
   expect(words).toContain('the windows of a, b,');
   expect(words).not.toContain('alone');
-  expect((await read(place)).words).toMatch(/unknown whether 50.*what a knew alone/s);
+  expect((await read(place)).words).toMatch(/unknown whether 50.*only the data that a had/s);
 });
 
 it('keeps the verdict of a run whose facts are damaged', async () => {

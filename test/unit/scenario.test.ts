@@ -137,7 +137,7 @@ describe('one mistake', () => {
       'bare number for a time',
       'over: 10s',
       'over: 10',
-      'scenario.yaml:14:31  groups.viewers.load.shape[0].over  must be text, not 10  (with its unit: 10s)',
+      'scenario.yaml:14:31  groups.viewers.load.shape[0].over  must be a duration, not 10  (with its unit: 10s)',
     ],
     [
       'no unit',
@@ -181,7 +181,7 @@ describe('one mistake', () => {
       'rate without stay',
       'endpoints:',
       'rate:',
-      'scenario.yaml:12:13  groups.viewers.load.rate  needs to know how long an arrival lives  (add stay: 30s to the group)',
+      'scenario.yaml:12:13  groups.viewers.load.rate  needs a session duration  (add stay: 30s to the group)',
     ],
     [
       'pause without stay',
@@ -287,7 +287,7 @@ describe('one mistake', () => {
       '',
       'scenario.yaml:9:3  groups.viewers.behavior.url  is missing: it must be text',
     ],
-    ['duplicate key', 'name: base', 'name: base\nname: again', 'scenario.yaml:2:1  the key is there twice  (keep one of them)'],
+    ['duplicate key', 'name: base', 'name: base\nname: again', 'scenario.yaml:2:1  duplicate key  (keep one of them)'],
     [
       'policy',
       'name: base',
@@ -303,7 +303,7 @@ describe('one mistake', () => {
   it('more lives than can be planned', () => {
     const text = changed('endpoints: ${vars.size}', 'endpoints: 1000000').replace('    behavior', '    stay: 100ms\n    behavior');
     expect(problemLines(text)[0]).toMatch(
-      /^scenario.yaml:11:5 {2}groups.viewers.load {2}makes about [\d,]+ endpoint lives, more than 5,000,000/,
+      /^scenario.yaml:11:5 {2}groups.viewers.load {2}makes about [\d,]+ endpoint sessions, more than 5,000,000/,
     );
   });
 
@@ -319,7 +319,7 @@ describe('one mistake', () => {
 
   it('undeclared and missing variables, without problems that merely follow', () => {
     expect(problemLines(changed('size: 10', 'size: { type: number }'), { sise: '1' })).toEqual([
-      '-e sise  is no variable of this scenario  (did you mean size?)',
+      '-e sise  is not a variable of this scenario  (did you mean size?)',
       'scenario.yaml:3:3  variables.size  has no value  (pass -e size=VALUE, or give it a default)',
     ]);
   });

@@ -72,14 +72,14 @@ describe('users and passwords are the same', () => {
     const { columns, rows, notes } = tableOf('Users;\r\nAs of;01.03.2026;\r\n;;\r\nuser;password;city\r\nann;one;Bonn\r\nbob;two;Ulm\r\n');
     expect(columns).toEqual(['user', 'password', 'city']);
     expect(rows.map(([user, password]) => [user, password])).toEqual(USERS);
-    expect(notes).toEqual(["the columns are named here; what stands above ('Users') is a title"]);
+    expect(notes).toEqual(["this row is used as the header; the row above ('Users') is treated as a title"]);
     expect(read('user,password\nann,one\nbob,two,x\ncyd,three,y\n').ok).toBe(false);
   });
 
   it('with a title above', () => {
     const { rows, notes } = tableOf('Users of March\n\nuser,password\nann,one\nbob,two\n');
     expect(rows).toEqual(USERS);
-    expect(notes).toEqual(["the columns are named here; what stands above ('Users of March') is a title"]);
+    expect(notes).toEqual(["this row is used as the header; the row above ('Users of March') is treated as a title"]);
   });
 });
 
@@ -181,7 +181,7 @@ it('columns have the names that references can have', () => {
 it.each([
   ['', 1, 'is empty'],
   ['a\n', 1, 'no rows'],
-  ['a,a\n1,2\n', 1, "'a' is there twice"],
+  ['a,a\n1,2\n', 1, "'a' is a duplicate"],
   ['a,,c\n1,2,3\n', 1, 'column 2 has no name'],
   ['a\n1\n2,3\n4\n', 3, 'has 2 fields, the header has 1'],
   ['a,b\n1,2\n3\n', 3, 'has 1 field, the header has 2'],

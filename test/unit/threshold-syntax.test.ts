@@ -42,10 +42,10 @@ describe('expressions', () => {
     ['p(0.95)<200', 'nearly the minimum'],
     ['middle<1', "unknown aggregation 'middle'"],
     ['avg(3)<1', 'takes no argument'],
-    ['avg<', 'is no threshold'],
+    ['avg<', 'is not a valid threshold'],
     ['avg<1,000', 'may be 1000 or 1'],
-    ['avg < 10 furlongs', 'is no threshold'],
-    ['avg<1 and max<2', 'is no threshold'],
+    ['avg < 10 furlongs', 'is not a valid threshold'],
+    ['avg<1 and max<2', 'is not a valid threshold'],
   ])('refuses %s', (text, message) => {
     const result = parseExpression(text);
     expect(result.ok ? 'accepted' : result.problems[0]?.message).toContain(message);
@@ -62,7 +62,9 @@ describe('expressions', () => {
   });
   it('takes m for minutes only where it is no slip for ms', () => {
     expect(parseExpression('max<2m', 'fault_recovery')).toMatchObject({ value: { limit: 120_000, unit: 'ms' } });
-    expect(parseExpression('max<200m', 'http_req_duration')).toMatchObject({ problems: [{ hint: 'of a time, write 200ms or 200min' }] });
+    expect(parseExpression('max<200m', 'http_req_duration')).toMatchObject({
+      problems: [{ hint: 'for a duration, write 200ms or 200min' }],
+    });
   });
   it('suggests the nearest aggregation', () => {
     expect(parseExpression('maxx<1')).toMatchObject({ problems: [{ hint: 'did you mean max?' }] });
@@ -100,11 +102,11 @@ describe('limits that say nothing', () => {
 
 describe('limits that hold whatever happens', () => {
   it.each([
-    ['rate<1', 'rate', 'this holds until all of them are so'],
+    ['rate<1', 'rate', '1 means 100 %, so this fails only at a rate of 100 %'],
     ['rate<100%', 'rate', null],
-    ['rate<=1', 'rate', 'this always holds'],
+    ['rate<=1', 'rate', 'this threshold always passes'],
     ['rate>0', 'rate', null],
-    ['count>=0', 'counter', 'this always holds'],
+    ['count>=0', 'counter', 'this threshold always passes'],
     ['value<=1', 'gauge', null],
   ] as const)('%s of a %s', (text, kind, said) => {
     const expression = parseExpression(text);

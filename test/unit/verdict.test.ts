@@ -160,13 +160,13 @@ describe('the verdict', () => {
     const told = (toMs: number | null) =>
       judge({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
     expect(told(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
-    expect(told(9000)).toEqual(['nothing succeeded for a while: phones from 5 s to 9 s']);
+    expect(told(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
   });
 
   it('says how many were kept out, and not how many got in', () => {
     const trouble = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
     expect(judge({ ...CLEAN, ...groups({ livesFailed: 250, trouble }) }).reasons[0]?.message).toBe(
-      `250 of 1,000 endpoints of phones never got in, or were thrown out: ${trouble}`,
+      `group phones: 250 of 1,000 endpoints failed to join or were disconnected: ${trouble}`,
     );
   });
 

@@ -93,7 +93,7 @@ it('says why connections took the fallback', () => {
   statistics.counter('webrtc_fallback', { group: 'room', reason: 'no koffi' }).add(1);
   const { aggregate } = reportOf([statistics.snapshot().series]);
   const remarks = remarksOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
-  expect(remarks).toEqual([expect.stringMatching(/^50.* took the fallback: no koffi \(room\)$/)]);
+  expect(remarks).toEqual([expect.stringMatching(/^50.* fell back to node-datachannel: no koffi \(room\)$/)]);
 });
 
 it('names the kinds of what was unexpected for room systems beside them', () => {

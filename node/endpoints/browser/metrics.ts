@@ -25,7 +25,7 @@ export const browserMetrics: readonly MetricDeclaration[] = [
     kind: 'counter',
     unit: 'count',
     help: "those that were not made, since they were not to the run's targets",
-    remark: { of: 'browser_connections', text: 'connections of pages were not made: list the hosts that they need under `targets`' },
+    remark: { of: 'browser_connections', text: 'browser connections were blocked: add the hosts that the pages need to `targets`' },
   },
   ...peerMetrics,
 ];

@@ -23,7 +23,7 @@ export const visitMetrics: readonly MetricDeclaration[] = [
     tags: ['reason'],
     remark: {
       of: 'webrtc_connections',
-      text: 'peer connections took the fallback',
+      text: 'peer connections fell back to node-datachannel',
     },
   },
   { name: 'webrtc_speaker_switch', kind: 'trend', unit: 'ms', help: 'from when somebody began to talk until the server named them' },

@@ -56,9 +56,9 @@ const isPromised = ({ isByHand, round }: PlaySummary): boolean => !isByHand && (
 const told = (parts: readonly string[], sentence: (list: string) => string): string => (parts.length === 0 ? '' : sentence(listOf(parts)));
 
 function whyNotApplied({ atMs, skipped, hosts }: PlaySummary): string {
-  if (atMs === null) return 'its time never came';
+  if (atMs === null) return 'the run ended before it was due';
   const refusing = hosts.find(({ why }) => why !== '');
-  return skipped?.why ?? (refusing === undefined ? 'no host said that it had' : `${refusing.name}: ${refusing.why}`);
+  return skipped?.why ?? (refusing === undefined ? 'no host confirmed it' : `${refusing.name}: ${refusing.why}`);
 }
 
 /** Undefined for a run without faults and scouts. */
@@ -85,24 +85,24 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
   const losses = lossesOf(facts).map(({ text }) => text);
   return {
-    'fault-stuck': told(stuck, (list) => `${list} could not be healed: the target is still broken`),
-    'steady-not-back': told(notBack.map(withWhy), (list) => `the steady state did not come back after ${list}`),
-    'not-steady': told(unsteady.map(withWhy), (list) => `not applied, because the steady state did not hold before: ${list}`),
-    'fault-not-applied': told(missed.map(withWhy), (list) => `planned and not applied: ${list}`),
+    'fault-stuck': told(stuck, (list) => `${list} could not be healed and may still affect the target`),
+    'steady-not-back': told(notBack.map(withWhy), (list) => `the target did not return to its steady state after ${list}`),
+    'not-steady': told(unsteady.map(withWhy), (list) => `fault skipped because the target was not in its steady state beforehand: ${list}`),
+    'fault-not-applied': told(missed.map(withWhy), (list) => `scheduled fault not applied: ${list}`),
     'fault-unconfirmed': told(
       unconfirmed,
-      (list) => `no word of the healing of ${list}: the host's watchdog does it alone, and \`quilt-swarm heal\` there makes sure`,
+      (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
     ),
-    'fault-refused': told(refused, (list) => `refused: ${list}`),
-    'fault-not-recovered': told(lasting.map(playName), (list) => `until the load ended, not all was as it had been before ${list}`),
+    'fault-refused': told(refused, (list) => `fault refused: ${list}`),
+    'fault-not-recovered': told(lasting.map(playName), (list) => `by the end of the load, the target had not fully recovered from ${list}`),
     'fault-search': searches.map(searchText).join('; '),
     'lost-on-purpose': told(
       losses,
-      (list) => `lost on purpose: ${list}; load that was missing until others had it is not held against the run`,
+      (list) => `lost on purpose: ${list}; the load that was missing until other nodes took over does not affect the verdict`,
     ),
     'scouts-lost': told(
       lost,
-      (list) => `scouts were lost, perhaps with their hosts: ${list}; \`quilt-swarm heal\` there clears what is left`,
+      (list) => `scouts were lost, perhaps with their hosts: ${list}; run \`quilt-swarm heal\` there to remove any remaining faults`,
     ),
   };
 }

@@ -3,6 +3,7 @@
 // bounds; and workers do not outlive their node. All bounds are computed from Timing, in true time, plus drift and the
 // runtime's own delays.
 
+import { WALL_LIMIT_MESSAGE } from '../../../node/core/guards.ts';
 import { DRIFT_MAX } from '../clock.ts';
 import { endBoundMs, quorumOf, witnessAloneMs } from '../spec.ts';
 import { runningCount } from '../workers.ts';
@@ -114,7 +115,7 @@ export function checkNothingLeft(world: World): Checker {
   return {
     afterStep(_node, _event, effects) {
       for (const entry of effects.persist) if (entry.kind === 'phase' && entry.body.phase === 'sealed') isSealed = true;
-      if (effects.exit?.message === 'the limit of the run has passed') hasRunOut = true;
+      if (effects.exit?.message === WALL_LIMIT_MESSAGE) hasRunOut = true;
     },
     judges(node) {
       judges.add(node);
