@@ -68,7 +68,7 @@ describe('a run ends', () => {
     const plan = planOf([shardOf(0, { needsMeetings: false }), shardOf(1, { costMillicores: 9999, needsMeetings: false })]);
     const story = started({}, 2, plan);
     const message = expect.stringMatching(
-      /^the nodes are too small: [\d.]+ cores needed at the peak, [\d.]+ there; shard 1 cannot be placed: needs 9999 /,
+      /^the nodes are too small: [\d.]+ cores needed at the peak, [\d.]+ available; shard 1 cannot be placed: needs 9999 /,
     );
     expect(endOf(story)).toMatchObject({ reason: 'unplaceable', message });
     expect(phasesOf(story, 'seed').map(({ body }) => body.phase)).toEqual(['draining', 'sealed']);

@@ -171,7 +171,7 @@ describe('a summary with artifacts', () => {
     const twice = withArtifacts(withArtifacts(summary, whole), { ...whole, gaps, gapsLeftOut: 2 });
     const again = withArtifacts(twice, { ...whole, gaps, gapsLeftOut: 2 });
     expect(again.verdict.reasons.filter(({ code }) => code === 'artifacts-missing')).toEqual([
-      { code: 'artifacts-missing', level: 'note', message: 'artifacts are missing in dir:/x: 10 gaps, of n0, n1, n2 and 5 more nodes' },
+      { code: 'artifacts-missing', level: 'note', message: 'artifacts are missing in dir:/x: 10 gaps from n0, n1, n2 and 5 more nodes' },
     ]);
     expect(again.verdict.exit).toBe(summary.verdict.exit);
     expect(shown({ ...whole, gaps, gapsLeftOut: 2 })).toContain("… 4 more in the store's artifacts.json");

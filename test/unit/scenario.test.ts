@@ -134,6 +134,12 @@ describe('one mistake', () => {
       'scenario.yaml:10:11  groups.viewers.type  there is no endpoint type htp  (did you mean http?)',
     ],
     [
+      "k6's setup",
+      'name: base',
+      'name: base\nsetup: {}',
+      'scenario.yaml:2:1  setup  is not known here  (here it is meetings.provision for requests before the run, or behavior.before for each endpoint)',
+    ],
+    [
       'bare number for a time',
       'over: 10s',
       'over: 10',

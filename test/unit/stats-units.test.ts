@@ -82,7 +82,7 @@ it('tells orders that were given after one another without the digits of their p
   expect([0.8 * 0.8, 1.1, 0.7 * 1.1 * (1 / 0.77), 0].map((factor) => orderText({ group: 'v', factor }))).toEqual([
     'v is scaled x0.64',
     'v is scaled x1.1',
-    'v as planned again',
+    'v is back to the plan',
     'v is paused',
   ]);
 });

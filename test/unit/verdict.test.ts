@@ -170,6 +170,12 @@ describe('the verdict', () => {
     );
   });
 
+  it('does not speak of joining for HTTP endpoints', () => {
+    expect(judge({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, trouble: 'status 422' }) }).reasons[0]?.message).toBe(
+      'group phones: 250 of 1,000 endpoints had no successful request: status 422',
+    );
+  });
+
   it('tells what a tolerated loss took away, once', () => {
     const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
     const told = (changes: Partial<GroupVerdictFacts>): string[] =>
@@ -180,14 +186,14 @@ describe('the verdict', () => {
 
   it('says that load was handed on only when there still was some', () => {
     const told = (nodesLostUnderLoad: number) => judge({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
-    expect([told(1), told(0)]).toEqual(['1 of 10 nodes was lost and the load reassigned', '1 of 10 nodes was lost']);
+    expect([told(1), told(0)]).toEqual(['1 of 10 nodes was lost and the load was reassigned', '1 of 10 nodes was lost']);
   });
 
   it('tells the orders that changed the load before its end', () => {
     const order = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
     const orders = [order('*', 0, 8_000), order('*', 1, 14_000), order('phones', 0.5, 15_000), order('*', 0, 30_000)];
     expect(ordersText(orders, 30_000)).toBe(
-      'the load is paused from 8 s, the load as planned again from 14 s, phones is scaled x0.5 from 15 s',
+      'the load is paused from 8 s, the load is back to the plan from 14 s, phones is scaled x0.5 from 15 s',
     );
     expect(ordersText(orders, 8_000)).toBe('');
   });

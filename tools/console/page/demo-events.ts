@@ -56,8 +56,8 @@ export function demoEvents(totalS: number, hostile: string): EventRow[] {
   const fixed: EventRow[] = [
     { ...at(0, 'info', 'election', 'node-1 is coordinator (term 1)', mark('election', election, 'end')), atMs: -4200 },
     { ...at(0, 'info', 'phase', 'claiming'), atMs: -1800 },
-    at(0.18, 'info', 'scale', 'order: the load is scaled x1.1', mark('scale', '*', 'begin')),
-    at(0.22, 'info', 'scale', 'order: the load as planned again', mark('scale', '*', 'end')),
+    at(0.18, 'info', 'scale', 'operator: the load is scaled x1.1', mark('scale', '*', 'begin')),
+    at(0.22, 'info', 'scale', 'operator: the load is back to the plan', mark('scale', '*', 'end')),
     at(0.3, 'error', 'loss', `node-12${hostile} is lost: silent for 8.1 s`, mark('loss', 'node-12', 'begin', 8100)),
     at(0.302, 'info', 'move', '2 shards moved from node-12 to node-4', mark('move', handover, 'begin')),
     at(0.302, 'info', 'move', '1 shard moved from node-12 to node-9', mark('move', handover, 'goes-on')),
