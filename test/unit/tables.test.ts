@@ -149,7 +149,7 @@ it.each([
   ['JÃ¼rgen', 'spoilt by an encoding'],
   ['J?rgen', 'spoilt by an encoding'],
   ['J\ufffdrgen', 'spoilt by an encoding'],
-  ['bob@x\u200b.test', 'nobody sees'],
+  ['bob@x\u200b.test', 'invisible characters'],
 ])('%j goes out as it stands, and is told', (value, words) => {
   const { rows, notes } = tableOf(`user;phone\nann;1\nbob;${value}\ncyd;${value}\n`);
   expect(rows[1]).toEqual(['bob', value]);
