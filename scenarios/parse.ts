@@ -5,7 +5,6 @@
 
 import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import { suggestion } from '../node/base/suggest.ts';
 import type { FaultRegistry } from '../node/faults/fault.ts';
 import { withCleanRest } from '../node/plan/impairment.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../node/plan/scenario-types.ts';
@@ -29,7 +28,7 @@ import { namesAt } from './names-at.ts';
 import { keyText } from './problems.ts';
 import { groupShape, isName, scalarSections, scenarioShape } from './schema.ts';
 import { checkTargets, type Loaded, loadTables } from './sections.ts';
-import { asSpelled, type Finding, keysAt } from './shape-problems.ts';
+import { asSpelled, type Finding, hintForKey, keysAt } from './shape-problems.ts';
 import { readSource, type Source } from './source-map.ts';
 import { withTotal } from './total.ts';
 import { pathKey, type Resolved, resolveTargets, resolveVariables, type Substituted, substituteTree } from './variables.ts';
@@ -93,7 +92,7 @@ function checkTopLevel({ tree, findings }: Work): void {
       part: 'key',
       code: 'QUILT_SCENARIO_UNKNOWN_KEY',
       message: 'is not known here',
-      hint: suggestion(key, known),
+      hint: hintForKey(key, known),
     });
   }
 }

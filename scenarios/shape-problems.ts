@@ -109,8 +109,8 @@ const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> =
   users: ['endpoints', 'endpoints'],
   duration: ['shape', 'shape: [{ step: 100%, for: 30s }]'],
   stages: ['shape', 'shape: [{ ramp: 100%, over: 1m }, { hold: 5m }]'],
-  setup: ['setupTimeout', 'meetings.provision for requests before the run, or behavior.before for each endpoint'],
-  teardown: ['setupTimeout', 'meetings.teardown for requests after the run, or behavior.after for each endpoint'],
+  setup: ['groups', 'meetings.provision for requests before the run, or behavior.before for each endpoint'],
+  teardown: ['groups', 'meetings.teardown for requests after the run, or behavior.after for each endpoint'],
   thinkTime: ['think', 'think'],
   sleep: ['think', 'think'],
   fastStart: ['fastConnect', 'fastConnect'],
@@ -129,9 +129,10 @@ const OF_LOAD: Readonly<Record<string, string>> = {
   rate: 'rate: 10',
 };
 
+export const hintForKey = (key: string, known: readonly string[]): string => habitHint(key, known) ?? suggestion(key, known);
+
 function adviceForKey(key: string, known: readonly string[]): Pick<ShapeFinding, 'hint' | 'meantKey'> {
-  const hint = habitHint(key, known);
-  return hint === null ? { hint: suggestion(key, known), meantKey: nearest(key, known) } : { hint };
+  return { hint: hintForKey(key, known), meantKey: habitHint(key, known) === null ? nearest(key, known) : null };
 }
 
 function habitHint(key: string, known: readonly string[]): string | null {

@@ -66,3 +66,11 @@ groups:
     },
   ]);
 });
+
+it('a think time without a unit gets the same hint as any other duration', async () => {
+  const behavior = "{ think: 1, requests: [{ url: 'http://127.0.0.1:1/' }] }";
+  const text = `name: a\ngroups: { g: { type: http, load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }, behavior: ${behavior} } }`;
+  expect(parseScenario(text, 'a.yaml', { endpointTypes: [...(await loadEndpointTypes()).values()] })).toMatchObject({
+    problems: [{ key: 'groups.g.behavior.think', message: 'must be a duration, not 1', hint: 'with its unit: 1s' }],
+  });
+});
