@@ -1,0 +1,25 @@
+// The combined count line and the exit code of .ci/run, with a script in place of npm.
+
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, expect, it } from 'vitest';
+
+const script = fileURLToPath(new URL('../../.ci/run', import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), 'quilt-ci-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const PASSES = 'echo "5 passed, 0 failed"';
+
+it.each([
+  ['everything passes', 'true', 'echo "10 passed, 0 failed, 2 skipped"', PASSES, '15 passed, 0 failed, 2 skipped', 0],
+  ['npm test fails', 'true', 'echo "8 passed, 2 failed"; echo npm error; exit 1', PASSES, '13 passed, 2 failed', 1],
+  ['the long tests end without a count', 'true', PASSES, 'exit 124', '5 passed, 1 failed', 1],
+  ['the installation fails', 'exit 1', PASSES, PASSES, '0 passed, 1 failed', 1],
+])('ends with one count when %s', (_when, install, test, long, line, exitCode) => {
+  writeFileSync(join(folder, 'npm'), `#!/bin/sh\ncase $1 in ci) ${install};; test) ${test};; run) ${long};; esac\n`, { mode: 0o755 });
+  const { stdout, status } = spawnSync(script, { encoding: 'utf8', env: { PATH: [folder, process.env.PATH].join(delimiter) } });
+  expect([stdout.trimEnd().split('\n').at(-1), status]).toEqual([line, exitCode]);
+});
