@@ -103,7 +103,10 @@ it('the GitLab job fails by its budget when the service has become slow, and say
   const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ serviceTimeMs: 1000 }) };
   expect((await fetch(`${kit.target.url}/api/settings`, settings)).status).toBe(200);
   const { script, artifacts } = gitlab.load;
-  const { status, shown } = await bash(script.join('\n'));
+  // The comparison is started separately, because the job would end before it when a busy machine taints the run.
+  const before = await bash(script.slice(0, -1).join('\n'));
+  expectPassed(before.status, summaryIn(join(kit.folder, 'runs', 'latest')), before.shown);
+  const { status, shown } = await bash(script.at(-1) ?? '');
   const [run = '', compared = ''] = artifacts.reports.junit;
   const summaries = [readFileSync(join(kit.folder, 'baseline.json'), 'utf8'), summaryIn(join(kit.folder, 'runs', 'latest'))];
   expect(status, shown).toBe(exitCodeOverBudget(summaries, shown));
