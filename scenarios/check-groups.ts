@@ -65,8 +65,14 @@ export function checkBehavior({ kind, options }: Behavior, path: readonly Proper
 }
 
 /** What the type finds odd, and takes all the same. */
-export function remarkOnBehavior({ kind, options }: Behavior, written: unknown, path: readonly PropertyKey[], remarks: Finding[]): void {
-  addProblems(kind.remarks?.(options, written) ?? [], path, remarks);
+export function remarkOnBehavior(
+  { kind, options }: Behavior,
+  written: unknown,
+  path: readonly PropertyKey[],
+  machine: MachineFacts,
+  remarks: Finding[],
+): void {
+  addProblems(kind.remarks?.(options, written, machine) ?? [], path, remarks);
 }
 
 /** A call around meetings: the files that it names. */

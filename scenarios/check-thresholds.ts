@@ -8,6 +8,7 @@ import { BUILTIN_METRICS, DERIVED_METRICS } from '../node/report/builtin-metrics
 import { callNameOf, metricsNamed } from '../node/report/call-names.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 import { HOST_METRICS } from '../node/report/host-metrics.ts';
+import { explainLimit } from '../node/report/percent-limit.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 import {
   checkExpression,
@@ -111,6 +112,9 @@ function checkList(
       const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'write the limit that you mean';
       remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
     }
+    const reading = declaration === null || wrong ? null : explainLimit(declaration, expression.value);
+    if (reading !== null)
+      remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', ...reading, message: `${own.threshold}: ${reading.message}` });
     const behaviour = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
     thresholds.push({ ...selector.value, ...expression.value, selectorText, expressionText: own.threshold, ...behaviour });
   }

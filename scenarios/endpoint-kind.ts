@@ -14,7 +14,7 @@ export interface EndpointKind {
   // biome-ignore lint/suspicious/noExplicitAny: every type has options of its own, which come out of its own schema above.
   check?(options: any, facts: MachineFacts): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
-  remarks?(options: any, written: unknown): Problem[];
+  remarks?(options: any, written: unknown, facts: MachineFacts): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   targets(options: any): readonly string[];
   readonly metrics: readonly MetricDeclaration[];

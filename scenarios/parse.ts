@@ -218,7 +218,7 @@ function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly
   if (work.findings.length > before) return null;
   const behavior = { kind, options };
   checkBehavior(behavior, [...path, key], facts.machine, work.findings);
-  remarkOnBehavior(behavior, raw[key], [...path, key], work.remarks);
+  remarkOnBehavior(behavior, raw[key], [...path, key], facts.machine, work.remarks);
   return behavior;
 }
 

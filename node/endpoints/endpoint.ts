@@ -33,7 +33,7 @@ export interface EndpointType<Options = unknown> {
   /**
    * What is taken as it stands, and hardly meant: notes of `validate`. `written`: the behaviour without its defaults.
    */
-  readonly remarks?: (options: Options, written: unknown) => Problem[];
+  readonly remarks?: (options: Options, written: unknown, facts: MachineFacts) => Problem[];
   /**
    * host:port (or URLs) this behaviour will send load to, so that the manifest can list them (P7). Templates with
    * ${meeting.x} return the template.

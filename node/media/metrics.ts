@@ -29,6 +29,7 @@ export function mediaMetrics(prefix: string): MetricDeclaration[] {
       name: `${rtp}_bitrate`,
       kind: 'trend',
       unit: 'percent',
+      percentScale: 'factor',
       help: "received bit rate as a share of what is promised, of each stream's interval",
     },
     { name: `${rtp}_gap`, kind: 'trend', unit: 'ms', help: 'silences longer than three packet times, and than 60 ms' },

@@ -25,6 +25,11 @@ export interface MetricDeclaration {
   readonly remark?: { readonly of: string; readonly text: string };
   /** Of a trend in ms: one node stamped its beginning, another its end, so that it is as exact as swarm time. */
   readonly isBetweenNodes?: true;
+  /**
+   * For the unit percent, how to read a bare threshold limit (percent-limit.ts). 'factor': healthy values lie around 1.
+   * 'unknown': an external program chooses the scale.
+   */
+  readonly percentScale?: 'factor' | 'unknown';
   /** Of a trend in ms: it makes rows of the table by request. */
   readonly requests?: RequestRows;
 }

@@ -13,6 +13,7 @@ import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { HOST_METRICS } from './host-metrics.ts';
 import type { Measured } from './impact/measure.ts';
 import { faultSamples } from './impact/samples.ts';
+import { effectiveLimit } from './percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from './stats-types.ts';
 import type { ThresholdResult } from './summary-types.ts';
 import { type Aggregation, holds, type Threshold } from './threshold-syntax.ts';
@@ -69,22 +70,33 @@ export function observe(selected: Selected | null, aggregation: Aggregation, ela
 
 function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: EvaluationFacts): ThresholdResult {
   const declared = metricsNamed(threshold.metric, facts.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
-  const { aggregation, operator } = threshold;
+  const { operator } = threshold;
   if (declared !== undefined && FAULT_METRICS.includes(declared)) {
     const samples = faultSamples(facts.measured, threshold);
-    if (!('why' in samples)) return resultOf(threshold, declared, observe(samples, aggregation, facts.elapsedMs));
+    if (!('why' in samples)) return resultOf(threshold, declared, samples, facts);
     const ofEndless = holds(operator, Number.POSITIVE_INFINITY, threshold.limit) ? 'pass' : 'fail';
-    return { ...resultOf(threshold, declared, null), state: samples.kind === 'endless' ? ofEndless : 'no-samples', why: samples.why };
+    return {
+      ...resultOf(threshold, declared, null, facts),
+      state: samples.kind === 'endless' ? ofEndless : 'no-samples',
+      why: samples.why,
+    };
   }
   const found = select(aggregate, threshold.metric, threshold.tags, recordedNames(threshold.metric, facts.metrics));
   // Where no scout counted, nobody knows that it was nothing.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
-  return resultOf(threshold, declared, observe(found ?? (isZero ? { kind: 'counter', sum: 0 } : null), aggregation, facts.elapsedMs));
+  return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), facts);
 }
 
-function resultOf(threshold: Threshold, declared: MetricDeclaration | undefined, observed: number | null): ThresholdResult {
+function resultOf(
+  threshold: Threshold,
+  declared: MetricDeclaration | undefined,
+  selected: Selected | null,
+  { elapsedMs }: EvaluationFacts,
+): ThresholdResult {
+  const observed = observe(selected, threshold.aggregation, elapsedMs);
+  const observedMax = observe(selected, { name: 'max' }, elapsedMs) ?? observed;
   const unit = unitOf(declared, threshold.aggregation);
-  const limit = limitOf(threshold.limit, unit);
+  const limit = declared === undefined ? threshold.limit : effectiveLimit(declared, threshold, observedMax);
   const state = observed === null ? 'no-samples' : holds(threshold.operator, observed, limit) ? 'pass' : 'fail';
   return {
     selector: threshold.selectorText,
@@ -96,9 +108,6 @@ function resultOf(threshold: Threshold, declared: MetricDeclaration | undefined,
     abortOnFail: threshold.abortOnFail,
   };
 }
-
-/** Shares are from 0 to 1; who writes `rate<5` means five per cent, and would never see it crossed else. */
-const limitOf = (limit: number, unit: MetricUnit): number => (unit === 'percent' && limit > 1 ? limit / 100 : limit);
 
 function unitOf(declared: MetricDeclaration | undefined, aggregation: Aggregation): MetricUnit {
   if (declared?.kind === 'rate') return 'percent';

@@ -9,8 +9,14 @@ const XML = '<scenario><nop><action><exec play_pcap_audio="media/a.pcap"/></acti
 
 it('takes along what command, settings and environment name, and what a SIPp scenario among them plays', () => {
   const options = optionsShape.parse({
-    command: ['python3', './run.py', '--config=./config.ini', '--log=./new.log'],
-    settings: { scenario: './calls/call.xml', lists: [{ path: './missing.txt' }], meeting: './${meeting.id}', text: 'no ./path' },
+    command: ['python3', './run.py', '--config=./config.ini', '--log=./new.log', './missing.py'],
+    settings: {
+      data: './extras/sim/data',
+      scenario: './calls/call.xml',
+      lists: [{ path: './missing.txt' }],
+      meeting: './${meeting.id}',
+      text: 'no ./path',
+    },
     environment: { KEY: './key.pem' },
     targets: ['127.0.0.1:9'],
   });
@@ -22,8 +28,12 @@ it('takes along what command, settings and environment name, and what a SIPp sce
   };
   const problems = endpointType.check?.(options, { ...files, fileExists, commandExists: () => true }) ?? [];
   expect(problems.map(({ key, message }) => [key, message])).toEqual([
-    ['settings.lists[0].path', 'there is no file ./missing.txt'],
+    ['command[4]', 'there is no file ./missing.py'],
+    ['settings.data', 'there is no file ./extras/sim/data'],
     ['settings.scenario', './calls/call.xml plays media/a.pcap, which is not there'],
+  ]);
+  expect(endpointType.remarks?.(options, {}, files).map(({ key, message }) => [key, message])).toEqual([
+    ['settings.lists[0].path', 'there is no file ./missing.txt, so it is not copied to the nodes'],
   ]);
   expect(asked).toEqual(expect.arrayContaining(['./run.py', './config.ini', './calls/call.xml', 'calls/media/a.pcap', './key.pem']));
 });

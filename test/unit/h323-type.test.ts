@@ -11,6 +11,7 @@ import { optionsShape, pictureShape } from '../../node/endpoints/h323/options.ts
 import type { Channel } from '../../node/h323/control/types.ts';
 import { scriptBitsPerSecond } from '../../node/media/packet-script.ts';
 import { scriptChoice } from '../../node/media/stream-scripts.ts';
+import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { needs } from '../support/parts.ts';
 
 const optionsOf = (over: object = {}) => optionsShape.parse({ server: 'h323:127.0.0.1', call: '1', ...over });
@@ -61,7 +62,7 @@ it('tells the plan its sockets, and people that bandwidth limits nothing', () =>
   const waiting = { call: undefined, register: {}, bandwidth: '128k', media: { video: 'video-150k' } };
   const all = [{}, { tunnelling: false }, waiting].map(optionsOf);
   expect(all.map((options) => endpointType.connections?.(options).each)).toEqual([1, 2, 7]);
-  expect(all.map((options) => endpointType.remarks?.(options, {}).length)).toEqual([0, 0, 1]);
+  expect(all.map((options) => endpointType.remarks?.(options, {}, NO_FILES).length)).toEqual([0, 0, 1]);
 });
 
 const channel = (kind: Channel['kind'], direction: Channel['direction'], name: string, payloadType: number): Channel => ({

@@ -22,6 +22,7 @@ import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type FoldOptions, foldRun } from './fold-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { accountOf, type RunAccount, readJson } from './run-account.ts';
+import { withStoredVerdict } from './stored-verdict.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'watched' | 'windowsResumed'> {
   readonly unreadableWindows: number;
@@ -162,7 +163,9 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
   const folded = await foldRun(folder, terms, options, copies);
   const { aggregate, flaws, loaded, details, watched, windowsResumed } = folded;
   const facts = known === null ? await partialFacts(folder, manifest, folded) : widened(known.facts, aggregate);
-  const summarized = written ?? summarize(aggregate, facts, hasClockFlaws(flaws));
+  const recomputed = written ?? summarize(aggregate, facts, hasClockFlaws(flaws));
+  // The summary of a node that evaluated the run alone is not final.
+  const summarized = known !== null && copies.length === 0 ? withStoredVerdict(recomputed, folder) : recomputed;
   const judged = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
   const summary = factsFlaw === null ? judged : { ...judged, files: [{ what: 'run folder', path: folder }] };
   const { t0SwarmMs, plannedAt } = stretchOf(facts);

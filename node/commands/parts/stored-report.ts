@@ -36,6 +36,7 @@ const isFacts = isSource(RUN_FILES.facts);
 /** The same on every node. */
 const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
 const isCommon = isSource(...COMMON);
+const isSummary = isSource(RUN_FILES.summary);
 const isPlays = isSource(RUN_FILES.plays);
 
 /** `runId` undefined = the only one there. */
@@ -74,7 +75,7 @@ async function rebuild(
   const fetchAll = (isWanted: FetchOrder['isWanted']) =>
     fetchRun({ store, runId, isWanted, folder: mkdtempSync(join(scratch, 'parts-')), signal });
   const fetched = await fetchAll(
-    (source) => isFacts(source) || isCommon(source) || isPlays(source) || (!options.raw && isCheckpoint(source)),
+    (source) => isFacts(source) || isSummary(source) || isCommon(source) || isPlays(source) || (!options.raw && isCheckpoint(source)),
   );
   if (!fetched.ok) return fetched;
   const { nodes, files } = fetched.value;
@@ -140,12 +141,14 @@ function assembleWindows(folder: string, files: readonly FetchedFile[], folded: 
   run.close();
 }
 
-/** The facts and manifest of whoever judged. */
+/** The facts, summary and manifest of whoever judged. */
 function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   const facts = files.filter(({ source, isWhole }) => isFacts(source) && isWhole);
   // Several when a coordinator was lost: who sealed the run was its coordinator in its own eyes, and wrote last.
   const judged = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
   if (judged !== undefined) copyFileSync(judged.path, join(folder, RUN_FILES.facts));
+  const summary = files.findLast(({ source, node, isWhole }) => isSummary(source) && isWhole && node === judged?.node);
+  if (summary !== undefined) copyFileSync(summary.path, join(folder, RUN_FILES.summary));
   for (const name of COMMON) {
     const copy = files.findLast(({ source, isWhole }) => isSource(name)(source) && isWhole);
     if (copy !== undefined) copyFileSync(copy.path, join(folder, name));

@@ -35,10 +35,31 @@ function filesIn(written: unknown, key: string): NamedFile[] {
   return Object.entries(written).flatMap(([name, item]) => filesIn(item, `${key}.${name}`));
 }
 
-function check({ command, settings, environment }: ExecOptions, facts: MachineFacts): Problem[] {
-  const files = [...filesIn(command, 'command'), ...filesIn(settings, 'settings'), ...filesIn(environment, 'environment')];
+const filesOf = ({ command, settings, environment }: ExecOptions): NamedFile[] => [
+  ...filesIn(command, 'command'),
+  ...filesIn(settings, 'settings'),
+  ...filesIn(environment, 'environment'),
+];
+
+/** A path in `settings` or `environment` may name an output, such as a log file or a cache folder. */
+const isRequired = ({ key, path }: NamedFile): boolean => key.startsWith('command') || path.startsWith('./extras/');
+
+function remarks(options: ExecOptions, _written: unknown, facts: MachineFacts): Problem[] {
+  return filesOf(options)
+    .filter((file) => !isRequired(file) && !facts.fileExists(file.path))
+    .map(({ key, path }) => ({
+      code: 'QUILT_EXEC_FILE',
+      message: `there is no file ${path}, so it is not copied to the nodes`,
+      hint: 'if the program reads it, put it beside the scenario; if the program creates it, omit the leading ./ to silence this note',
+      key,
+    }));
+}
+
+function check(options: ExecOptions, facts: MachineFacts): Problem[] {
+  const { command } = options;
+  const files = filesOf(options);
   const problems = files
-    .filter(({ path }) => !facts.fileExists(path))
+    .filter((file) => !facts.fileExists(file.path) && isRequired(file))
     .map(({ key, path }): Problem => {
       const hint = 'paths are relative to the scenario; a whole folder comes with --with NAME=FOLDER, as ./extras/NAME';
       return { code: 'QUILT_EXEC_FILE', message: `there is no file ${path}`, hint, key };
@@ -64,6 +85,7 @@ function metricsOf(options: ExecOptions): MetricDeclaration[] {
   const declared = Object.entries(options.metrics).map(([name, { kind, unit, help, tags }]) => ({ name, kind, unit, help, tags }));
   const main = declared.find(({ kind, unit }) => kind === 'trend' && unit === 'ms');
   return declared.map((metric): MetricDeclaration => {
+    if (metric.unit === 'percent' && metric.kind !== 'rate') return { ...metric, percentScale: 'unknown' };
     if (metric !== main) return metric;
     const [by] = metric.tags;
     return { ...metric, requests: by === undefined ? { name: metric.name } : { by, name: metric.name } };
@@ -117,6 +139,7 @@ export const endpointType: EndpointType<ExecOptions> = {
   summary: 'endpoints in any program that speaks lines of JSON on its standard input and output',
   options: optionsShape,
   check,
+  remarks,
   targets: ({ targets }) => targets,
   metrics: [],
   metricsOf,
