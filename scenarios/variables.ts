@@ -14,6 +14,8 @@ export interface Resolved {
   readonly variables: Record<string, string>;
   /** vars.X and targets.X with their types. */
   readonly known: Map<string, Scalar>;
+  /** Number variables that `known` holds as text to keep their spelling (9.90), with the number that JSON gets. */
+  readonly jsonNumbers: Map<string, number>;
   /**
    * Names whose value is a stand-in, because the real one is missing or wrong: problems that they cause are not shown.
    */
@@ -30,7 +32,7 @@ export function resolveVariables(
   given: Readonly<Record<string, string>>,
   spellingOf: (path: readonly PropertyKey[]) => string | undefined = () => undefined,
 ): Resolved {
-  const resolved: Resolved = { variables: {}, known: new Map(), standIns: new Set(), findings: [] };
+  const resolved: Resolved = { variables: {}, known: new Map(), jsonNumbers: new Map(), standIns: new Set(), findings: [] };
   if (section !== undefined && section !== null && !isMapping(section)) {
     resolved.findings.push({ path: ['variables'], part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map of names' });
   }
@@ -90,7 +92,11 @@ function declare(resolved: Resolved, name: string, written: unknown, { text, spe
   const isSpelled = typeof value === 'number' && shown !== undefined && shown.trim() !== String(value);
   resolved.variables[name] = isSpelled ? shown.trim() : String(value);
   resolved.known.set(`vars.${name}`, isSpelled ? shown.trim() : value);
+  if (isSpelled && isQuantity(shown.trim())) resolved.jsonNumbers.set(`vars.${name}`, Number(shown));
 }
+
+/** False for digits that identify something: a PIN with leading zeros, a phone number, or an id that a double would round. */
+const isQuantity = (text: string): boolean => Number.isFinite(Number(text)) && !/^[+-]?\d+$/.test(text);
 
 function typedScalar(text: string, type: string): Scalar | null {
   if (type === 'number') {
@@ -130,6 +136,13 @@ export interface Substituted {
 
 export const pathKey = (path: readonly PropertyKey[]): string => path.map(String).join('\u0000');
 
+/** Whether a key holds free-form JSON: a body or message, the settings of a program, or the value of a JSON check. */
+function holdsJson(mapping: Record<string, unknown>, key: string, path: readonly PropertyKey[]): boolean {
+  // Above this depth, keys are names that the user chose, such as those of groups and targets.
+  if (path.length < 2) return false;
+  return key === 'json' || key === 'settings' || (key === 'equals' && 'json' in mapping);
+}
+
 /**
  * Puts known values into every text of the tree and reports every reference that nothing will ever fill. The tree is
  * not changed.
@@ -137,21 +150,27 @@ export const pathKey = (path: readonly PropertyKey[]): string => path.map(String
 export function substituteTree(tree: unknown, resolved: Resolved, namesAt: NamesAt): Substituted {
   const replaced = new Set<string>();
   const poisoned = new Set<string>();
-  const visit = (value: unknown, path: readonly PropertyKey[]): unknown => {
+  const knownInJson = new Map([...resolved.known, ...resolved.jsonNumbers]);
+  const visit = (value: unknown, path: readonly PropertyKey[], isJson = false): unknown => {
     if (typeof value === 'string') {
       if (!value.includes('${')) return value;
       const isKnown = checkReferences(value, path, resolved, namesAt);
       if (!isKnown) poisoned.add(pathKey(path));
-      const put = putIn(value, resolved.known, path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined);
+      const asJson = isJson ? putIn(value, knownInJson) : undefined;
+      const escapeAt = path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined;
+      const put = typeof asJson === 'number' ? asJson : putIn(value, resolved.known, escapeAt);
       if (put !== value) replaced.add(pathKey(path));
       if (namesIn(value).some((name) => resolved.standIns.has(name))) poisoned.add(pathKey(path));
       return put;
     }
-    if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index]));
+    if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index], isJson));
     if (!isMapping(value)) return value;
     // fromEntries defines own properties, so a key such as __proto__ stays a key.
     return Object.fromEntries(
-      Object.entries(value).map(([key, item]) => [key, path.length === 0 && key === 'variables' ? item : visit(item, [...path, key])]),
+      Object.entries(value).map(([key, item]) => [
+        key,
+        path.length === 0 && key === 'variables' ? item : visit(item, [...path, key], isJson || holdsJson(value, key, path)),
+      ]),
     );
   };
   return { value: visit(tree, []), replaced, poisoned };
