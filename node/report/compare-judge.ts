@@ -200,6 +200,13 @@ export function judgeBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   if (problems.length > 0) return fail(...problems);
   const ofRequests = init.worseMax === null ? [] : judgeRequests(init, init.worseMax);
   const hasCommon = init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
+  const withoutTable = (['first', 'second'] as const).find((which) => init[which].requests === undefined);
+  if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0)
+    return fail({
+      code: 'QUILT_BUDGET',
+      message: `the ${withoutTable} run has no table of requests: it made no request, or its summary is from a release without that table`,
+      hint: "give its run folder instead of its summary.json, or name a metric: --budget 'ep_join_duration: p(95)<+10%'",
+    });
   if (init.worseMax !== null && !hasCommon)
     return fail({
       code: 'QUILT_BUDGET',

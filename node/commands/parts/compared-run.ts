@@ -8,6 +8,7 @@ import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { BLOCKS, createProfiler, type Profiler } from '../../report/compare-profile.ts';
 import type { ComparedRun } from '../../report/compare-runs.ts';
+import { requestsOf } from '../../report/request-rows.ts';
 import type { Watcher } from '../../report/run-fold.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
@@ -15,6 +16,7 @@ import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { noSuchBaseline, type Shelf } from './baseline-shelf.ts';
 import { type OpenFlags, openRun } from './open-run.ts';
 import { isStoreAddress } from './stored-report.ts';
+import { hasSameMeasurements } from './stored-verdict.ts';
 import { damageOf } from './summary-shape.ts';
 
 export const LATEST_RUN = join('runs', 'latest');
@@ -76,7 +78,11 @@ async function fromWindows(where: string, flags: OpenFlags): Promise<Result<Comp
   };
   const opened = await openRun(where, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
-  const { summary, aggregate, t0SwarmMs, watched } = opened.value;
+  const { summary: reported, aggregate, t0SwarmMs, watched } = opened.value;
+  // Runs of the first release have no table by request, but their windows have the names to build it from.
+  const typesOfRun = types.filter(({ type }) => opened.value.types.some((used) => used.type === type));
+  const requests = reported.requests ?? requestsOf(aggregate, typesOfRun, reported.run.durationMs);
+  const summary = requests === null ? reported : { ...reported, requests };
   const profiler = createProfiler(types, watched.get(watcher.name) as Profiler['state']);
   return ok({ label: where, summary, aggregate, profile: profiler.finish(summary, t0SwarmMs) });
 }
@@ -97,9 +103,9 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
   const { summary } = read.value;
   const rebuilt = await fromWindows(where, flags);
   // Windows that were cut, or are another run's, would give intervals of other figures than those shown.
-  const madeOf = ({ run, integrity }: Summary): string => `${run.runId} ${run.durationMs} ${integrity?.windows}`;
-  const isSame = rebuilt.ok && madeOf(rebuilt.value.summary) === madeOf(summary);
-  return ok(isSame ? { ...rebuilt.value, summary } : { label: where, summary, profile: null });
+  if (!rebuilt.ok || !hasSameMeasurements(rebuilt.value.summary, summary)) return ok({ label: where, summary, profile: null });
+  const { requests } = rebuilt.value.summary;
+  return ok({ ...rebuilt.value, summary: requests === undefined ? summary : { requests, ...summary } });
 }
 
 export async function readBaseline(shelf: Shelf, name: string): Promise<Result<ComparedRun>> {
