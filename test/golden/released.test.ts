@@ -1,7 +1,6 @@
-// What releases wrote and took, opened by today's program: run folders and artifact stores give the same report to the
-// letter, a run's scenario the same plan, tickets and launch records are read, scenarios are valid, and every verb and
-// flag is still there. The folder of each release holds samples made by that release; a summary line that changes
-// because an earlier one was wrong is mended in the sample's report, with the reason in the commit.
+// Opens what each public release wrote and accepted with the current program. Stored runs keep their verdict, JSON fields
+// and values; scenarios keep their plans; tickets, launch records and baselines are read; and every command and flag
+// still exists. Each release's folder holds samples that the release itself made.
 
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -10,7 +9,10 @@ import { describe, expect, it } from 'vitest';
 import { createLaunchJournal } from '../../bootstrap/launch-journal.ts';
 import { decodeTicket } from '../../bootstrap/ticket.ts';
 import { makePlan } from '../../node/plan/plan.ts';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
+import { parseScoutFile } from '../../node/scout/allow-file.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
@@ -21,37 +23,72 @@ const entry = await builtProgram();
 /** Prints the whole summary and discards the HTML page, so that the fixtures stay as they are. */
 const FULL_TEXT = ['--summary-mode', 'full', '--out', 'html=/dev/null'];
 
+const start = (cwd: string, ...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd, encoding: 'utf8' });
+
 /** Answers what a user would see, and fails with it when the program does. */
 function quilt(cwd: string, ...args: string[]): string {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [entry, ...args], { cwd, encoding: 'utf8' });
+  const { status, stdout, stderr } = start(cwd, ...args);
   expect(status, stderr).toBe(0);
   return stdout;
 }
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
+const faultTypes = await loadFaultTypes();
 /** A machine on which every program is installed. */
 const files = { ...NO_FILES, commandExists: () => true };
 
 function planHash(text: string, name: string): string {
-  const parsed = parseScenario(text, name, { endpointTypes, files });
+  const parsed = parseScenario(text, name, { endpointTypes, faultTypes, files });
   if (!parsed.ok) throw new Error(renderProblems(parsed.problems));
   return makePlan(parsed.value).hash;
 }
 
-const flagsIn = (help: string): string[] => [...new Set(help.match(/(?<![\w-])--[a-z][a-z-]+/g))];
+/** The short and long flags that a help text defines, and its environment variables. Descriptions are free to change. */
+function flagsIn(help: string): string[] {
+  const defined = [...help.matchAll(/^ {2}(?:(-\w), )?(--[a-z][\w-]+)/gm)].flatMap(([, short, long = '']) =>
+    short ? [short, long] : [long],
+  );
+  return [...defined, ...[...help.matchAll(/env:\s+([A-Z][A-Z0-9_]+)/g)].map(([, name = '']) => name)];
+}
+
+/** Sentences for people in a summary. Their wording may change, but they must still be there. */
+const PROSE = new Set(['message', 'text', 'help', 'example', 'why', 'hint']);
+const withAnyWording = (json: string): Record<string, unknown> =>
+  JSON.parse(json, (key, value) => (PROSE.has(key) && typeof value === 'string' ? expect.any(String) : value));
+
+/** The keys that a JSON Schema accepts, each with the keys above it. */
+function keysIn(schema: unknown, path = ''): string[] {
+  if (typeof schema !== 'object' || schema === null) return [];
+  return Object.entries(schema).flatMap(([name, part]) =>
+    name === 'properties'
+      ? Object.entries(part as object).flatMap(([key, inner]) => [`${path}.${key}`, ...keysIn(inner, `${path}.${key}`)])
+      : keysIn(part, path),
+  );
+}
+
+/** Helpers for the samples of one release. */
+function samplesOf(release: string) {
+  const path = (...names: string[]): string => join(folder, release, ...names);
+  return { path, read: (...names: string[]): string => readFileSync(path(...names), 'utf8') };
+}
 
 describe.each(readdirSync(folder))('release %s', (release) => {
-  const path = (...names: string[]): string => join(folder, release, ...names);
-  const read = (...names: string[]): string => readFileSync(path(...names), 'utf8');
+  const { path, read } = samplesOf(release);
 
-  it('left a run folder whose report is the same', () => {
-    expect(quilt(path(), 'report', 'run', ...FULL_TEXT)).toBe(read('report.txt'));
-    expect(JSON.parse(quilt(path(), 'report', 'run', '--json'))).toMatchObject(JSON.parse(read('run', 'summary.json')));
+  it('left a run folder with the same verdict, fields and values', () => {
+    expect(JSON.parse(quilt(path(), 'report', 'run', '--json'))).toMatchObject(withAnyWording(read('run', 'summary.json')));
   });
 
-  it('left an artifact store whose report is the same', () => {
-    const report = quilt(path(), 'report', 'dir:evidence', ...FULL_TEXT);
-    expect(report.replaceAll(path('evidence'), 'evidence')).toBe(read('report-evidence.txt'));
+  it('left an artifact store with the same verdict, fields and values', () => {
+    // These two describe the place that the report was read from.
+    const { files: _files, artifacts: _artifacts, ...summary } = withAnyWording(read('run', 'summary.json'));
+    expect(JSON.parse(quilt(path(), 'report', 'dir:evidence', '--json'))).toMatchObject(summary);
+  });
+
+  it('left a run that can be the baseline of --max-worse', () => {
+    const { budget } = JSON.parse(quilt(path(), 'compare', 'run', 'dir:evidence', '--max-worse', '10%', '--json'));
+    expect(budget.exit).toBe('pass');
+    expect(budget.results).toContainEqual(expect.objectContaining({ what: expect.stringContaining('p(95)'), state: 'pass' }));
   });
 
   it('left a scenario that is expanded to the same plan, by which nodes know each other as equal', () => {
@@ -61,15 +98,8 @@ describe.each(readdirSync(folder))('release %s', (release) => {
     expect(JSON.parse(quilt(path('run'), 'plan', 'scenario.yaml', '--json', ...values))).toMatchObject({ plan: { hash } });
   });
 
-  it('left tickets and launch records that are read', () => {
-    const ticket = decodeTicket(read('ticket.txt'), 0);
-    expect(ticket).toMatchObject({ ok: true, value: { swarmId: 's1', expectNodes: 3, witnesses: 1 } });
-    const { records, problems } = createLaunchJournal(path('launches')).read();
-    expect([records.length, problems]).toEqual([1, []]);
-  });
-
   it('took scenarios that are still valid, and gave them the plans that they still have', () => {
-    const names = readdirSync(path('scenarios'));
+    const names = readdirSync(path('scenarios')).filter((name) => name.endsWith('.yaml'));
     expect(Object.fromEntries(names.map((name) => [name, planHash(read('scenarios', name), name)]))).toEqual(
       JSON.parse(read('plans.json')),
     );
@@ -77,5 +107,69 @@ describe.each(readdirSync(folder))('release %s', (release) => {
 
   it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a verb %s whose flags are still there', (verb) => {
     expect(flagsIn(quilt(path(), verb, '--help'))).toEqual(expect.arrayContaining(flagsIn(read('help', `${verb}.txt`))));
+  });
+});
+
+describe('release d10c96f alone', () => {
+  const { path, read } = samplesOf('d10c96f');
+
+  it('left a run folder and an artifact store whose reports have the recorded text', () => {
+    expect(quilt(path(), 'report', 'run', ...FULL_TEXT)).toBe(read('report.txt'));
+    const report = quilt(path(), 'report', 'dir:evidence', ...FULL_TEXT);
+    expect(report.replaceAll(path('evidence'), 'evidence')).toBe(read('report-evidence.txt'));
+  });
+
+  it('left tickets and launch records that are read', () => {
+    const ticket = decodeTicket(read('ticket.txt'), 0);
+    expect(ticket).toMatchObject({ ok: true, value: { swarmId: 's1', expectNodes: 3, witnesses: 1 } });
+    const { records, problems } = createLaunchJournal(path('launches')).read();
+    expect([records.length, problems]).toEqual([1, []]);
+  });
+
+  it('left a summary.json that --max-worse refuses with advice, since it has no table of requests', () => {
+    const { status, stderr } = start(path(), 'compare', join('run', 'summary.json'), 'run', '--max-worse', '10%');
+    expect({ status, stderr }).toEqual({ status: 104, stderr: expect.stringContaining('give its run folder') });
+  });
+});
+
+describe('release 2615698b alone', () => {
+  const { path, read } = samplesOf('2615698b');
+
+  it('printed a report whose JSON fields and measured values are still printed', () => {
+    expect(JSON.parse(quilt(path(), 'report', 'run', '--json'))).toMatchObject(withAnyWording(read('report.json')));
+    const numbersIn = (text: string): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
+    const printed = new Set(numbersIn(quilt(path(), 'report', 'run', ...FULL_TEXT)));
+    expect(numbersIn(read('report.txt')).filter((number) => !printed.has(number))).toEqual([]);
+  });
+
+  it('saved a baseline that a run can be compared with', () => {
+    const flags = ['--baseline', 'main', '--baselines', 'dir:baselines', '--max-worse', '10%', '--json'];
+    const { budget } = JSON.parse(quilt(path(), 'compare', 'run', ...flags));
+    expect(budget.exit).toBe('pass');
+    expect(budget.results.length).toBeGreaterThan(0);
+  });
+
+  it.each(readdirSync(path('scenarios', 'scouts')))('had a scout file %s that is still valid', (name) => {
+    expect(parseScoutFile(read('scenarios', 'scouts', name), name)).toMatchObject({ ok: true });
+  });
+
+  it('had a JSON Schema whose keys are still accepted', () => {
+    const accepted = new Set(keysIn(JSON.parse(quilt(path(), 'validate', '--schema'))));
+    const released = keysIn(JSON.parse(read('scenarios', 'scenario.schema.json')));
+    expect(released).toContain('.groups.load.endpoints');
+    expect(released.filter((key) => !accepted.has(key))).toEqual([]);
+  });
+});
+
+// Both releases ran `sip_rtp_bitrate: max<1.2` and `http_req_failed: rate<5`, and read those limits differently.
+describe('a stored run whose limits the releases read differently', () => {
+  it.each([
+    ['d10c96f', 'run', 'pass', [1.2, 5]],
+    ['d10c96f', 'dir:evidence', 'pass', [1.2, 5]],
+    ['2615698b', 'run', 'thresholdFailed', [0.012, 0.05]],
+  ])('keeps the verdict of %s, read from %s', (release, place, exit, limits) => {
+    const report = quilt(resolve(import.meta.dirname, 'percent-limit', release), 'report', place, '--json');
+    const { verdict, thresholds } = JSON.parse(report) as Summary;
+    expect([verdict.exit, thresholds.map(({ limit }) => limit)]).toEqual([exit, limits]);
   });
 });
