@@ -14,13 +14,15 @@ export async function askLine(question: string): Promise<string | null> {
   return answer;
 }
 
+export const canReadKeys = (): boolean => process.stdin.isTTY === true;
+
 /**
  * Calls back with what was typed; returns how to stop and give the terminal back. Does nothing where there is no
  * terminal.
  */
 export function listenToKeys(onInput: (text: string) => void): () => void {
   const { stdin } = process;
-  if (stdin.isTTY !== true) return () => {};
+  if (!canReadKeys()) return () => {};
   const listener = (bytes: Buffer): void => onInput(bytes.toString('utf8'));
   let isStopped = false;
   const stop = (): void => {

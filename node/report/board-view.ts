@@ -7,7 +7,8 @@ import type { Aggregate } from './aggregate.ts';
 import { LEVEL_STALE_MS, liveLoad, type Recent, recent, select } from './aggregate-read.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { valueAtPercentile } from './histogram.ts';
-import { type BoardRequest, followRequests, recentRequests } from './recent-requests.ts';
+import { recentQuality } from './recent-quality.ts';
+import { followRequests, recentRequests } from './recent-requests.ts';
 import { requestRules } from './request-tally.ts';
 import { type Spending, withEnd } from './spending.ts';
 import type { TypeMetrics } from './stats-types.ts';
@@ -49,7 +50,7 @@ export interface BoardFacts {
   /** Short names of nodes that are down, and of all nodes. */
   readonly nodesLost: readonly string[];
   readonly nodeNames: ReadonlyMap<NodeId, string>;
-  /** As evaluated this second; only failing ones are shown. */
+  /** As evaluated this second. */
   readonly thresholds: readonly ThresholdResult[];
   readonly note: string | null;
   /** Until the plan is carried out and the machines are off; null = not known, or over. */
@@ -108,10 +109,10 @@ function errorTrouble(aggregate: Aggregate, side: 'target' | 'generator'): Board
   if (byCause.size === 0) return [];
   const sorted = [...byCause].sort(([leftCause, left], [rightCause, right]) => right - left || (leftCause < rightCause ? -1 : 1));
   const total = sorted.reduce((sum, [, count]) => sum + count, 0);
-  const causes = sorted.map(([cause, count]) => `${cause} ${formatCount(count)}`);
+  const causes = sorted.map(([cause, count]) => `${cause} (${formatCount(count)})`);
   const shown = firstFew(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
-  const what = side === 'target' ? 'errors' : 'generator errors';
-  return [{ level: 'error', text: `${what} ${formatCount(total)}: ${shown}` }];
+  const what = side === 'target' ? 'error' : 'load generator error';
+  return [{ level: 'error', text: `${plural(total, what)}: ${shown}` }];
 }
 
 /** What endpoint types watch for themselves. */
@@ -133,12 +134,16 @@ function taintTrouble(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>):
   }
   if (tainted.length === 0) return [];
   const shown = firstFew(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
-  return [{ level: 'warning', text: `overloaded, measurements tainted: ${shown}` }];
+  return [{ level: 'warning', text: `load generator overloaded, results tainted: ${shown}` }];
 }
+
+/** Thresholds mean nothing before the first request is sent. */
+const isUnderLoad = ({ phase }: BoardFacts): boolean => phase === 'running' || phase === 'draining';
 
 function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
   const troubles: BoardTrouble[] = [];
-  if (facts.nodesLost.length > 0) troubles.push({ level: 'error', text: `lost: ${facts.nodesLost.slice(0, NODES_SHOWN * 2).join(', ')}` });
+  if (facts.nodesLost.length > 0)
+    troubles.push({ level: 'error', text: `nodes lost: ${firstFew(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
   troubles.push(...alarmTroubles(aggregate, facts));
   const planned = facts.groups.reduce((sum, group) => sum + group.plannedLately, 0);
   const { owned } = liveLoad(aggregate);
@@ -146,33 +151,35 @@ function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
   if (facts.phase === 'running' && facts.elapsedMs > LEVEL_STALE_MS && planned - owned > Math.max(2, planned * 0.02)) {
     troubles.push({
       level: 'warning',
-      text: `${formatCount(planned - owned)} of ${formatCount(planned)} planned endpoints are owned by no node`,
+      text: `${formatCount(planned - owned)} of ${formatCount(planned)} planned endpoints are not running on any node`,
     });
   }
   troubles.push(...errorTrouble(aggregate, 'target'), ...errorTrouble(aggregate, 'generator'), ...taintTrouble(aggregate, facts.nodeNames));
-  // Before the load nothing was asked of the target.
-  const isUnderLoad = facts.phase === 'running' || facts.phase === 'draining';
   for (const { selector, expression, state } of facts.thresholds) {
-    if (isUnderLoad && state === 'fail') troubles.push({ level: 'warning', text: `threshold not met: ${selector} ${expression}` });
+    if (isUnderLoad(facts) && state === 'fail')
+      troubles.push({ kind: 'threshold', level: 'warning', text: `threshold not met: ${selector} ${expression}` });
   }
   if (aggregate.discarded.windows > 0) {
-    troubles.push({ level: 'warning', text: `${formatCount(aggregate.discarded.windows)} windows under claims that lost are not counted` });
+    troubles.push({
+      level: 'warning',
+      text: `${plural(aggregate.discarded.windows, 'window')} not counted: another node owned the same shard`,
+    });
   }
   return troubles;
 }
 
 /** From the first board on that knows the run's types, the aggregate keeps the last seconds by request. */
-function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: BoardFacts): readonly BoardRequest[] {
-  if (types.length === 0) return [];
+function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: BoardFacts): ReturnType<typeof recentRequests> {
+  if (types.length === 0) return null;
   aggregate.requests ??= followRequests(requestRules(types), aggregate.newestStartMs);
-  if (!Number.isFinite(aggregate.newestStartMs)) return [];
+  if (!Number.isFinite(aggregate.newestStartMs)) return null;
   const lastSecond = Math.floor(aggregate.newestStartMs / 1000) - ARRIVING_S;
   return recentRequests(aggregate.requests, { lastSecond, spanS: RECENT_S, beganS: t0SwarmMs === null ? null : t0SwarmMs / 1000 });
 }
 
 export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spending | null = null): BoardView {
   const { scenario, phase, elapsedMs, totalMs, endpointsPeak, nodesLive, nodesExpected, coordinator, term, note } = facts;
-  const requests = requestsOf(aggregate, facts);
+  const quality = recentQuality(aggregate, facts.types, facts.groups);
   return {
     boardVersion: 1,
     scenario,
@@ -190,6 +197,8 @@ export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spe
     troubles: troublesOf(aggregate, facts),
     note,
     spending: spending === null || facts.leftMs === null ? spending : withEnd(spending, facts.leftMs),
-    ...(requests.length === 0 ? {} : { requests }),
+    ...requestsOf(aggregate, facts),
+    ...(quality.length === 0 ? {} : { quality }),
+    ...(isUnderLoad(facts) && facts.thresholds.length > 0 ? { thresholds: facts.thresholds } : {}),
   };
 }

@@ -2,7 +2,7 @@
 // by name, because a stored summary has nothing else and because SIP, H.323, RTP and WebRTC share the same suffixes.
 
 import type { MetricUnit } from './stats-types.ts';
-import type { MetricValues } from './summary-types.ts';
+import type { MetricValues, QualityValue } from './summary-types.ts';
 
 type Statistic = 'avg' | 'p5' | 'p95' | 'rate';
 
@@ -21,21 +21,6 @@ const QUALITY: readonly (readonly [name: RegExp, label: string, statistic: Stati
   [/^ws_delivery_ratio$/, 'messages delivered', 'rate'],
   [/^ws_audience$/, 'audience reached', 'rate'],
 ];
-
-export interface QualityValue {
-  readonly metric: string;
-  /** For example `MOS p5`. */
-  readonly label: string;
-  readonly unit: MetricUnit;
-  /** Rates are fractions from 0 to 1. */
-  readonly value: number;
-}
-
-export interface TypeQuality {
-  /** The endpoint type that measured the values. */
-  readonly type: string;
-  readonly values: readonly QualityValue[];
-}
 
 export const isQualityMetric = (metric: string): boolean => QUALITY.some(([name]) => name.test(metric));
 

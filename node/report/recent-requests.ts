@@ -99,15 +99,28 @@ export interface RecentStretch {
   readonly beganS: number | null;
 }
 
+export type BoardTotal = Omit<BoardRequest, 'name' | 'type'>;
+
+const ratesOf = (tally: RequestTally, count: number, seconds: number): BoardTotal => ({
+  ratePerS: count / seconds,
+  failedPerS: tally.failed / seconds,
+  p95Ms: tally.latency.count === 0 ? null : valueAtPercentile(tally.latency, 95),
+});
+
 /**
- * Requests of the `spanS` seconds up to `lastSecond`, the commonest of the run first. None while there was load for less
- * than a second: that makes no rate.
+ * The requests of the `spanS` seconds up to `lastSecond`: the failing and the most frequent ones by name, and the total
+ * of all. Null if there were none, or if the load has lasted less than a second, which is too short for a rate.
  */
-export function recentRequests({ rows, fromSecond }: RecentRequests, { lastSecond, spanS, beganS }: RecentStretch): BoardRequest[] {
+export function recentRequests(
+  { rows, fromSecond }: RecentRequests,
+  { lastSecond, spanS, beganS }: RecentStretch,
+): { readonly requests: readonly BoardRequest[]; readonly total: BoardTotal } | null {
   const firstSecond = Math.max(lastSecond - spanS + 1, fromSecond);
   const seconds = lastSecond + 1 - Math.max(firstSecond, beganS ?? firstSecond);
-  if (seconds < 1) return [];
-  const shown: BoardRequest[] = [];
+  if (seconds < 1) return null;
+  const requests: BoardRequest[] = [];
+  const all = createTally();
+  let allCount = 0;
   const sorted = [...rows].sort(([leftKey, left], [rightKey, right]) => right.seen - left.seen || (leftKey < rightKey ? -1 : 1));
   for (const [, { type, name, slots }] of sorted) {
     const sum = createTally();
@@ -115,9 +128,10 @@ export function recentRequests({ rows, fromSecond }: RecentRequests, { lastSecon
       if (slot !== undefined && slot.second >= firstSecond && slot.second <= lastSecond) mergeTally(sum, slot.tally);
     const count = requestCount(sum.latency.count, sum);
     if (count === 0) continue;
-    const p95Ms = sum.latency.count === 0 ? null : valueAtPercentile(sum.latency, 95);
-    shown.push({ name, type, ratePerS: count / seconds, failedPerS: sum.failed / seconds, p95Ms });
-    if (shown.length === SHOWN) break;
+    mergeTally(all, sum);
+    allCount += count;
+    requests.push({ name, type, ...ratesOf(sum, count, seconds) });
   }
-  return shown;
+  const shown = new Set(requests.toSorted((left, right) => Number(right.failedPerS > 0) - Number(left.failedPerS > 0)).slice(0, SHOWN));
+  return allCount === 0 ? null : { requests: requests.filter((request) => shown.has(request)), total: ratesOf(all, allCount, seconds) };
 }

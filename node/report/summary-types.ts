@@ -9,7 +9,7 @@ import type { EndReason } from '../core/messages.ts';
 import type { FaultsSummary, HostColumn, HostSummary } from './impact/types.ts';
 import type { NoteRow } from './notes.ts';
 import type { PairSummary } from './pairs.ts';
-import type { BoardRequest } from './recent-requests.ts';
+import type { BoardRequest, BoardTotal } from './recent-requests.ts';
 import type { Spending } from './spending.ts';
 import type { MetricKind, MetricUnit, Tags } from './stats-types.ts';
 
@@ -390,8 +390,29 @@ export interface BoardView {
   readonly note: string | null;
   /** Null where no machine has a price and no limit was given. */
   readonly spending: Spending | null;
-  /** The commonest over the last seconds, at most 20; left out until there are any. */
+  /** The failing and the most frequent ones over the last seconds, at most 20; left out until there are any. */
   readonly requests?: readonly BoardRequest[];
+  /** All requests over the last seconds, including those that `requests` leaves out. */
+  readonly total?: BoardTotal;
+  /** Media and streaming quality over the last seconds; absent while there is none. */
+  readonly quality?: readonly TypeQuality[];
+  /** The state of the thresholds over the run so far; absent before the load starts. */
+  readonly thresholds?: readonly ThresholdResult[];
+}
+
+export interface QualityValue {
+  readonly metric: string;
+  /** For example `MOS p5`. */
+  readonly label: string;
+  readonly unit: MetricUnit;
+  /** Rates are fractions from 0 to 1. */
+  readonly value: number;
+}
+
+export interface TypeQuality {
+  /** The endpoint type that measured the values. */
+  readonly type: string;
+  readonly values: readonly QualityValue[];
 }
 
 export interface BoardGroup {
@@ -408,6 +429,8 @@ export interface BoardGroup {
 }
 
 export interface BoardTrouble {
+  /** Set if `thresholds` of the view has the same information. */
+  readonly kind?: 'threshold';
   readonly level: 'warning' | 'error';
   readonly text: string;
 }

@@ -72,6 +72,18 @@ function samplesOf(release: string) {
   return { path, read: (...names: string[]): string => readFileSync(path(...names), 'utf8') };
 }
 
+it('prints the compact summary unless the flag or the environment asks for the full one', () => {
+  const report = (mode: string, ...flags: string[]): string =>
+    spawnSync(process.execPath, [entry, 'report', 'run', '--out', 'html=/dev/null', ...flags], {
+      cwd: join(folder, 'd10c96f'),
+      encoding: 'utf8',
+      env: { ...process.env, QUILT_SUMMARY_MODE: mode },
+    }).stdout;
+  expect(report('')).toContain('--summary-mode full');
+  expect(report('full')).toBe(readFileSync(join(folder, 'd10c96f', 'report.txt'), 'utf8'));
+  expect(report('full', '--summary-mode', 'compact')).toContain('--summary-mode full');
+});
+
 describe.each(readdirSync(folder))('release %s', (release) => {
   const { path, read } = samplesOf(release);
 

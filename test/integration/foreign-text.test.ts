@@ -12,6 +12,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { summarize } from '../../node/report/summary.ts';
 import { type ControlServer, serveControl, socketPathOf } from '../../node/runtime/control.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
+import { renderCompactSummary } from '../../tools/scoreboard/summary-compact.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
@@ -125,6 +126,7 @@ it.concurrent.each<[string, string[], string]>([
 it('the summary of a run', () => {
   const lines = renderSummary(summary, { color: false, columns: 120 });
   expect(lines.length).toBeGreaterThan(30);
+  lines.push(...renderCompactSummary(summary, { color: false, columns: 120 }));
   expect(lines.filter((line) => OBEYED.test(line) || line.includes('\n'))).toEqual([]);
 });
 

@@ -42,22 +42,24 @@ describe('the board', () => {
 
   it('says in its first line phase, time, endpoints, nodes and coordinator', () => {
     const [first] = renderBoard({ ...VIEW, term: 3 }, { columns: 100, rows: 24 }, createStyle(false));
-    expect(first).toMatch(/^ RUNNING +00:22\/00:30 +EPs 159\/160 +nodes 3\/4 +coordinator seed term 3/);
+    expect(first).toMatch(/^ RUNNING +00:22\/00:30 +endpoints 159\/160 +nodes 3\/4 +coordinator seed term 3/);
   });
 
   it('has no total before the load starts, when the clock is not that of the plan', () => {
     const forming: BoardView = { ...VIEW, phase: 'forming' };
-    expect(renderBoard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +EPs/);
+    expect(renderBoard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +endpoints/);
     expect(renderPlain(forming)).toMatch(/^forming 00:22 \|/);
   });
 
   it('has a line for trouble only while there is some', () => {
     const quiet = renderBoard({ ...VIEW, troubles: [] }, { columns: 80, rows: 24 }, createStyle(false));
-    expect(quiet).toHaveLength(1 + VIEW.groups.length);
+    const problems = (lines: readonly string[]): string[] => lines.filter((line) => line.startsWith(' !'));
+    expect(problems(quiet)).toEqual([]);
+    expect(problems(renderBoard(VIEW, { columns: 80, rows: 24 }, createStyle(false)))).toHaveLength(3);
     expect(VIEW.troubles.map(({ text }) => text)).toEqual([
-      'lost: node-3',
-      'errors 19: status-503 18, timeout 1',
-      'overloaded, measurements tainted: node-2 (worker stalled)',
+      'nodes lost: node-3',
+      '19 errors: status-503 (18), timeout (1)',
+      'load generator overloaded, results tainted: node-2 (worker stalled)',
     ]);
   });
 
@@ -72,13 +74,15 @@ describe('the board', () => {
       elapsedMs: 20_000,
       groups: [{ group: 'viewers', type: 'http', planned: 500, plannedLately: 500, peak: 500 }],
     });
-    expect(boardView(sampleAggregate(20), facts).troubles.some(({ text }) => /endpoints are owned by no node/.test(text))).toBe(true);
+    expect(boardView(sampleAggregate(20), facts).troubles.some(({ text }) => /endpoints are not running on any node/.test(text))).toBe(
+      true,
+    );
   });
 
   it('takes a ramp between two windows for no shortfall', () => {
     const groups = [{ group: 'viewers', type: 'http', planned: 500, plannedLately: 100, peak: 500 }];
     const { troubles } = boardView(sampleAggregate(20), sampleBoardFacts({ elapsedMs: 20_000, groups }));
-    expect(troubles.some(({ text }) => /owned by no node/.test(text))).toBe(false);
+    expect(troubles.some(({ text }) => /not running on any node/.test(text))).toBe(false);
   });
 
   it('lets no foreign text reach the terminal as control codes', () => {
@@ -184,7 +188,7 @@ describe('the live driver', () => {
     current.columns = 40;
     for (const listener of listeners) listener();
     expect(written).toHaveLength(2);
-    expect(written[1]).toContain(renderBoard(VIEW, { columns: 40, rows: 23 }, createStyle(false))[1]);
+    expect(written[1]).toContain(renderBoard(VIEW, { columns: 40, rows: 23 }, createStyle(false))[2]);
     board.close();
     expect(listeners.size).toBe(0);
   });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BoardView } from '../../node/report/summary-types.ts';
 import { renderBoard } from '../../tools/scoreboard/board.ts';
-import { extendHistory, SPARK_COLUMNS, SPARK_S, sparkline } from '../../tools/scoreboard/sparkline.ts';
+import { extendHistory, NO_HISTORY, SPARK_COLUMNS, SPARK_S, sparkline } from '../../tools/scoreboard/sparkline.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { displayWidth } from '../../tools/scoreboard/text.ts';
 
@@ -41,14 +41,14 @@ describe('a sparkline', () => {
   });
 
   it('stands on a board that is drawn again and again, where there is room, and never makes a line too long', () => {
-    let history = extendHistory(new Map(), view(null));
+    let history = extendHistory(NO_HISTORY, view(null));
     for (let second = 0; second < 90; second++) history = extendHistory(history, view(second));
-    expect(history.get('callers')?.length).toBe(SPARK_S);
+    expect(history.groups.get('callers')?.length).toBe(SPARK_S);
     for (const columns of [40, 60, 80, 100, 160]) {
-      const lines = renderBoard(view(90), { columns, rows: 24 }, createStyle(false), history);
+      const lines = renderBoard(view(90), { columns, rows: 24 }, createStyle(false), { history });
       for (const line of lines) expect(displayWidth(line)).toBeLessThanOrEqual(columns);
     }
-    expect(renderBoard(view(90), { columns: 120, rows: 24 }, createStyle(false), history)[1]).toMatch(/▆|▇/);
-    expect(renderBoard(view(90), { columns: 120, rows: 24 }, createStyle(false))[1]).not.toMatch(/▆|▇/);
+    expect(renderBoard(view(90), { columns: 120, rows: 24 }, createStyle(false), { history })[2]).toMatch(/▆|▇/);
+    expect(renderBoard(view(90), { columns: 120, rows: 24 }, createStyle(false))[2]).not.toMatch(/▆|▇/);
   });
 });

@@ -5,7 +5,7 @@
 
 export type KeyAction = 'more' | 'less' | 'pause' | 'drain' | 'stop-now' | 'interrupt' | 'suspend' | 'help';
 
-export const KEYS_HELP = '+ - load by 10 %, p pause, q drain, Q stop now';
+export const KEYS_HELP = '+/- change load by 10 % · p pause · q stop gracefully · Q stop now';
 
 const ACTIONS: Readonly<Record<string, KeyAction>> = {
   '+': 'more',

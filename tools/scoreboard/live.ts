@@ -6,7 +6,7 @@
 import { clean } from '../../node/base/clean-text.ts';
 import type { BoardView } from '../../node/report/summary-types.ts';
 import { type BoardSize, renderBoard, renderPlain } from './board.ts';
-import { type BoardHistory, extendHistory } from './sparkline.ts';
+import { type BoardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
 import { createStyle } from './style.ts';
 import { displayWidth } from './text.ts';
 
@@ -22,6 +22,8 @@ export interface Scoreboard {
 export interface ScoreboardInit {
   readonly mode: 'live' | 'plain' | 'json' | 'quiet';
   readonly color: boolean;
+  /** The program reads keys from the terminal, so the live view lists them. */
+  readonly hasKeys?: boolean;
   /** Writes text as it is. */
   readonly write: (text: string) => void;
   readonly size: () => BoardSize;
@@ -41,12 +43,12 @@ const up = (lines: number): string => (lines > 0 ? `\u001b[${lines}A` : '');
 /** Every n-th view is a line in plain mode. Counted by time in the run, since views may come late. */
 const PLAIN_EVERY_MS = 10_000;
 
-function liveScoreboard({ color, write, size, onResize }: ScoreboardInit): Scoreboard {
+function liveScoreboard({ color, write, size, onResize, hasKeys = false }: ScoreboardInit): Scoreboard {
   const style = createStyle(color);
   /** Rendered lines that stand on the screen, the cursor below the last. */
   let standing: readonly string[] = [];
   let view: BoardView | null = null;
-  let history: BoardHistory = new Map();
+  let history: BoardHistory = NO_HISTORY;
   let isClosed = false;
 
   /** A narrower window may have wrapped our lines: count what they take now. */
@@ -57,7 +59,7 @@ function liveScoreboard({ color, write, size, onResize }: ScoreboardInit): Score
   /** Overwrites in place: no line is blank in between, which is what flickers. */
   const draw = (above: readonly string[]): void => {
     const { columns, rows } = size();
-    const lines = view === null ? [] : renderBoard(view, { columns, rows: Math.max(2, rows - 1) }, style, history);
+    const lines = view === null ? [] : renderBoard(view, { columns, rows: Math.max(2, rows - 1) }, style, { history, hasKeys });
     const text = [...above, ...lines].map((line) => `${line}${CLEAR_LINE_END}\n`).join('');
     write(`${FRAME_BEGIN}${HIDE_CURSOR}${up(rowsStanding())}\r${text}${CLEAR_BELOW}${FRAME_END}`);
     standing = lines;
@@ -87,10 +89,14 @@ function liveScoreboard({ color, write, size, onResize }: ScoreboardInit): Score
 
 function plainScoreboard({ write }: ScoreboardInit): Scoreboard {
   let shown: { phase: string; slot: number } | null = null;
+  let hasShownTotal = false;
   return {
     show(view) {
       const slot = Math.floor(view.elapsedMs / PLAIN_EVERY_MS);
-      if (shown !== null && shown.phase === view.phase && shown.slot === slot) return;
+      // The first results get a line at once, so that a failing target shows without a wait of ten seconds.
+      const isFirstTotal = view.total !== undefined && !hasShownTotal;
+      if (shown !== null && shown.phase === view.phase && shown.slot === slot && !isFirstTotal) return;
+      hasShownTotal ||= isFirstTotal;
       shown = { phase: view.phase, slot };
       write(`${renderPlain(view)}\n`);
     },

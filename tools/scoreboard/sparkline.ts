@@ -2,6 +2,7 @@
 // spike just passed is seen without a chart. Kept by whoever draws a board second after second; a board that is drawn
 // once has none.
 
+import type { BoardTotal } from '../../node/report/recent-requests.ts';
 import type { BoardView } from '../../node/report/summary-types.ts';
 
 const BLOCKS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
@@ -9,11 +10,20 @@ const BLOCKS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 export const SPARK_S = 60;
 export const SPARK_COLUMNS = 15;
 
-/** p95 latency by group, oldest first; null = no samples in that second. */
-export type BoardHistory = ReadonlyMap<string, readonly (number | null)[]>;
+/** One entry per second, oldest first; null if that second has no samples. */
+export interface BoardHistory {
+  /** p95 latency by group. */
+  readonly groups: ReadonlyMap<string, readonly (number | null)[]>;
+  readonly totals: readonly (BoardTotal | null)[];
+}
 
-export function extendHistory(history: BoardHistory, { groups }: BoardView): BoardHistory {
-  return new Map(groups.map(({ group, p95Ms }) => [group, [...(history.get(group) ?? []), p95Ms].slice(-SPARK_S)]));
+export const NO_HISTORY: BoardHistory = { groups: new Map(), totals: [] };
+
+export function extendHistory(history: BoardHistory, { groups, total }: BoardView): BoardHistory {
+  return {
+    groups: new Map(groups.map(({ group, p95Ms }) => [group, [...(history.groups.get(group) ?? []), p95Ms].slice(-SPARK_S)])),
+    totals: total === undefined && history.totals.length === 0 ? [] : [...history.totals, total ?? null].slice(-SPARK_S),
+  };
 }
 
 /** Each column is the highest of its stretch, so that a spike is not lost; from zero, so that a flat line is flat. */

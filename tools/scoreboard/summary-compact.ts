@@ -5,7 +5,7 @@
 import { words } from '../../node/base/shell-words.ts';
 import { firstReason } from '../../node/report/first-reason.ts';
 import { qualityValues } from '../../node/report/quality-metrics.ts';
-import type { Summary } from '../../node/report/summary-types.ts';
+import type { Reason, Summary } from '../../node/report/summary-types.ts';
 import { createPage, heading, joinSections, more, type Page, type PageFormat } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
 import { compactImpactLines, stuckLines } from './summary-faults.ts';
@@ -17,6 +17,9 @@ import { labeled, totalLines } from './summary-totals.ts';
 import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
 
 const COLUMNS_MAX = 100;
+/** The table by request gets the lines that the other sections leave of these. */
+const LINES_GOAL = 60;
+const LINES_GOAL_ONE_GROUP = 30;
 const THRESHOLDS_SHOWN = 10;
 const PROGRAM_METRICS_SHOWN = 6;
 /** Categories whose metrics the user's own program defines, so that no other section can stand in for them. */
@@ -35,7 +38,12 @@ function mediaLines({ categories }: Summary, page: Page): string[] {
     }))
     .filter(({ values }) => values.length > 0);
   if (quality.length === 0) return [];
-  return [heading('QUALITY', '', page), ...qualityLines(quality, page.width - 6, page.style).map((line) => `    ${line}`)];
+  return [
+    heading('QUALITY', '', page),
+    ...qualityLines(quality, page.width - 6, page.style)
+      .flat()
+      .map((line) => `    ${line}`),
+  ];
 }
 
 function programMetricLines(summary: Summary, page: Page): string[] {
@@ -48,10 +56,21 @@ function programMetricLines(summary: Summary, page: Page): string[] {
   ];
 }
 
-function verdictLines(summary: Summary, page: Page): string[] {
+/** The reasons that the main reason does not already quote. */
+function otherReasons(summary: Summary): Reason[] {
   const { text } = firstReason(summary);
-  const others = summary.verdict.reasons.filter(({ message }) => !text.includes(message));
-  return [headline(summary, page), ...mainReasonLines(summary, page), ...others.flatMap((reason) => reasonLines(reason, page))];
+  return summary.verdict.reasons.filter(({ message }) => !text.includes(message));
+}
+
+/** Notes do not affect the verdict, so they stand above it and cannot push it off the screen. */
+function noteLines(summary: Summary, page: Page): string[] {
+  const notes = otherReasons(summary).filter(({ level }) => level === 'note');
+  return notes.length === 0 ? [] : [heading('NOTES', '', page), ...notes.flatMap((note) => reasonLines(note, page))];
+}
+
+function verdictLines(summary: Summary, page: Page): string[] {
+  const reasons = otherReasons(summary).filter(({ level }) => level !== 'note');
+  return [headline(summary, page), ...mainReasonLines(summary, page), ...reasons.flatMap((reason) => reasonLines(reason, page))];
 }
 
 function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, page: Page): string[] {
@@ -60,22 +79,25 @@ function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, pa
   return [
     ...labeled('report', [path], page),
     ...(writesHtml ? [] : labeled('HTML page', [words('quilt-swarm', 'report', path)], page)),
-    ...labeled('details', ['summary.txt in the run folder, or --summary-mode full'], page),
+    ...labeled('details', ['see summary.txt, or use --summary-mode full'], page),
   ];
 }
 
 /** Returns the lines without line endings. */
 export function renderCompactSummary(summary: Summary, format: CompactFormat): string[] {
   const page = createPage(format, COLUMNS_MAX);
-  return joinSections([
-    stuckLines(summary, page),
-    compactRequestLines(summary, page),
+  const above = joinSections([stuckLines(summary, page)]);
+  const below = joinSections([
     programMetricLines(summary, page),
     mediaLines(summary, page),
     compactImpactLines(summary, page),
     compactErrorLines(summary, page),
+    noteLines(summary, page),
     thresholdLines(summary, page, THRESHOLDS_SHOWN),
     verdictLines(summary, page),
     [...totalLines(summary, page), ...reportLines(summary, format, page)],
-  ]).map((line) => line.trimEnd());
+  ]);
+  const linesGoal = summary.load.groups.length > 1 ? LINES_GOAL : LINES_GOAL_ONE_GROUP;
+  const requests = joinSections([compactRequestLines(summary, page, linesGoal - above.length - below.length - 1)]);
+  return [...above, ...requests, ...below].map((line) => line.trimEnd());
 }

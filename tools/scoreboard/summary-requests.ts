@@ -10,9 +10,9 @@ import { type Cell, type Column, type Row, renderTable } from './table.ts';
 import { failedShare } from './two-runs.ts';
 
 const ROWS_SHOWN = 20;
-/** These keep the compact summary within 30 lines for one group and 60 lines for several. */
-const COMPACT_ROWS_SHOWN_ONE_GROUP = 8;
-const COMPACT_ROWS_SHOWN = 14;
+const COMPACT_ROWS_MIN = 5;
+/** The heading and the column titles. */
+const TITLE_LINES = 2;
 
 const COLUMNS: readonly Column[] = [
   { title: '', align: 'left', isFlexible: true },
@@ -85,14 +85,17 @@ const tableLines = (rows: readonly Row[], { edge, style }: Page, columns: readon
 /** A request without any response is slower than all others. */
 const slowness = ({ p95 }: RequestSummary): number => p95 ?? Number.MAX_VALUE;
 
-/** One row per request over all groups: failing requests first, then the slowest, and the rest added up in one row. */
-export function compactRequestLines({ requests, load }: Summary, page: Page): string[] {
+/**
+ * One row per request over all groups: failing requests first, then the slowest, and the rest added up in one row. The
+ * section exceeds `linesMax` only to show COMPACT_ROWS_MIN rows.
+ */
+export function compactRequestLines({ requests }: Summary, page: Page, linesMax: number): string[] {
   if (requests === undefined || requests.rows.length === 0) return [];
   const whole = requests.rows.filter(({ group }) => group === null);
   const named = whole
     .filter(({ type }) => type !== '')
     .sort((left, right) => right.failed - left.failed || slowness(right) - slowness(left));
-  const rowsMax = load.groups.length > 1 ? COMPACT_ROWS_SHOWN : COMPACT_ROWS_SHOWN_ONE_GROUP;
+  const rowsMax = Math.max(COMPACT_ROWS_MIN, Math.min(ROWS_SHOWN, linesMax - TITLE_LINES));
   const shown = whole.length > rowsMax ? named.slice(0, rowsMax - 1) : named;
   const hidden = whole.filter((request) => !shown.includes(request));
   const hasTypes = new Set(named.map(({ type }) => type)).size > 1;

@@ -8,10 +8,12 @@ const COMBINING = /\p{Mn}|\u200b|\u200d|\ufe0f/u;
 
 const widthOf = (character: string): number => (COMBINING.test(character) ? 0 : WIDE.test(character) ? 2 : 1);
 
+export const withoutColor = (text: string): string => text.replace(ESCAPE, '');
+
 /** Columns that `text` takes, colour codes left out. */
 export function displayWidth(text: string): number {
   let width = 0;
-  for (const character of text.replace(ESCAPE, '')) width += widthOf(character);
+  for (const character of withoutColor(text)) width += widthOf(character);
   return width;
 }
 

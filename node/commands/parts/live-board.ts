@@ -4,6 +4,7 @@
 
 import { createScoreboard } from '../../../tools/scoreboard/live.ts';
 import { isColorForbidden } from '../../adapters/environment.ts';
+import { canReadKeys } from '../../adapters/keyboard.ts';
 import { columns, err, isTty, onResize, rows, write } from '../../adapters/terminal.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
@@ -37,6 +38,7 @@ export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): 
   const board = createScoreboard({
     mode: isLive ? 'live' : 'plain',
     color,
+    hasKeys: canReadKeys(),
     write: isLive ? write : writeProgress,
     size: () => ({ columns: columns(), rows: rows() }),
     onResize,

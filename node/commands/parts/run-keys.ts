@@ -29,17 +29,17 @@ export function listenToRunKeys({ runId: run, give, status, interrupt, say }: Ru
 
   const scale = (action: KeyAction): void => {
     const { phase, sinceT0Ms } = status() ?? { phase: 'forming', sinceT0Ms: null };
-    if (phase !== 'running' || sinceT0Ms === null) return say('load can be changed while it runs');
+    if (phase !== 'running' || sinceT0Ms === null) return say('the load can only be changed while it is running');
     const factor = load.factorAfter(action);
     if (factor === null) return;
     give({ order: 'scale', runId: runIdNow(), scale: { group: '*', factor, atMs: Math.max(0, sinceT0Ms) + AHEAD_MS } });
-    say(load.isPaused() ? 'pausing: p resumes' : `load to ${Math.round(factor * 100)} % of the plan`);
+    say(load.isPaused() ? 'pausing; press p to resume' : `setting the load to ${Math.round(factor * 100)} % of the plan`);
   };
   const stop = (mode: 'drain' | 'now', key: string): void => {
     // Before the start there is nothing to drain, and nobody to seal the run.
     if ((status()?.phase ?? 'forming') === 'forming') return interrupt();
     give({ order: 'stop', runId: runIdNow(), mode, reason: `key ${key}` });
-    say(mode === 'drain' ? 'draining: endpoints leave politely, Q stops now' : 'stopping now');
+    say(mode === 'drain' ? 'draining: stopping the endpoints gracefully; press Q to stop now' : 'stopping now');
   };
   const perform = (action: KeyAction): void => {
     switch (action) {
@@ -56,7 +56,7 @@ export function listenToRunKeys({ runId: run, give, status, interrupt, say }: Ru
       case 'help':
         return say(KEYS_HELP);
       case 'suspend':
-        return say('a swarm cannot be suspended: its leases would lapse');
+        return say('a swarm cannot be suspended: its leases would expire');
     }
   };
   return listenToKeys((text) => {

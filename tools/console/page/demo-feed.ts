@@ -132,7 +132,7 @@ function stateAt(
       term: 3,
       groups,
       note: factor === 0 ? 'paused' : null,
-      troubles: lost === 0 ? [] : [{ level: 'warning', text: `overloaded, measurements tainted: node-7, node-12${hostile}` }],
+      troubles: lost === 0 ? [] : [{ level: 'warning', text: `load generator overloaded, results tainted: node-7, node-12${hostile}` }],
       spending: {
         usd: (nodes * 0.19 * second) / 3600,
         usdPerHour: nodes * 0.19,

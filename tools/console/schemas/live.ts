@@ -6,7 +6,7 @@ import type { BoardView, TimelineMetric, TimelineReport } from '../../../node/re
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import type { LogTail } from '../../../node/runtime/node-status.ts';
 import { faultRow } from './faults.ts';
-import { spending, thresholdResult } from './figures.ts';
+import { metricUnit, spending, thresholdResult } from './figures.ts';
 import { hostColumn } from './impact.ts';
 import { noteFields } from './notes.ts';
 import { count, figure, figures, flag, labels, maybe, ms, named, schemaOf, text, texts, wallMs } from './parts.ts';
@@ -90,7 +90,13 @@ export const boardView = schemaOf<BoardView>()(
     coordinator: maybe(text('short name; null = none')),
     term: count('number of the election'),
     groups: z.array(boardGroup),
-    troubles: z.array(z.strictObject({ level: z.enum(['warning', 'error']).describe('how bad'), text: text('what') })),
+    troubles: z.array(
+      z.strictObject({
+        level: z.enum(['warning', 'error']).describe('how bad'),
+        text: text('what'),
+        kind: z.literal('threshold').optional().describe('set if `thresholds` has the same information'),
+      }),
+    ),
     note: maybe(text('paused, load scaled to 120 % …; null = nothing special')),
     spending: maybe(spending),
     requests: z
@@ -105,6 +111,31 @@ export const boardView = schemaOf<BoardView>()(
       )
       .optional()
       .describe('by request, over the last seconds; left out where no endpoint makes requests'),
+    total: z
+      .strictObject({
+        ratePerS: figure('requests per second'),
+        failedPerS: figure('failed requests per second'),
+        p95Ms: maybe(ms('95th percentile of their latency')),
+      })
+      .optional()
+      .describe('all requests over the last seconds; absent while there are none'),
+    quality: z
+      .array(
+        z.strictObject({
+          type: text('endpoint type that measured the values'),
+          values: z.array(
+            z.strictObject({
+              metric: text('name of the metric'),
+              label: text('display name with the statistic, such as MOS p5'),
+              unit: metricUnit,
+              value: figure('in `unit`; rates are fractions from 0 to 1'),
+            }),
+          ),
+        }),
+      )
+      .optional()
+      .describe('media and streaming quality over the last seconds; absent while there is none'),
+    thresholds: z.array(thresholdResult).optional().describe('state of the thresholds so far; absent before the load starts'),
   }),
 );
 

@@ -1,0 +1,135 @@
+// The default summary: its layout, its line limits, and what it must never leave out. demo-run.json is the summary of a
+// real run of scenarios/demo.yaml that lost a node and was tainted, without its events and per-group metrics.
+
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { summarize } from '../../node/report/summary.ts';
+import type { RequestSummary, Summary, ThresholdResult } from '../../node/report/summary-types.ts';
+import { renderSummary } from '../../tools/scoreboard/summary.ts';
+import { renderCompactSummary } from '../../tools/scoreboard/summary-compact.ts';
+import { displayWidth } from '../../tools/scoreboard/text.ts';
+import { playOf, summaryOf } from '../support/fault-run.ts';
+import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
+
+const demo = JSON.parse(readFileSync(new URL('summary/demo-run.json', import.meta.url), 'utf8')) as Summary;
+const render = (summary: Summary, columns = 80): string[] => renderCompactSummary(summary, { color: false, columns });
+const text = (summary: Summary): string => `${render(summary).join('\n')}\n`;
+const times = <Item>(count: number, make: (index: number) => Item): Item[] => Array.from({ length: count }, (_, index) => make(index));
+
+/** The HTTP group of the sample run on one node. It has errors, failed checks, and a threshold with this limit. */
+function oneHttpGroup(limitMs: number): Summary {
+  const facts = sampleFacts({ limitMs });
+  const nodes = facts.nodes.filter(({ node }) => node === 'seed' || node === 'node-1');
+  const only = { groups: facts.groups.slice(0, 1), types: facts.types.slice(0, 1), thresholds: facts.thresholds.slice(0, 2) };
+  const summary = summarize(sampleAggregate(), { ...facts, ...only, nodes, missing: [] });
+  return { ...summary, categories: summary.categories.filter(({ category }) => category !== 'other') };
+}
+
+describe('the compact summary at 80 columns', () => {
+  it.each([
+    ['compact-http-pass.txt', oneHttpGroup(60), 30],
+    ['compact-http-fail.txt', oneHttpGroup(30), 30],
+    ['compact-demo.txt', demo, 60],
+  ])('%s', async (file, summary, linesMax) => {
+    await expect(text(summary)).toMatchFileSnapshot(`summary/${file}`);
+    expect(render(summary).length).toBeLessThanOrEqual(linesMax);
+    const lastScreen = render(summary).slice(-23).join('\n');
+    expect(lastScreen).toMatch(/^ {2}(PASS|FAIL|TAINTED) /m);
+    expect(lastScreen).toMatch(/requests +[\d,]+ · [\d,]+\/s · .* failed.* · p95 /);
+  });
+
+  it('fits any terminal, with or without color', () => {
+    for (const columns of [64, 80, 140])
+      for (const line of [demo, oneHttpGroup(30)].flatMap((summary) => renderCompactSummary(summary, { color: true, columns })))
+        expect(displayWidth(line), line).toBeLessThanOrEqual(line.includes('runs/') ? 80 : columns);
+  });
+
+  it('does not count the seed as a node, and neither does the full summary', () => {
+    expect(text(oneHttpGroup(60))).toMatch(/on 1 node$/m);
+    expect(renderSummary(oneHttpGroup(60), { color: false, columns: 80 }).join('\n')).toMatch(/NODES +1 load node /);
+  });
+
+  it('quotes the run folder in the command for the HTML page', () => {
+    const summary = { ...demo, files: [{ what: 'run folder', path: 'my runs/$x' }] };
+    expect(text(summary)).toContain("quilt-swarm report 'my runs/$x'");
+    expect(renderCompactSummary(summary, { color: false, columns: 80, writesHtml: true }).join()).not.toContain('quilt-swarm report');
+  });
+
+  it("shows the metrics of the user's own program", () => {
+    const values = { kind: 'counter', sum: 7, ratePerS: 1 } as const;
+    const metrics = times(
+      9,
+      (index) => ({ metric: `jobs_${index}`, tags: {}, kind: 'counter', unit: 'count', help: '', values, groups: [] }) as const,
+    );
+    expect(text({ ...demo, categories: [{ category: 'exec', metrics }] })).toMatch(/METRICS\n +jobs_0 +7 .*… 3 more metrics/s);
+  });
+});
+
+describe('the compact summary of a large run', () => {
+  const request = (name: string, changes: Partial<RequestSummary>): RequestSummary => ({ ...demo.requests!.rows[0]!, name, ...changes });
+  const threshold = (selector: string, state: ThresholdResult['state']): ThresholdResult => ({ ...demo.thresholds[0]!, selector, state });
+
+  it('lists failing requests first, then the slowest, and counts the others', () => {
+    const rows = [
+      ...times(49, (index) => request(`request-${index}`, { p95: index })),
+      request('broken', { p95: 1, failed: 2 }),
+      request('350 others', { type: '' }),
+    ];
+    const lines = render({ ...demo, requests: { ...demo.requests!, rows, leftOut: 350 } });
+    expect(lines.slice(3, 6).map((line) => line.trim().split(' ')[0])).toEqual(['broken', 'request-48', 'request-47']);
+    const shown = lines.filter((line) => /^ {4}(broken|request-)/.test(line)).length;
+    expect(lines[3 + shown]).toContain(`${400 - shown} others`);
+    expect(lines).toHaveLength(60);
+  });
+
+  it('keeps to 30 lines for one group with many requests', () => {
+    const quiet = { ...oneHttpGroup(60), errors: demo.errors };
+    const rows = times(50, (index) => request(`request-${index}`, {}));
+    expect(render({ ...quiet, requests: { ...demo.requests!, rows } })).toHaveLength(30);
+  });
+
+  it('adds up the errors of hundreds of groups by cause', () => {
+    const groups = times(300, (index) => ({ ...demo.load.groups[0]!, group: `g${index}` }));
+    const causes = times(100, (index) => ({
+      side: 'target' as const,
+      group: `g${index}`,
+      cause: `status-50${index % 10}`,
+      count: 2,
+      example: 'the response had a long body '.repeat(20),
+    }));
+    const lines = render({ ...demo, load: { ...demo.load, groups }, errors: { targetTotal: 600, generatorTotal: 0, causes } });
+    expect(lines).toContain('    20  status-500 in g0, g10, g20 and 7 more groups');
+    expect(lines).toContain('    … 520 more errors in summary.json');
+    expect(lines.indexOf('  NOTES') - lines.findIndex((line) => line.startsWith('  ERRORS'))).toBe(15);
+  });
+
+  it('lists every threshold that is not met, with its whole selector', () => {
+    const long = `http_req_duration{name:"${'long name '.repeat(9)}END"}`;
+    const unmet = [...times(12, (index) => threshold(`failed_${index}_`, 'fail')), threshold('silent', 'no-samples')];
+    const shown = text({
+      ...demo,
+      thresholds: [...times(200, (index) => threshold(`met_${index}`, 'pass')), ...unmet, threshold(long, 'fail')],
+    });
+    for (const { selector } of unmet) expect(shown).toContain(selector);
+    expect(shown).toContain('END"}');
+    expect(shown).toContain('… 200 more met thresholds');
+  });
+
+  it('prints every reason once', () => {
+    const reasons = times(12, (index) => ({ code: `code-${index}`, level: 'fail' as const, message: `reason ${index}.` }));
+    const shown = text({ ...demo, verdict: { ...demo.verdict, reasons } });
+    for (const { message } of reasons) expect(shown.split(message)).toHaveLength(2);
+  });
+
+  it('keeps every fault that was not healed, with its command', () => {
+    const stuck = { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: ['nft flush ruleset'] } as const;
+    const plays = [
+      ...times(20, (index) => playOf(`ok-${index}`, 10, 12)),
+      ...times(8, (index) => playOf(`bad-${index}`, 30, 40, {}, stuck)),
+    ];
+    const shown = text(summaryOf([], { plays }));
+    expect(shown.match(/^ {4}bad-\d +00:30/gm)).toHaveLength(8);
+    expect(shown.match(/STILL BROKEN.*\n.*nft flush ruleset/g)).toHaveLength(8);
+    expect(shown).toContain('… 20 more faults');
+  });
+});

@@ -1,0 +1,46 @@
+// Divides the rows of a terminal among the sections of the live view.
+
+export interface Section {
+  /** Rows that the section needs to show everything; 0 if it is empty. */
+  readonly height: number;
+  /** Returns at most `rows` lines; `rows` is at least 1. */
+  readonly render: (rows: number) => readonly string[];
+}
+
+/** A section gets up to this many rows, if that many are left. */
+export type Claim = readonly [section: Section, rows: number];
+
+/** A list below its title lines. If it does not fit, the last line is `moreLine`, which counts the hidden items. */
+export function listSection(titles: readonly string[], items: readonly string[], moreLine: (hidden: number) => string): Section {
+  const height = items.length === 0 ? 0 : titles.length + items.length;
+  return {
+    height,
+    render(rows) {
+      if (rows >= height) return [...titles, ...items];
+      if (rows <= titles.length) return titles.slice(0, rows);
+      const shown = rows - titles.length - 1;
+      return [...titles, ...items.slice(0, shown), moreLine(items.length - shown)];
+    },
+  };
+}
+
+/**
+ * Grants the `claims` in their order, then the remaining rows one at a time to each section in turn. Empty lines
+ * separate the sections only if everything fits.
+ */
+export function fitSections(sections: readonly Section[], rows: number, claims: readonly Claim[]): string[] {
+  const granted = new Map<Section, number>();
+  let left = Math.max(0, rows);
+  const grant = (section: Section, upTo: number): void => {
+    const had = granted.get(section) ?? 0;
+    const added = Math.max(0, Math.min(left, Math.min(upTo, section.height) - had));
+    granted.set(section, had + added);
+    left -= added;
+  };
+  for (const [section, upTo] of claims) grant(section, upTo);
+  const tallest = Math.max(...sections.map(({ height }) => height));
+  for (let upTo = 1; upTo <= tallest && left > 0; upTo++) for (const section of sections) grant(section, upTo);
+  const shown = sections.filter((section) => (granted.get(section) ?? 0) > 0);
+  const gap = left >= shown.length ? [''] : [];
+  return shown.flatMap((section) => [...gap, ...section.render(granted.get(section)!)]);
+}
