@@ -132,7 +132,9 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
     },
     run(...words) {
       const init = systemOf(child.pid ?? 0);
-      return init === null ? '' : spawnSync('nsenter', ['--target', String(init), '--all', '--', ...words], { encoding: 'utf8' }).stdout;
+      // The caller's PATH names folders that the machine does not have.
+      const command = ['/usr/bin/env', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...words];
+      return init === null ? '' : spawnSync('nsenter', ['--target', String(init), '--all', '--', ...command], { encoding: 'utf8' }).stdout;
     },
     plug,
     async kill() {
