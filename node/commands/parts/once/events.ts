@@ -5,8 +5,8 @@ import type { TraceEvent, TraceMessage } from '../../../base/trace.ts';
 export interface GroupResult {
   readonly kind: 'result';
   readonly type: string;
-  readonly outcome: 'passed' | 'failed' | 'skipped';
-  /** Why the group failed or was skipped. */
+  readonly outcome: 'passed' | 'failed';
+  /** Why the group failed. */
   readonly reason: string | null;
   readonly sent: number;
   readonly received: number;

@@ -79,10 +79,6 @@ export class GroupRun {
     return { kind: 'result', type: this.#type, outcome: reason === null ? 'passed' : 'failed', reason, ...this.#counts };
   }
 
-  skipped(reason: string): GroupResult {
-    return { kind: 'result', type: this.#type, outcome: 'skipped', reason, ...this.#counts };
-  }
-
   #failure(series: readonly Series[]): string | null {
     const { notJoined = 'the endpoint did not join', requires } = this.plan;
     if (this.#group === null) return 'the endpoint was not started';

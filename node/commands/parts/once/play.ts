@@ -10,7 +10,6 @@ import type { EndpointType } from '../../../endpoints/endpoint.ts';
 import { dataRowOf, meetingOf } from '../../../plan/plan.ts';
 import type { EndpointLife } from '../../../plan/plan-types.ts';
 import type { ValidScenario } from '../../../plan/scenario-types.ts';
-import { peakOf } from '../../../plan/shape.ts';
 import { valuesFor } from '../../../plan/substitute.ts';
 import { createStatistics } from '../../../report/stats.ts';
 import { loadEndpointTypes } from '../../../runtime/registry.ts';
@@ -54,8 +53,6 @@ export async function playOnce(init: PlayInit): Promise<Outcome> {
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget } = ready.value;
   const parts = groups.flatMap((group) => group.parts);
-  const loaded = scenario.groups.filter(({ load }) => peakOf(load.segments) > 0);
-  const active = [...runs.values()].filter((run) => loaded.some(({ name }) => name === run.name));
   const readFile = (path: string): Buffer => readFileSync(join(setup.scenarioFolder, path));
   const meeting = createSingleMeeting({ scenario, clock: timers, admitTarget, readFile }, log);
   const flush = (): void => {
@@ -67,8 +64,9 @@ export async function playOnce(init: PlayInit): Promise<Outcome> {
   let provisionFailure: string | null = null;
   let isTornDown = true;
   try {
-    if (!interruption.aborted && loaded.some((group) => meetingOf(scenario, group, 0) >= 0)) provisionFailure = await meeting.provision();
-    if (provisionFailure === null && !interruption.aborted) await runEndpoints(active, ready.value, meeting, init);
+    if (!interruption.aborted && scenario.groups.some((group) => meetingOf(scenario, group, 0) >= 0))
+      provisionFailure = await meeting.provision();
+    if (provisionFailure === null && !interruption.aborted) await runEndpoints([...runs.values()], ready.value, meeting, init);
   } finally {
     timers.cancel(nextFlush);
     isTornDown = await meeting.tearDown();
@@ -78,18 +76,17 @@ export async function playOnce(init: PlayInit): Promise<Outcome> {
   const { series } = statistics.snapshot();
   let failed = 0;
   for (const run of runs.values()) {
-    const result = active.includes(run) ? run.result(series) : run.skipped('the group has no load');
+    const result = run.result(series);
     if (result.outcome === 'failed') failed++;
     log.add(run.name, result);
   }
   if (!isTornDown) return { exit: 'teardownFailed', text: 'Teardown failed, so the meeting may still exist on the target.' };
   if (interruption.aborted) return { exit: 'stoppedByOperator', text: 'The run was interrupted.' };
   if (provisionFailure !== null) return { exit: 'setupFailed', text: `Provisioning failed: ${provisionFailure}` };
-  if (active.length === 0) return { exit: 'thresholdFailed', text: 'No group has any load.' };
-  const ofAll = `of ${active.length} ${active.length === 1 ? 'group' : 'groups'}`;
+  const ofAll = `of ${runs.size} ${runs.size === 1 ? 'group' : 'groups'}`;
   return failed > 0
     ? { exit: 'thresholdFailed', text: `${failed} ${ofAll} failed.` }
-    : { exit: 'pass', text: `${active.length} ${ofAll} passed.` };
+    : { exit: 'pass', text: `${runs.size} ${ofAll} passed.` };
 }
 
 /** Gives each group of this type its options for a single pass and its trace function, and adds it to `runs`. */

@@ -51,7 +51,6 @@ function messageLines(message: PrintedMessage, style: Style): string[] {
 
 function resultLine(group: string, result: GroupResult, style: Style): string {
   const { type, outcome, reason, sent, received, checksPassed, checksFailed, errors } = result;
-  if (outcome === 'skipped') return `- ${group}  ${type}: skipped, ${reason}`;
   const counts = [
     ...(sent + received > 0 ? [`${sent} sent, ${received} received`] : []),
     ...(checksPassed + checksFailed > 0 ? [`${checksPassed} of ${counted(checksPassed + checksFailed, 'check')} passed`] : []),
