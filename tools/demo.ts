@@ -1,148 +1,71 @@
-// `npm run demo`: the main job in about a minute. Builds the bundle, starts the embedded target, runs
-// scenarios/demo.yaml on a swarm of four nodes, kills one ordinary node with SIGKILL half way, shows the summary, and
-// then looks for itself whether any process was left behind. Exit code: the run's, or 1 when something was left.
-// Everything is started as a user would start it; what it knows of the run it asks `status`.
+// `npm run demo`: the main job in about 40 seconds. Starts the built-in target and runs scenarios/demo.yaml on four nodes,
+// as a user would. The scenario kills one node after 11 seconds, and the others take over its load. Afterwards this script
+// checks that no process was left behind. It exits with the run's code, or with 1 if a process was left.
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { monotonicNowMs, wallNowMs } from '../node/adapters/clock.ts';
-import { err, isTty } from '../node/adapters/terminal.ts';
-import { EXIT } from '../node/base/errors.ts';
-import { askFor, type ControlTarget, findTarget } from '../node/commands/parts/control-client.ts';
-import type { StatusView } from '../node/runtime/node-status.ts';
-import { createRuntimeClock, wait } from '../node/runtime/runtime-clock.ts';
+import { err } from '../node/adapters/terminal.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
-const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+const program = join(rootPath, 'node', 'quilt-swarm.mjs');
 const NODES = 4;
-/** Since T0: the load is at its full height, and there is time to move. */
-const KILL_AT_MS = 11_000;
-const POLL_MS = 250;
-const TARGET_READY_MS_MAX = 20_000;
 
-const held: string[] = [];
-let boardIsUp = false;
+const say = (text: string): void => err(`demo: ${text}`);
 
-/** Says it at once, or after the run while the live board owns the terminal: a line in between would be drawn over. */
-function say(text: string): void {
-  if (boardIsUp) held.push(text);
-  else err(`demo: ${text}`);
-}
-
-/** The target on free ports; answers its URL and where it takes calls. */
+/** Starts the target on free ports. It ends when its standard input closes, and so also when this process dies. */
 async function startTarget(): Promise<{ child: ChildProcess; url: string; sip: string }> {
   const child = spawn(process.execPath, [join(rootPath, 'tools/target/main.ts'), '--port', '0', '--exit-on-stdin-close'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
-  child.stdin?.on('error', () => {});
-  const line = await Promise.race([
-    new Promise<string>((resolve) => createInterface({ input: child.stdout! }).once('line', resolve)),
-    wait(clock, TARGET_READY_MS_MAX).then(() => ''),
-  ]);
-  if (line === '') throw new Error('the target did not start');
-  const { url, sipPort } = JSON.parse(line) as { url: string; sipPort: number };
-  return { child, url, sip: `127.0.0.1:${sipPort}` };
-}
-
-const ended = (child: ChildProcess): Promise<number> =>
-  new Promise((resolve) => {
-    if (child.exitCode !== null) resolve(child.exitCode);
-    child.once('exit', (code) => resolve(code ?? 1));
-  });
-
-/** The run's folder once it is there: the newest below `runs` that is not there yet when the run starts. */
-async function waitForRun(runs: string, run: ChildProcess): Promise<ControlTarget | null> {
-  while (run.exitCode === null) {
-    const target = await findTarget(join(runs, 'latest'));
-    if (target.ok && (await askFor<StatusView>(target.value, { ask: 'status' })).ok) return target.value;
-    await wait(clock, POLL_MS);
+  child.stdin.on('error', () => {});
+  for await (const line of createInterface({ input: child.stdout })) {
+    const { url, sipPort } = JSON.parse(line) as { url: string; sipPort: number };
+    return { child, url, sip: `127.0.0.1:${sipPort}` };
   }
-  return null;
+  throw new Error('the target did not start');
 }
 
-const pidOf = (runs: string, node: string): number => Number(readFileSync(join(runs, 'latest', 'nodes', node, 'pid'), 'utf8'));
-
-/** Kills a load node that does not coordinate, and says what that did. */
-async function killOne(runs: string, run: ChildProcess): Promise<void> {
-  const target = await waitForRun(runs, run);
-  let victim: { name: string; shards: number } | null = null;
-  while (target !== null && run.exitCode === null) {
-    const status = await askFor<StatusView>(target, { ask: 'status' });
-    await wait(clock, POLL_MS);
-    if (!status.ok) continue;
-    const { sinceT0Ms, nodes, coordinator, shardsOwned } = status.value;
-    if (victim === null) {
-      const found = nodes.find(({ node, load, state }) => load && state === 'live' && node !== coordinator);
-      if ((sinceT0Ms ?? 0) < KILL_AT_MS || found === undefined) continue;
-      victim = { name: found.name, shards: found.shards };
-      say(`kill -9 ${found.name}, which owns ${found.shards} of ${shardsOwned} shards`);
-      process.kill(pidOf(runs, found.name), 'SIGKILL');
-    } else if (nodes.find(({ name }) => name === victim?.name)?.state === 'lost') {
-      const rest = nodes.filter(({ load, state }) => load && state === 'live').map(({ name, shards }) => `${name} ${shards}`);
-      say(`${victim.name} is counted out; its ${victim.shards} shards moved: ${rest.join(', ')}`);
-      return;
-    }
-  }
+async function exitCodeOf(child: ChildProcess): Promise<number> {
+  if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
+  return child.exitCode ?? 1;
 }
 
-/** Processes whose command line names the folder or whose id is in `pids`. */
-function alive(folder: string, pids: readonly number[]): string[] {
-  const found: string[] = [];
-  for (const name of readdirSync('/proc')) {
-    if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
+/** Running processes whose command line contains the text; null on a system without /proc. */
+function processesNaming(text: string): string[] | null {
+  if (process.platform !== 'linux') return null;
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  return pids.flatMap((pid) => {
     try {
-      const commandLine = readFileSync(join('/proc', name, 'cmdline'), 'utf8')
-        .replaceAll('\0', ' ')
-        .trim();
-      if (commandLine.includes(folder) || (pids.includes(Number(name)) && commandLine !== ''))
-        found.push(`${name} ${commandLine.slice(0, 100)}`);
+      const commandLine = readFileSync(join('/proc', pid, 'cmdline'), 'utf8').replaceAll('\0', ' ');
+      return commandLine.includes(text) ? [`${pid} ${commandLine.slice(0, 100)}`] : [];
     } catch {
-      // It ended while we looked.
+      // The process has just ended.
+      return [];
     }
-  }
-  return found;
+  });
 }
 
 async function demo(): Promise<number> {
-  const built = spawnSync(process.execPath, [join(rootPath, 'tools/build.ts')], { stdio: ['ignore', 'ignore', 'inherit'] });
-  if (built.status !== 0) say('the bundle could not be built; the sources run instead, and start slower');
-  const runs = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
   const target = await startTarget();
-  say(`target ${target.url}, four nodes, about 30 s of load; run folder in ${runs}`);
-  const flags = [
-    '-e',
-    `target=${target.url}`,
-    '-e',
-    `sip=${target.sip}`,
-    '--nodes',
-    String(NODES),
-    '--run-folder',
-    runs,
-    ...process.argv.slice(2),
-  ];
-  const run = spawn(process.execPath, [join(rootPath, 'node/quilt-swarm.mjs'), 'run', join(rootPath, 'scenarios/demo.yaml'), ...flags], {
-    stdio: 'inherit',
-  });
-  boardIsUp = isTty();
+  say(`target ${target.url}; ${NODES} nodes and about 30 s of load; one node is killed after 11 s`);
+  const variables = ['-e', `target=${target.url}`, '-e', `sip=${target.sip}`];
+  const runs = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
+  const flags = [...variables, '--nodes', String(NODES), '--run-folder', runs, ...process.argv.slice(2)];
+  const args = ['run', join(rootPath, 'scenarios/demo.yaml'), ...flags];
+  // Ctrl-C reaches the run too, which then drains and prints its summary.
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, () => {});
-  const ids: number[] = [run.pid ?? -1, target.child.pid ?? -1];
-  const killing = killOne(runs, run).catch((error) => say(`could not kill a node: ${(error as Error).message}`));
-  const exitCode = await ended(run);
-  await killing;
-  boardIsUp = false;
-  for (const text of held) say(text);
+  const exitCode = await exitCodeOf(spawn(process.execPath, [program, ...args], { stdio: 'inherit' }));
   target.child.stdin?.end();
-  await ended(target.child);
-  const left = alive(runs, ids);
-  for (const line of left) say(`left behind: ${line}`);
-  if (exitCode === EXIT.generatorOverloaded) say('a killed node leaves a hole of some seconds in the load, enough to taint so short a run');
-  if (left.length === 0) say(`nothing left behind; exit ${exitCode}`);
-  if (left.length === 0 && exitCode === 0) return 0;
-  return exitCode === 0 ? 1 : exitCode;
+  await exitCodeOf(target.child);
+  const left = processesNaming(runs);
+  for (const line of left ?? []) say(`left behind: ${line}`);
+  if (left?.length === 0) say('no process was left behind');
+  return exitCode === 0 && left?.length ? 1 : exitCode;
 }
 
 process.exitCode = await demo();

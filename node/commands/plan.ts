@@ -51,7 +51,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const { scenario, text } = read.value;
   const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
   const planned = { scenario, plan: makePlan(scenario) };
-  const nodesHere = flags.nodes ?? nodesFor(planned.plan);
+  const nodesHere = flags.nodes ?? nodesFor(planned.plan, planned.scenario.timetable);
   const isRented = flags.on.length + flags.mix.length > 0;
   const placed = isRented
     ? await placeOnMachines(planned, flags, flags.cores)

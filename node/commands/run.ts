@@ -85,10 +85,7 @@ export async function runPrepared(local: LocalRun, written: WrittenFlags): Promi
   const { file, prepared } = local;
   const refused = isAddress(file) ? await refusalOf(prepared) : null;
   if (refused !== null) return finishWithProblems([refused]);
-  const flags: Flags = {
-    ...written,
-    nodes: written.nodes ?? Math.max(nodesFor(prepared.plan), losesCoordinator(prepared) ? 2 : 1),
-  };
+  const flags: Flags = { ...written, nodes: written.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
   const hosts = await castOf(prepared, flags, file);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });

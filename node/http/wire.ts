@@ -164,7 +164,7 @@ export class WireClient implements Wire, Carrier {
     this.#isUsed = false;
     const { origin, sockets } = this.#init;
     if (origin.startsWith('https:') || sockets.link.proxy?.isSecure === true) this.#dial();
-    else this.#connectPlainly(this.#proxy ?? placeOf(origin));
+    else this.#connectPlainly(this.#proxy ?? addressOf(origin));
   }
 
   #connectPlainly({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
@@ -319,7 +319,13 @@ export function unsendable({ method, path, headers }: HttpRequest): Failure {
   return new Failure('UND_ERR_INVALID_ARG', `${method} ${path} cannot be sent: ${why} holds a line end or another control character`);
 }
 
-function placeOf(origin: string): Pick<ForwardProxy, 'hostname' | 'port'> {
-  const { hostname, port } = new URL(origin);
-  return { hostname: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 80) };
+/** Connections come in long runs to one origin, and parsing it is a tenth of what opening one costs. */
+let lastAddress = { origin: '', hostname: '', port: 0 };
+
+function addressOf(origin: string): Pick<ForwardProxy, 'hostname' | 'port'> {
+  if (lastAddress.origin !== origin) {
+    const { hostname, port } = new URL(origin);
+    lastAddress = { origin, hostname: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 80) };
+  }
+  return lastAddress;
 }

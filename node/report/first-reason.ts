@@ -4,6 +4,7 @@
 import { keptOutBy, type Trouble, troubleOf } from './cause-words.ts';
 import { legacyReasonCause } from './legacy-error-fields.ts';
 import type { Reason, Summary } from './summary-types.ts';
+import { MORE_NODES, TAINT_CAUSES } from './taint-causes.ts';
 import { formatCount } from './units.ts';
 
 export interface FirstReason {
@@ -17,12 +18,14 @@ const BY_TARGET: ReadonlySet<string> = new Set(['not-in', 'threshold-failed', 'a
 /** Notes of which the first is told again at the end of a run that passed. */
 const WORTH_A_WORD: ReadonlySet<string> = new Set(['fault-unconfirmed', 'fault-search', 'fault-not-recovered', 'remarks']);
 
-const MORE_NODES = 'use more nodes or machines (`quilt-swarm join`, `launch`), or put fewer endpoints on each';
+/** For a tainted run whose nodes measured no cause. */
+const SEE_GENERATOR = 'the generator section of the full summary (`--summary-mode full`) shows the CPU use and delays of each node';
 const REMEDIES: Readonly<Record<string, string>> = {
   'fault-stuck': 'on those hosts, run `quilt-swarm heal` or the commands at the top of this report',
   'fault-not-applied': '`quilt-swarm plan` shows the fault schedule and which faults the hosts allow',
-  tainted: MORE_NODES,
-  'load-short': MORE_NODES,
+  tainted: SEE_GENERATOR,
+  'load-short': SEE_GENERATOR,
+  'load-missing': SEE_GENERATOR,
   'capacity-never-reached': 'start the missing nodes sooner, or allow them more time (--join-within)',
 };
 
@@ -110,7 +113,13 @@ export function firstReason(summary: Summary): FirstReason {
     return { text: remarks === undefined || text === remarks.message ? text : `${text}; ${remarks.message}`, remedy: null };
   }
   const found = BY_TARGET.has(decisive.code) ? byTarget(summary, decisive) : null;
+  return found ?? { text: decisive.message, remedy: remedyOf(decisive) };
+}
+
+function remedyOf(reason: Reason): string | null {
+  const cause = reason.cause ?? legacyReasonCause(reason);
+  if (cause === 'capacity') return MORE_NODES;
   // More nodes do not help when none has the endpoint type or label that a group needs.
-  const isTooSmall = (decisive.cause ?? legacyReasonCause(decisive)) === 'capacity';
-  return found ?? { text: decisive.message, remedy: isTooSmall ? MORE_NODES : (REMEDIES[decisive.code] ?? null) };
+  if (cause === undefined || cause === 'constraints') return REMEDIES[reason.code] ?? null;
+  return TAINT_CAUSES[cause].advice;
 }

@@ -12,6 +12,7 @@ import type { PairSummary } from './pairs.ts';
 import type { BoardRequest, BoardTotal } from './recent-requests.ts';
 import type { Spending } from './spending.ts';
 import type { MetricKind, MetricUnit, Tags } from './stats-types.ts';
+import type { TaintCause } from './taint-causes.ts';
 
 export const SUMMARY_VERSION = 1;
 
@@ -74,8 +75,11 @@ export interface Reason {
   readonly message: string;
   /** note: worth knowing, changes nothing. */
   readonly level: 'fail' | 'taint' | 'note';
-  /** Of `unplaceable`: whether the nodes were too small, or none had the endpoint type and labels of a group. */
-  readonly cause?: 'capacity' | 'constraints';
+  /**
+   * Of `unplaceable`: whether the nodes were too small, or none had the endpoint type and labels of a group. Of `tainted`,
+   * `load-short` and `load-missing`: the cause that was measured, if any.
+   */
+  readonly cause?: 'capacity' | 'constraints' | TaintCause;
 }
 
 export interface ThresholdResult {

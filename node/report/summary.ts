@@ -33,6 +33,7 @@ import {
   type ThresholdResult,
 } from './summary-types.ts';
 import { browserRemarks, webrtcSummary } from './summary-webrtc.ts';
+import { commonestTaintCause } from './taint-causes.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { type GroupVerdictFacts, judge } from './verdict.ts';
 
@@ -293,6 +294,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     nodesLostUnderLoad: lostLoad.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
+    taintCause: commonestTaintCause(integrity.taintedReasons),
     ...missingOf(gaps, lost),
     isLoadUnknown: hasClockFlaws || hasGapsOfLiving(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,

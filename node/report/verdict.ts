@@ -10,6 +10,7 @@ import type { FaultCode, FaultReasons } from './impact/reasons.ts';
 import type { MissingLoad } from './missing-load.ts';
 import type { Outage } from './outages.ts';
 import type { Reason, ThresholdResult, Verdict } from './summary-types.ts';
+import { TAINT_CAUSES, type TaintCause } from './taint-causes.ts';
 import { firstFew, formatCount, formatDuration, formatPercent, plural } from './units.ts';
 
 export const VERDICT_LIMITS = {
@@ -66,6 +67,8 @@ export interface VerdictFacts {
   readonly nodesLostUnderLoad: number;
   readonly windows: number;
   readonly taintedShare: number;
+  /** The most frequent cause of the tainted windows, if the nodes measured one. */
+  readonly taintCause?: TaintCause | undefined;
   /** Windows that will not come from nodes that survived, and seconds of dead nodes that are gone (null = unknown). */
   readonly windowsMissing: number;
   readonly lostSeconds: number | null;
@@ -94,7 +97,13 @@ interface Row {
   readonly level: Reason['level'];
   readonly exit: ExitName;
   readonly message: (facts: VerdictFacts) => string;
+  readonly cause?: (facts: VerdictFacts) => TaintCause | undefined;
 }
+
+const because = (cause: TaintCause | undefined): string => (cause === undefined ? '' : `: ${TAINT_CAUSES[cause].reason}`);
+
+const shortfallCause = ({ nodesLostUnderLoad, taintCause }: VerdictFacts): TaintCause | undefined =>
+  nodesLostUnderLoad > 0 ? 'node-lost' : taintCause;
 
 const endedBy =
   (...reasons: EndReason[]) =>
@@ -331,7 +340,9 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedShareMax,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `the generator was overloaded in ${formatPercent(facts.taintedShare)} of the windows with load`,
+    message: (facts) =>
+      `the generator fell behind in ${formatPercent(facts.taintedShare)} of the seconds with load${because(facts.taintCause)}`,
+    cause: ({ taintCause }) => taintCause,
   },
   {
     code: 'windows-missing',
@@ -345,14 +356,16 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.end === 'completed' && shortGroups(facts).length > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `only ${startedText(shortGroups(facts))} were started`,
+    message: (facts) => `only ${startedText(shortGroups(facts))} were started${because(shortfallCause(facts))}`,
+    cause: shortfallCause,
   },
   {
     code: 'load-missing',
     when: (facts) => missingGroups(facts, true).length > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => missingText(facts, true),
+    message: (facts) => `${missingText(facts, true)}${facts.isLoadUnknown ? '' : because(shortfallCause(facts))}`,
+    cause: (facts) => (facts.isLoadUnknown ? undefined : shortfallCause(facts)),
   },
   {
     code: 'generator-errors',
@@ -456,7 +469,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.taintedShare > 0 && facts.taintedShare <= VERDICT_LIMITS.taintedShareMax,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `${formatPercent(facts.taintedShare)} of the windows with load are tainted`,
+    message: (facts) => `${formatPercent(facts.taintedShare)} of the seconds with load are tainted${because(facts.taintCause)}`,
   },
 ];
 
@@ -464,14 +477,10 @@ export function judge(facts: VerdictFacts): Verdict {
   const rows = VERDICT_TABLE.filter((row) => row.when(facts));
   const decisive = rows.find(({ level }) => level !== 'note');
   // Reasons in table order; the decisive row is the first that is not a note, and rows of notes come last in the table.
-  const reasons = rows.map(
-    (row): Reason => ({
-      code: row.code,
-      message: row.message(facts),
-      level: row.level,
-      ...(row.code === facts.end && facts.endCause && { cause: facts.endCause }),
-    }),
-  );
+  const reasons = rows.map((row): Reason => {
+    const cause = row.code === facts.end ? facts.endCause : row.cause?.(facts);
+    return { code: row.code, message: row.message(facts), level: row.level, ...(cause && { cause }) };
+  });
   const verdict = decisive === undefined ? 'pass' : decisive.level === 'taint' ? 'tainted' : 'fail';
   const exit = decisive?.exit ?? 'pass';
   return { verdict, exit, exitCode: EXIT[exit], reasons };

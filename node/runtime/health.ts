@@ -4,9 +4,11 @@
 // its reason.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { GeneratorHealth } from '../report/stats-types.ts';
+import type { GeneratorHealth, GroupLoad } from '../report/stats-types.ts';
+import { TAINT_CAUSES } from '../report/taint-causes.ts';
 import { BYTES_PER_MB } from '../report/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
+import { taintCauseOf } from './taint-cause.ts';
 
 export const HEALTH_LIMITS = {
   /** Endpoints that start this late are not the planned load any more. */
@@ -19,25 +21,31 @@ export const HEALTH_LIMITS = {
 
 const NS_PER_MS = 1e6;
 const US_PER_MS = 1e3;
+/** A worker averages its CPU use over this time at least. */
+const WORKER_PERIOD_MS = 1000;
 /** Sampling period of the delay monitor: its timer's own period is subtracted. */
 const RESOLUTION_MS = 20;
 
 export interface HealthMonitor {
   /** A worker's part of the current second; of several in one second the latest level and the worst figures count. */
-  add(worker: number, health: WorkerHealth): void;
+  add(worker: number, health: WorkerHealth, load?: readonly GroupLoad[]): void;
   /** Everything since the last call. */
   take(nowMs: number): GeneratorHealth;
   close(): void;
 }
 
-/** Watching the loop wakes the process fifty times a second, which a host under test should not pay for. */
-export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}): HealthMonitor {
+/**
+ * `watchesLoop` wakes the process fifty times a second, which a host under test should not pay for. `cores` is what the
+ * node may use; with it, a tainted window also names the cause.
+ */
+export function createHealthMonitor(startMs: number, { watchesLoop = true, cores = 0 } = {}): HealthMonitor {
   const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   if (watchesLoop) delays.enable();
   const workers = new Map<number, WorkerHealth>();
   let cpu = process.cpuUsage();
   let takenAtMs = startMs;
   let residentMb = 0;
+  let [turnover, turnoverBefore] = [0, 0];
 
   const ownMb = (): number => {
     try {
@@ -57,7 +65,8 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}
   };
 
   return {
-    add(worker, health) {
+    add(worker, health, load = []) {
+      for (const { started, finished, failed } of load) turnover += started + finished + failed;
       const before = workers.get(worker);
       workers.set(worker, before === undefined ? health : worse(before, health));
     },
@@ -67,8 +76,14 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}
       const sum = (pick: (health: WorkerHealth) => number): number => each.reduce((total, one) => total + pick(one), 0);
       const ownDelayMs = Math.max(0, delays.max / NS_PER_MS - RESOLUTION_MS);
       delays.reset();
+      const durationMs = Math.max(WORKER_PERIOD_MS, nowMs - takenAtMs);
+      const cpuCores = ownCores(nowMs) + sum((one) => one.cpuCores);
+      const tainted = reasonsOf(each);
+      const usage = { workers: each, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
+      const cause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
+      [turnover, turnoverBefore] = [0, turnover];
       const health: GeneratorHealth = {
-        cpuCores: ownCores(nowMs) + sum((one) => one.cpuCores),
+        cpuCores,
         memoryMb: ownMb() + sum((one) => one.memoryMb),
         loopDelayMsMax: Math.max(
           Number.isFinite(ownDelayMs) ? ownDelayMs : 0,
@@ -76,7 +91,7 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}
         ),
         latenessMsP99: highest((one) => one.latenessMsP99),
         socketDrops: sum((one) => one.socketDrops),
-        tainted: reasonsOf(each),
+        tainted: cause === null ? tainted : [...tainted, TAINT_CAUSES[cause].reason],
       };
       workers.clear();
       return health;
@@ -88,6 +103,7 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true } = {}
 function worse(before: WorkerHealth, now: WorkerHealth): WorkerHealth {
   return {
     cpuCores: Math.max(before.cpuCores, now.cpuCores),
+    cpuWaitCores: Math.max(before.cpuWaitCores ?? 0, now.cpuWaitCores ?? 0),
     memoryMb: now.memoryMb,
     loopDelayMsMax: Math.max(before.loopDelayMsMax, now.loopDelayMsMax),
     latenessMsP99: Math.max(before.latenessMsP99, now.latenessMsP99),
@@ -104,7 +120,7 @@ export function reasonsOf(workers: readonly WorkerHealth[]): string[] {
     if (latenessMsP99 > HEALTH_LIMITS.latenessMsP99Max) reasons.add('endpoints started late');
     if (loopDelayMsMax > HEALTH_LIMITS.workerLoopDelayMsMax) reasons.add('worker stalled');
     if (cpuCores > HEALTH_LIMITS.workerCpuCoresMax) reasons.add('worker at its CPU limit');
-    if (socketDrops > 0) reasons.add('packets dropped at a local socket');
+    if (socketDrops > 0) reasons.add(TAINT_CAUSES['socket-drops'].reason);
   }
   return [...reasons];
 }

@@ -114,7 +114,7 @@ class Running {
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, push: (event) => this.#loop.push(event) });
     this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request));
-    this.#health = createHealthMonitor(clock.nowMs(), { watchesLoop: config.role !== 'scout' });
+    this.#health = createHealthMonitor(clock.nowMs(), { watchesLoop: config.role !== 'scout', cores: config.capabilities.cores });
     const run = (): LoadedRun | null => this.#run;
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     this.#outputs = createNodeOutputs(init, { state: this.#state, run, status: () => this.#status(), note });
@@ -322,7 +322,7 @@ class Running {
       emit: (event) =>
         event.type === 'load-stopped' || event.type === 'torn-down' ? this.#windows.emitBetweenWindows(event) : this.#push(event),
       onDelta: (worker, delta) => {
-        this.#health.add(worker, delta.health);
+        this.#health.add(worker, delta.health, delta.load);
         this.#windows.add(worker, delta);
       },
       onDeath: (worker, description, lost) => {

@@ -56,6 +56,9 @@ export function createClaimLoad(init: ClaimInit): ClaimLoad {
   return new Claim(init);
 }
 
+/** Endpoints that are due together start in slices of this size, between which the worker serves its sockets. */
+const SLICE_MAX = 16;
+
 /** Slot and life in one number: what a running life is known by when the plan changes. */
 const keyOf = (life: EndpointLife): number => life.lifeIndex * 2 ** 32 + life.endpointIndex;
 
@@ -71,6 +74,8 @@ class Claim implements ClaimLoad {
   #lives: readonly EndpointLife[];
   #stopsMs: Float64Array;
   #next = 0;
+  /** Endpoints that a scale order adds are not late for the time before that order. */
+  #replannedMs = Number.NEGATIVE_INFINITY;
   #ownedStarts = 0;
   #ownedStops = 0;
   /** Lives that wait for their turn to restart. */
@@ -143,7 +148,8 @@ class Claim implements ClaimLoad {
     if (this.#isStopping) return;
     this.#isReduced = isReduced;
     const { timers, t0Ms, gracefulStopMs } = this.#init;
-    const atMs = timers.nowMs() - t0Ms;
+    this.#replannedMs = timers.nowMs();
+    const atMs = this.#replannedMs - t0Ms;
     const wanted = new Map(lives.map((life) => [keyOf(life), life]));
     for (const [key, running] of this.#active) {
       const life = wanted.get(key);
@@ -172,18 +178,21 @@ class Claim implements ClaimLoad {
   #startDue(): void {
     const { timers, t0Ms } = this.#init;
     this.#sleep(null);
-    while (!this.#isStopping && this.#next < this.#lives.length) {
+    for (let looked = 0; !this.#isStopping && this.#next < this.#lives.length; looked++) {
       const life = this.#lives[this.#next] as EndpointLife;
       const dueMs = t0Ms + life.startMs;
-      if (dueMs > timers.nowMs()) {
-        this.#sleep(timers.at(dueMs, () => this.#startDue()));
+      if (dueMs > timers.nowMs() || (looked >= SLICE_MAX && this.#isNew(life))) {
+        this.#sleep(timers.at(Math.max(dueMs, this.#replannedMs), () => this.#startDue()));
         return;
       }
       this.#next++;
-      const isNew = (this.#startedLife.get(life.endpointIndex) ?? -1) < life.lifeIndex;
-      if (isNew && !this.#restarting.has(keyOf(life))) this.#begin(life, dueMs);
+      if (this.#isNew(life)) this.#begin(life, dueMs);
     }
     this.#endWhenDone();
+  }
+
+  #isNew(life: EndpointLife): boolean {
+    return (this.#startedLife.get(life.endpointIndex) ?? -1) < life.lifeIndex && !this.#restarting.has(keyOf(life));
   }
 
   #restart(life: EndpointLife, t0Ms: number): void {

@@ -61,7 +61,7 @@ export function createDeltas({ timers, statistics, health, send, groups, claims,
       const phaseMs = windowDueAtMs === undefined ? nowMs : windowDueAtMs - AHEAD_MS;
       sleepUntil(phaseMs + (Math.floor((nowMs - phaseMs) / PERIOD_MS) + 1) * PERIOD_MS);
     },
-    flush: () => deliver(timers.nowMs(), health.last()),
+    flush: () => deliver(timers.nowMs(), health.peek()),
     close() {
       if (entry !== null) timers.cancel(entry);
       entry = null;

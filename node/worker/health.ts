@@ -1,6 +1,7 @@
 // How the generator itself is doing in one worker (P8): CPU, memory, event-loop delay, and how late what was due got
 // started. Read once a second with each delta. The node adds its own figures and decides what taints a window.
 
+import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { BYTES_PER_MB } from '../report/units.ts';
 import type { WorkerHealth } from './protocol.ts';
@@ -17,8 +18,10 @@ export interface HealthMeter {
    * slept through.
    */
   readonly take: (nowMs: number, tickLateMs: number) => WorkerHealth;
-  /** What take() answered last: figures over a few milliseconds would be noise. */
-  readonly last: () => WorkerHealth;
+  /** Delays and taints so far in this second, with the CPU use of the last one: over a few milliseconds that would be noise. */
+  readonly peek: () => WorkerHealth;
+  /** Forgets everything that was measured so far. */
+  readonly reset: (nowMs: number) => void;
   readonly close: () => void;
 }
 
@@ -38,6 +41,15 @@ export function createHealthMeter(startMs: number): HealthMeter {
   let socketDrops = 0;
   const tainted = new Set<string>();
   let last: WorkerHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+  let lastWaitMs = runQueueWaitMs();
+  const peek = (tickLateMs = 0): WorkerHealth => ({
+    ...last,
+    // The monitor reports the time between two of its ticks, of which its own period is no delay.
+    loopDelayMsMax: Math.max(tickLateMs, delay.max / 1e6 - RESOLUTION_MS, 0),
+    latenessMsP99: percentile(buckets, 0.99),
+    socketDrops,
+    tainted: [...tainted],
+  });
   return {
     noteLateMs(lateMs) {
       const bucket = lateMs <= FIRST_MS ? 0 : Math.min(BUCKETS - 1, Math.ceil(Math.log2(lateMs / FIRST_MS) * 4));
@@ -52,15 +64,14 @@ export function createHealthMeter(startMs: number): HealthMeter {
     take(nowMs, tickLateMs) {
       const cpu = process.cpuUsage(lastCpu);
       const elapsedMs = Math.max(1, nowMs - lastMs);
+      const waitMs = runQueueWaitMs();
       last = {
+        ...peek(tickLateMs),
         cpuCores: (cpu.user + cpu.system) / 1000 / elapsedMs,
+        cpuWaitCores: (waitMs - lastWaitMs) / elapsedMs || 0,
         memoryMb: residentMb() ?? last.memoryMb,
-        // The monitor reports the time between two of its ticks, of which its own period is no delay.
-        loopDelayMsMax: Math.max(tickLateMs, delay.max / 1e6 - RESOLUTION_MS, 0),
-        latenessMsP99: percentile(buckets, 0.99),
-        socketDrops,
-        tainted: [...tainted],
       };
+      lastWaitMs = waitMs;
       lastMs = nowMs;
       lastCpu = process.cpuUsage();
       socketDrops = 0;
@@ -69,7 +80,10 @@ export function createHealthMeter(startMs: number): HealthMeter {
       delay.reset();
       return last;
     },
-    last: () => last,
+    peek,
+    reset(nowMs) {
+      last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: 0 };
+    },
     close: () => {
       delay.disable();
     },
@@ -85,6 +99,15 @@ function percentile(buckets: Uint32Array, share: number): number {
     if (total > 0 && seen >= total * share) return FIRST_MS * 2 ** (index / 4);
   }
   return 0;
+}
+
+/** How long the main thread has waited on a run queue so far (Linux sched-stats); NaN where that cannot be read. */
+function runQueueWaitMs(): number {
+  try {
+    return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[1]) / 1e6;
+  } catch {
+    return Number.NaN;
+  }
 }
 
 /** Null when no descriptor is left to read it with: just then the delta must go out, which says so. */

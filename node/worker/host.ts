@@ -12,6 +12,7 @@ import type { ValidScenario } from '../plan/scenario-types.ts';
 import { ordersFor } from '../plan/shape.ts';
 import { valuesFor } from '../plan/substitute.ts';
 import { createStatistics } from '../report/stats.ts';
+import { TAINT_CAUSES } from '../report/taint-causes.ts';
 import type { EndpointRegistry } from '../runtime/registry.ts';
 import { type ClaimLoad, createClaimLoad } from './claim.ts';
 import { createDeltas } from './deltas.ts';
@@ -160,7 +161,7 @@ class Host implements WorkerHost {
       wallNowMs: this.#init.wallNowMs,
       health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
       onGeneratorFault: (cause) => {
-        if (cause === 'sockets-exhausted') this.#health.taint('no socket or port left on this machine');
+        if (cause === 'sockets-exhausted') this.#health.taint(TAINT_CAUSES.sockets.reason);
       },
     });
     if (!result.ok) {
@@ -177,7 +178,7 @@ class Host implements WorkerHost {
     });
     this.#ready = { scenario, groups, desk, troubles };
     // What the process did to get up (loading, parsing) is no second of the run.
-    this.#health.take(this.#timers.nowMs(), 0);
+    this.#health.reset(this.#timers.nowMs());
     this.#deltas.start(message.windowDueAtMs);
     this.#init.send({ type: 'ready' });
   }

@@ -78,6 +78,8 @@ export type FromWorker =
 
 export interface WorkerHealth {
   readonly cpuCores: number;
+  /** The fraction of the time in which the worker could have run but waited for a core. Linux only. */
+  readonly cpuWaitCores?: number;
   readonly memoryMb: number;
   readonly loopDelayMsMax: number;
   readonly latenessMsP99: number;

@@ -18,8 +18,12 @@ export interface TimersInit {
   readonly onFault: (error: unknown) => void;
 }
 
-/** Entries fired before sockets get their turn: about a millisecond of work. */
+/**
+ * Sockets get their turn after this many entries or this much time. Most of an entry's work follows in promise callbacks,
+ * so a turn of the event loop takes a few times as long.
+ */
 const BATCH_MAX = 500;
+const BATCH_MS_MAX = 3;
 /** setTimeout wraps beyond 24.8 days; waking up once an hour for nothing costs nothing. */
 const SLEEP_MS_MAX = 3_600_000;
 
@@ -49,12 +53,14 @@ export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
   };
   const fire = (): void => {
     disarm();
+    const untilMs = nowMs() + BATCH_MS_MAX;
     for (let fired = 0; fired < BATCH_MAX; fired++) {
       const first = heap[0];
       if (first === undefined) return;
       if (first.callback !== null) {
-        const lateMs = nowMs() - first.atMs;
-        if (lateMs < 0) break;
+        const firedMs = nowMs();
+        const lateMs = firedMs - first.atMs;
+        if (lateMs < 0 || (fired > 0 && firedMs > untilMs)) break;
         onFired(lateMs);
       } else cancelled--;
       pop(heap);

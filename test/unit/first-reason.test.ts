@@ -121,6 +121,18 @@ describe('the first reason', () => {
     );
   });
 
+  it.each([
+    ['tainted', 'other-programs', 'idle machine'],
+    ['tainted', 'saturated', 'more nodes'],
+    ['tainted', 'burst', 'ramp the load'],
+    ['load-missing', 'node-lost', '`lose-node` fault'],
+    ['tainted', undefined, '--summary-mode full'],
+  ] as const)('advises on %s by the cause %s', (code, cause, advice) => {
+    const { remedy } = firstReason(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
+    expect(remedy).toContain(advice);
+    expect(remedy?.includes('more nodes')).toBe(cause === 'saturated');
+  });
+
   it('asks for more nodes where they were too few, and not where a type is missing', () => {
     const unplaceable = (message: string): Reason => ({ code: 'unplaceable', level: 'fail', message });
     expect(firstReason(failed(unplaceable('needs 445 millicores'), true)).remedy).toContain('more nodes');

@@ -156,6 +156,14 @@ describe('the verdict', () => {
     ]);
   });
 
+  it('names the measured cause of a taint, and a lost node as the cause of missing load', () => {
+    expect(judge({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
+      { code: 'tainted', cause: 'other-programs', message: expect.stringMatching(/20.* of the seconds with load: other programs used/) },
+    ]);
+    const lost = { ...CLEAN, ...missing(0.123), nodesLost: 1, nodesLostUnderLoad: 1, taintCause: 'burst' } as const;
+    expect(judge(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
+  });
+
   it('says from when on and how long nothing was answered', () => {
     const told = (toMs: number | null) =>
       judge({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);

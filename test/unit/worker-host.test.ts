@@ -40,6 +40,26 @@ const countsOf = (worker: FakeWorker) => {
 };
 
 describe('the plan', () => {
+  it('starts endpoints that are due together in slices, and still counts their lateness from T0', async () => {
+    const costsOneMs: Behave = (context, lived) => {
+      vi.setSystemTime(Number(vi.getMockedSystemTime()) + 1);
+      return leaveWhenAsked(context, lived);
+    };
+    const worker = await loaded(scenarioOf({ endpoints: 400, shape: [{ step: 400, for: '20s' }] }), costsOneMs);
+    const turns = [worker.lives.length];
+    while (worker.lives.length < 400) {
+      const before = worker.lives.length;
+      vi.advanceTimersToNextTimer();
+      turns.push(worker.lives.length - before);
+    }
+    // The four claims begin with one slice each.
+    expect(turns[0]).toBe(64);
+    expect(Math.max(...turns.slice(1))).toBeLessThanOrEqual(32);
+    expect(new Set(worker.lives.map(({ dueMs }) => dueMs))).toEqual(new Set([1000]));
+    await worker.pass(1000);
+    expect(worker.of('delta')[0]?.health.latenessMsP99).toBeGreaterThan(350);
+  });
+
   it('starts and stops every life when it is due', async () => {
     const worker = await loaded(scenarioOf(ramp));
     await worker.pass(30_000);

@@ -43,6 +43,7 @@ function absences(timetable: Timetable, hosts: readonly KnownHost[], nodes: numb
   const lacking = timetable.faults.flatMap((fault) => {
     const { name, actor, where, pick } = fault;
     if (actor === 'coordinator' && nodes < 2) return nobody(`faults.${name}`, 'a successor needs two more nodes that vote', 'add -n 2');
+    if (fault.type === 'lose-node' && nodes < 2) return nobody(`faults.${name}`, 'would end the only load node of this run', 'add -n 2');
     const count = hosts.filter((host) => isWhere(host.file.labels, where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
     return nobody(`faults.${name}`, `is for ${whereText(fault)}, and this run has ${count === 0 ? 'none' : count}`);

@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
 import { numberIn } from '../../../scenarios/coerce.ts';
 import { parseDuration } from '../../base/duration.ts';
+import type { Timetable } from '../../plan/fault-types.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { RUNS_FOLDER } from './control-client.ts';
@@ -26,9 +27,11 @@ export const nodesOption = (): Option =>
     .env('QUILT_NODES');
 
 /** How many nodes of this machine a plan gets when nobody says it. */
-export function nodesFor({ shards }: Plan): number {
+export function nodesFor({ shards }: Plan, timetable?: Timetable | null): number {
+  // A fault that removes a node or the coordinator needs another node to take over.
+  const nodesMin = timetable?.faults.some(({ type, actor }) => type === 'lose-node' || actor === 'coordinator') ? 2 : 1;
   const millicores = shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
-  return Math.max(1, Math.min(NODES_BY_THEMSELVES_MAX, Math.ceil(millicores / 1000)));
+  return Math.max(nodesMin, Math.min(NODES_BY_THEMSELVES_MAX, Math.ceil(millicores / 1000)));
 }
 
 export const workersOption = (): Option =>

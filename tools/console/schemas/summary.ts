@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { EXIT, type ExitCode, type ExitName } from '../../../node/base/errors.ts';
 import type { EndReason } from '../../../node/core/messages.ts';
 import type { LoadSummary, RunSummary, Summary, Verdict } from '../../../node/report/summary-types.ts';
+import { TAINT_CAUSE_NAMES } from '../../../node/report/taint-causes.ts';
 import type { RunReport } from '../../../node/runtime/collector.ts';
 import { metricSummary, spending, thresholdResult } from './figures.ts';
 import { faultsSummary, hostSummary } from './impact.ts';
@@ -67,8 +68,8 @@ const verdict = schemaOf<Verdict>()(
           message: text('for people'),
           level: z.enum(['fail', 'taint', 'note']).describe('note: worth knowing, changes nothing'),
           cause: z
-            .enum(['capacity', 'constraints'])
-            .describe('of unplaceable: the nodes were too small, or none had the type and labels')
+            .enum(['capacity', 'constraints', ...TAINT_CAUSE_NAMES])
+            .describe('of unplaceable: the nodes were too small, or none had the type and labels; of a tainted run: the measured cause')
             .optional(),
         }),
       )

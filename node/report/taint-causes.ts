@@ -1,0 +1,48 @@
+// Why a run is tainted or short of load, and what to do about it. A node adds the cause that it measured to the reasons of
+// each tainted window (runtime/taint-cause.ts); the verdict takes the most frequent one, and the advice follows from it.
+
+import { LOST_PART } from './lost-parts.ts';
+
+export const MORE_NODES = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer endpoints on each';
+
+interface Explanation {
+  /** How the cause is recorded among the reasons of a window. Stored runs hold this text, so it must not change. */
+  readonly reason: string;
+  readonly advice: string;
+}
+
+export const TAINT_CAUSES = {
+  'node-lost': {
+    reason: 'a node was lost',
+    advice: 'check its log or its machine; if the loss was intended, declare it as a `lose-node` fault in the scenario',
+  },
+  'worker-died': { reason: LOST_PART.worker, advice: "the worker's output is in workers.log in the folder of its node" },
+  'other-programs': {
+    reason: 'other programs used the CPU',
+    advice: 'stop them or run on an idle machine; if the target runs on the same machine, move it to another one',
+  },
+  saturated: { reason: 'the generator ran out of CPU', advice: MORE_NODES },
+  burst: {
+    reason: 'many endpoints started or stopped at once',
+    advice: 'ramp the load over a few seconds (`{ ramp: 100%, over: 5s }`), or add nodes if the burst is what you test',
+  },
+  paused: {
+    reason: 'the worker process was paused',
+    advice: 'check whether the machine was suspended, was swapping, or was throttled by a container CPU limit',
+  },
+  sockets: {
+    reason: 'no socket or port left on this machine',
+    advice: 'raise `ulimit -n` and `net.ipv4.ip_local_port_range`, or add machines; `quilt-swarm doctor` shows the limits',
+  },
+  'socket-drops': { reason: 'packets dropped at a local socket', advice: 'raise `net.core.rmem_max`, or add machines' },
+} as const satisfies Record<string, Explanation>;
+
+export type TaintCause = keyof typeof TAINT_CAUSES;
+
+export const TAINT_CAUSE_NAMES = Object.keys(TAINT_CAUSES) as TaintCause[];
+
+/** `windowsByReason` counts tainted windows. Of causes with the same count, the first in the table wins. */
+export function commonestTaintCause(windowsByReason: Readonly<Record<string, number>>): TaintCause | undefined {
+  const countOf = (cause: TaintCause): number => windowsByReason[TAINT_CAUSES[cause].reason] ?? 0;
+  return TAINT_CAUSE_NAMES.filter((cause) => countOf(cause) > 0).sort((one, other) => countOf(other) - countOf(one))[0];
+}
