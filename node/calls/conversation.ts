@@ -73,7 +73,7 @@ export class Conversation<C extends Call> implements CallListener {
     (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
     if (call.direction === 'in') return;
     this.#answerTimer = clock.at(clock.nowMs() + answerTimeout, () => {
-      this.#fail('no-answer', `no final answer within ${answerTimeout} ms`);
+      this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
       call.hangUp();
     });
   }
@@ -329,7 +329,7 @@ export class Conversation<C extends Call> implements CallListener {
     const waitedMs = clock.nowMs() - this.#beganMs;
     if (isUnanswered && this.#call.direction === 'out' && !this.#isUnderWay && waitedMs > UNANSWERED_MS) {
       this.#end = null;
-      this.#fail(UNANSWERED, `no answer of any kind within ${Math.round(waitedMs)} ms`);
+      this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
     }
     const end = this.#end ?? { kind: 'left' };
     // Who leaves while it rings, or before its media are open, does not know how the call would have gone.

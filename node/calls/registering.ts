@@ -90,7 +90,7 @@ export class Registering implements CallRegistration {
     const waitedMs = clock.nowMs() - context.dueMs;
     if (this.#binding?.state() === 'registering' && this.#failures === 0 && waitedMs > UNANSWERED_MS) {
       series.registerFailed.add(true);
-      tell({ cause: 'register-unanswered', detail: `no answer within ${Math.round(waitedMs)} ms`, side: 'target' }, series, context);
+      tell({ cause: 'register-unanswered', detail: `no response within ${Math.round(waitedMs)} ms`, side: 'target' }, series, context);
     }
     this.#settle(false);
   }

@@ -2,6 +2,7 @@
 // player makes of it: renditions in order, times added up, and nothing that would lead it to wait for ever.
 
 import { parse, setOptions, type types } from 'hls-parser';
+import { excerpt } from '../http/excerpt.ts';
 import { asWritten, OPEN_URI, plainPlaylist } from './plain-playlist.ts';
 import type {
   Alternate,
@@ -30,7 +31,9 @@ export function readPlaylist(text: string): Playlist | string {
   const source = text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
   if (!source.trimStart().startsWith('#EXTM3U')) {
     if (/<MPD\s/.test(source)) return 'a DASH manifest, and only HLS is played';
-    return source.trim() === '' ? 'an empty answer' : `not a playlist: ${JSON.stringify(source.slice(0, EXAMPLE_CHARACTERS))}`;
+    return source.trim() === ''
+      ? 'an empty response'
+      : `not a playlist: ${JSON.stringify(excerpt(source, []).slice(0, EXAMPLE_CHARACTERS))}`;
   }
   try {
     const { text: plain, variables } = plainPlaylist(source);

@@ -165,8 +165,8 @@ class Http2Link {
       () => socket.writableNeedDrain,
     );
     socket.on('error', (error) => this.#close(error));
-    socket.on('close', () => this.#close(new Failure('ECONNRESET', 'closed before the answer was complete')));
-    socket.on('end', () => this.#close(new Failure('ECONNRESET', 'closed before the answer was complete')));
+    socket.on('close', () => this.#close(new Failure('ECONNRESET', 'closed before the response was complete')));
+    socket.on('end', () => this.#close(new Failure('ECONNRESET', 'closed before the response was complete')));
     reading.listen(socket, (bytes) => this.#read(bytes));
   }
 

@@ -272,8 +272,8 @@ function absorbError(aggregate: Aggregate, window: Window, error: ErrorCount): v
     key = `${error.side}\u001f${error.group}\u001fother`;
   }
   const found = aggregate.errors.get(key);
-  const sample = found === undefined ? error : keptSample(found, error);
-  aggregate.errors.set(key, { ...sample, side: error.side, group: error.group, cause, count: (found?.count ?? 0) + error.count });
+  const sample = keptSample(found ?? error, error);
+  aggregate.errors.set(key, { side: error.side, group: error.group, cause, count: (found?.count ?? 0) + error.count, ...sample });
 }
 
 /** A node that stood still ran nothing meanwhile: its levels hold for the rest of the window. */

@@ -10,7 +10,7 @@ const fieldsKey = ({ fields }: ErrorSample): string => (fields === undefined ? '
 
 /** The sample whose example is lowest in text order. */
 export function keptSample(left: ErrorSample, right: ErrorSample): ErrorSample {
-  const isLeft = left.example === right.example ? fieldsKey(left) <= fieldsKey(right) : left.example < right.example;
+  const isLeft = left.example === right.example ? left === right || fieldsKey(left) <= fieldsKey(right) : left.example < right.example;
   const { example, fields } = isLeft ? left : right;
   return fields === undefined ? { example } : { example, fields };
 }

@@ -194,8 +194,9 @@ function interruptedText({ group, outages }: GroupVerdictFacts): string {
 }
 
 /** The first few in words. */
-function each(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string): string {
-  return firstFew(groups.map(textOf), 3, (rest) => `, and ${plural(rest, 'more group')}`);
+function each(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string, separator = ', '): string {
+  const shown = groups.slice(0, 3).map(textOf);
+  return [...shown, ...(groups.length > shown.length ? [`and ${plural(groups.length - shown.length, 'more group')}`] : [])].join(separator);
 }
 
 const missingShare = (facts: VerdictFacts): number => facts.windowsMissing / Math.max(1, facts.windows + facts.windowsMissing);
@@ -326,7 +327,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.end === 'completed' && refusedGroups(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
-    message: (facts) => each(refusedGroups(facts), refusedText),
+    message: (facts) => each(refusedGroups(facts), refusedText, '; '),
   },
   {
     code: 'stopped-answering',

@@ -140,7 +140,7 @@ export function plannedOf(state: NodeState, { scenario }: LoadedRun): PlannedAt 
 }
 
 /** More nodes of the same kind help only if each shard has a node with its endpoint type and labels. */
-function unplaceableCause({ chain }: NodeState, { plan }: LoadedRun): SummaryFacts['endCause'] {
+export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts['endCause'] {
   const nodes = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && !chain.down.has(node));
   return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
 }
@@ -171,7 +171,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     plannedDurationMs: plan.durationMs,
     end: init.end,
     endMessage: init.endMessage,
-    ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, run) }),
+    ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, plan) }),
     onNodeLoss: manifest.onNodeLoss,
     groups: scenario.groups.map((group) => groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs)),
     meetingsPlanned: plan.meetingCount,

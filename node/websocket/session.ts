@@ -130,10 +130,10 @@ export class Session {
     if (!hasLeft) return;
     // Who was answered since then has lost a message; the target is still there.
     for (const sentMs of waiting.filter((each) => each < this.#answeredMs))
-      this.#fail('no-answer', `no answer to an own message for ${Math.round(nowMs - sentMs)} ms, though others were answered since`);
+      this.#fail('no-answer', `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`);
     const silentSinceMs = waiting.find((sentMs) => sentMs >= this.#answeredMs);
     if (silentSinceMs !== undefined)
-      this.#fail(UNANSWERED, `own messages without an answer for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`);
+      this.#fail(UNANSWERED, `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`);
   }
 
   #unanswered(waitedMs: number): void {
@@ -239,7 +239,7 @@ export class Session {
       if (pendingDueMs >= oldestMs && this.#pending.size <= PENDING_MAX) break;
       this.#pending.delete(pending);
       this.#unanswered(clock.nowMs() - pendingDueMs);
-      this.#fail('no-answer', `no answer to an own message within ${options.roundTrip?.timeout} ms`);
+      this.#fail('no-answer', `no reply to a sent message within ${options.roundTrip?.timeout} ms`);
     }
   }
 

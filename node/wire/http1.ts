@@ -47,7 +47,7 @@ const IDLE_TIMEOUT = /\r\nkeep-alive:[^\r\n]*timeout=(\d{1,6})/i;
 /** `head` ends with its last field's line end. A problem in words when it is no head of an answer. */
 function parseHead(head: string): Head | string {
   const statusLine = STATUS_LINE.exec(head);
-  if (statusLine === null) return `not the head of an HTTP/1 answer: ${JSON.stringify(head.slice(0, 60))}`;
+  if (statusLine === null) return `not an HTTP/1 response: ${JSON.stringify(head.slice(0, 60))}`;
   const status = Number(statusLine[2]);
   const framing = framingOf(head);
   if (typeof framing === 'string') return framing;
@@ -112,7 +112,7 @@ export function upgradeAnswer(bytes: Buffer): UpgradeAnswer | string | null {
 function unfinishedHead(bytes: Buffer): string | null {
   if (bytes.length > HEAD_BYTES_MAX) return `a head of more than ${HEAD_BYTES_MAX} bytes`;
   if ('HTTP/1.'.startsWith(bytes.toString('latin1', 0, 7))) return null;
-  return `not the head of an HTTP/1 answer: ${JSON.stringify(bytes.toString('latin1', 0, 60))}`;
+  return `not an HTTP/1 response: ${JSON.stringify(bytes.toString('latin1', 0, 60))}`;
 }
 
 interface BareHead {
@@ -171,7 +171,7 @@ export class AnswerParser {
   /** The peer closed its side: null when that was the end of an answer or nothing was expected. */
   finish(): string | null {
     if (this.#state === 'idle') return null;
-    if (this.#state !== 'until-close') return 'closed before the answer was complete';
+    if (this.#state !== 'until-close') return 'closed before the response was complete';
     this.#end();
     return null;
   }
@@ -180,7 +180,7 @@ export class AnswerParser {
   #step(bytes: Buffer): Buffer | string | null {
     switch (this.#state) {
       case 'idle':
-        return 'bytes that nobody asked for';
+        return 'unexpected bytes after the response';
       case 'head':
         return this.#takeHead(bytes);
       case 'until-close':
@@ -217,7 +217,7 @@ export class AnswerParser {
 
   #taken(head: Head, rest: Buffer): Buffer | string {
     this.#partial = null;
-    if (head.status === 101) return 'an upgrade that nobody asked for';
+    if (head.status === 101) return 'an upgrade that was not requested';
     // 1xx come before the answer and end with their head.
     if (head.status >= 200) this.#begin(head);
     return rest;

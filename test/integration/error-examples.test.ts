@@ -180,6 +180,11 @@ describe('the example of an unexpected status', () => {
     expect(error.example).toBe('playlist /live.m3u8 returned 403: link expired');
   });
 
+  it('masks credentials in a 200 that is not a playlist', async () => {
+    const error = await firstError('hls', { url: `http://${await respondWith(200, '{"token":"4dd8468b"}')}/live.m3u8` });
+    expect(error.example).toContain(JSON.stringify('{"token":"..."}'));
+  });
+
   it('masks the credentials that the request sent, wherever the response repeats them', async () => {
     const address = await serve(async (request, response) => {
       const { password, user } = JSON.parse(Buffer.concat(await request.toArray()).toString());

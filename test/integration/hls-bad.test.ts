@@ -37,7 +37,7 @@ afterAll(() => {
 });
 
 it.concurrent.each([
-  ['cut', /^reset: segment \/cut\.ts at 127\.0\.0\.1:\d+: closed before the answer was complete$/],
+  ['cut', /^reset: segment \/cut\.ts at 127\.0\.0\.1:\d+: closed before the response was complete$/],
   ['gone', /^status-404: segment \/gone\.ts returned 404: not here$/],
   ['long', /^garbage: playlist \/long\.m3u8 at 127\.0\.0\.1:\d+: a body of more than 8 MiB$/],
   ['page', /^playlist-malformed: http:\/\/127\.0\.0\.1:\d+\/page\.m3u8: not a playlist: "<html>log in"$/],

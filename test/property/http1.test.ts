@@ -100,15 +100,15 @@ describe('answers', () => {
   });
 
   it.each([
-    ['rubbish', 'what is this\r\n\r\n', /not the head/],
-    ['rubbish without an end', 'SSH-2.0-OpenSSH', /not the head/],
-    ['another protocol', 'HTTP/2 200\r\n\r\n', /not the head/],
+    ['rubbish', 'what is this\r\n\r\n', /not an HTTP\/1 response/],
+    ['rubbish without an end', 'SSH-2.0-OpenSSH', /not an HTTP\/1 response/],
+    ['another protocol', 'HTTP/2 200\r\n\r\n', /not an HTTP\/1 response/],
     ['a length that is none', 'HTTP/1.1 200 OK\r\ncontent-length: 5x\r\n\r\n', /content-length/],
     ['a chunk size that is none', 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nzz\r\n', /chunk size/],
     ['a chunk longer than said', 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\nabc\r\n', /longer/],
-    ['a body cut short', 'HTTP/1.1 200 OK\r\ncontent-length: 50\r\n\r\nhalf', /before the answer was complete/],
-    ['nothing at all', '', /before the answer was complete/],
-    ['more than was asked for', 'HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nxHTTP/1.1 200 OK\r\n', /nobody asked/],
+    ['a body cut short', 'HTTP/1.1 200 OK\r\ncontent-length: 50\r\n\r\nhalf', /before the response was complete/],
+    ['nothing at all', '', /before the response was complete/],
+    ['more than was asked for', 'HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nxHTTP/1.1 200 OK\r\n', /unexpected bytes/],
     ['an upgrade', 'HTTP/1.1 101 Switching\r\n\r\n', /upgrade/],
     ['an endless head', `HTTP/1.1 200 OK\r\n${'a: b\r\n'.repeat(HEAD_BYTES_MAX / 6)}`, /head of more/],
     ['an endless chunk line', `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n${'0'.repeat(3000)}`, /chunk line/],

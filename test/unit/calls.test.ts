@@ -277,7 +277,7 @@ describe('a call that fails', () => {
     lab.call().told.failed({ ...refusal, cause: 'cancelled', retryAfterMs: null });
     await lab.advance(0);
     expect(lab.story.slice(1)).toEqual([
-      '9000 failed no-answer: no final answer within 9000 ms',
+      '9000 failed no-answer: no final response within 9000 ms',
       '9000 call 1: hang up',
       '9000 call 1: media close',
       '9000 close',

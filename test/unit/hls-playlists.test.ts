@@ -19,7 +19,7 @@ describe('a playlist', () => {
   });
 
   it.each([
-    ['', 'an empty answer'],
+    ['', 'an empty response'],
     ['#EXTM3U\n', 'a playlist without any segment'],
     ['<?xml version="1.0"?>\n<MPD type="static">', 'a DASH manifest, and only HLS is played'],
     ['<!doctype html>', 'not a playlist: "<!doctype html>"'],

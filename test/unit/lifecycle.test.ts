@@ -6,6 +6,7 @@ import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import { nextHeader } from '../../node/core/log.ts';
 import type { EndReason, EntryOf, Manifest, NodeId } from '../../node/core/messages.ts';
 import type { Plan } from '../../node/plan/plan-types.ts';
+import { unplaceableCause } from '../../node/runtime/run-facts.ts';
 import { createStory, manifestOf, planOf, STORY_PLAN, type Story, sealForTests, shardOf, signedForTests } from '../support/story.ts';
 
 function submit(story: Story, over: Partial<Manifest> = {}): void {
@@ -73,6 +74,16 @@ describe('a run ends', () => {
     expect(endOf(story)).toMatchObject({ reason: 'unplaceable', message });
     expect(phasesOf(story, 'seed').map(({ body }) => body.phase)).toEqual(['draining', 'sealed']);
     expect(story.lines.some((line) => /starts load \d/.test(line))).toBe(false);
+  });
+
+  it.each([
+    ['capacity', { costMillicores: 9999 }],
+    ['constraints', { constraints: { region: 'ap' } }],
+  ])('as unplaceable, and the report has the cause %s', (cause, shard) => {
+    const plan = planOf([shardOf(0, { needsMeetings: false, ...shard })]);
+    const story = started({}, 2, plan);
+    expect(endOf(story)).toMatchObject({ reason: 'unplaceable' });
+    expect(unplaceableCause(story.nodes.get('seed')!, plan)).toBe(cause);
   });
 
   it.each(['prepare', 'provision'] as const)('when setting up takes too long: no answer to %s', (what) => {

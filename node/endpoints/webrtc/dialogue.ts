@@ -163,7 +163,7 @@ export class Dialogue {
     };
     const giveUp = (): void => refuse(new Fault(null));
     this.#note(name, giveUp);
-    const limit = clock.at(askedMs + timeoutMs, () => refuse(targetFault('timeout', `${name}: no answer within ${timeoutMs} ms`)));
+    const limit = clock.at(askedMs + timeoutMs, () => refuse(targetFault('timeout', `${name}: no response within ${timeoutMs} ms`)));
     // Who asked may have failed of something else before it came to wait.
     promise.catch(() => {});
     return {

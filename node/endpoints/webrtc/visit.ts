@@ -202,7 +202,7 @@ export class Visit implements Stage {
 
   #missing(): string {
     const { unanswered } = this.dialogue;
-    return unanswered === undefined ? `no ${this.#group.joinedWhen}` : `no answer to ${unanswered}`;
+    return unanswered === undefined ? `no ${this.#group.joinedWhen}` : `no response to ${unanswered}`;
   }
 
   /** Who leaves may have come only just now; but that excuses no server which has let nobody in. */
@@ -246,7 +246,8 @@ export class Visit implements Stage {
     this.#hangUp = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
     dialogue.lastAt(clock.nowMs() + limitMs, () => {
       const { unanswered } = dialogue;
-      if (limitMs >= OWED_MS && unanswered !== undefined) this.#init.context.fail(UNANSWERED, `${unanswered}: no answer for ${limitMs} ms`);
+      if (limitMs >= OWED_MS && unanswered !== undefined)
+        this.#init.context.fail(UNANSWERED, `${unanswered}: no response for ${limitMs} ms`);
       this.#end(null);
     });
     void dialogue.attempt(async () => {
