@@ -39,6 +39,17 @@ export interface PlannedCurve {
   readonly total: readonly number[];
 }
 
+/**
+ * The last sample of a curve is taken at the end of the plan, when every endpoint has already stopped. The level just
+ * before it follows from the previous slope: a ramp-down continues, and a constant load stays constant.
+ */
+function levelBeforeEnd(active: readonly number[]): number {
+  const last = active.at(-1) ?? 0;
+  const previous = active.at(-2) ?? last;
+  const decline = Math.max(0, (active.at(-3) ?? previous) - previous);
+  return Math.max(last, previous - decline);
+}
+
 /** The same, read from a curve that was kept: straight lines between its moments. Null where it has no groups. */
 export function plannedFromCurve(
   { stepMs, groups = [] }: Pick<PlannedCurve, 'stepMs'> & Partial<PlannedCurve>,
@@ -51,7 +62,7 @@ export function plannedFromCurve(
     if (active === undefined || atMs < 0 || atMs >= endMs) return 0;
     const at = Math.min(atMs / stepMs, active.length - 1);
     const left = active[Math.floor(at)] ?? 0;
-    const right = active[Math.ceil(at)] ?? 0;
+    const right = at > active.length - 2 ? levelBeforeEnd(active) : (active[Math.ceil(at)] ?? 0);
     return left + (right - left) * (at - Math.floor(at));
   };
 }

@@ -24,6 +24,7 @@ const ARRIVING_S = 2;
 
 export interface BoardFacts {
   readonly scenario: string;
+  readonly targets?: readonly string[];
   readonly phase: BoardView['phase'];
   readonly elapsedMs: number;
   /** Null = not known yet. */
@@ -183,6 +184,7 @@ export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spe
   return {
     boardVersion: 1,
     scenario,
+    ...(facts.targets === undefined ? {} : { targets: facts.targets }),
     phase,
     elapsedMs,
     totalMs,

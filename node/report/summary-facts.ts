@@ -46,6 +46,8 @@ export interface EventFacts extends Pick<Note, 'level' | 'text'>, Partial<Pick<N
 export interface SummaryFacts {
   readonly runId: string;
   readonly scenario: string;
+  /** host:port of the targets, with secrets masked. Absent in runs of older versions. */
+  readonly targets?: readonly string[];
   readonly version: string;
   readonly planHash: string;
   readonly tags: Tags;

@@ -47,6 +47,8 @@ export interface Summary {
 export interface RunSummary {
   readonly runId: string;
   readonly scenario: string;
+  /** host:port of the targets, with secrets masked. Absent in runs of older versions. */
+  readonly targets?: readonly string[];
   readonly version: string;
   readonly planHash: string;
   readonly tags: Tags;
@@ -375,6 +377,8 @@ export const RECENT_S = 10;
 export interface BoardView {
   readonly boardVersion: 1;
   readonly scenario: string;
+  /** As in RunSummary. Absent until the scenario is loaded. */
+  readonly targets?: readonly string[];
   readonly phase: 'forming' | 'claiming' | 'running' | 'draining' | 'sealed';
   /** Time since T0, or since the start while there is no T0. */
   readonly elapsedMs: number;

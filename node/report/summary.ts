@@ -241,6 +241,7 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
   return {
     runId: facts.runId,
     scenario: facts.scenario,
+    ...(facts.targets === undefined ? {} : { targets: facts.targets }),
     version: facts.version,
     planHash: facts.planHash,
     tags: facts.tags,

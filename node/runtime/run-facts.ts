@@ -20,9 +20,11 @@ import { select } from '../report/aggregate-read.ts';
 import type { BoardFacts } from '../report/board-view.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import { valueAtPercentile } from '../report/histogram.ts';
+import { secretsAmong } from '../report/secrets.ts';
 import { WIND_DOWN_MS } from '../report/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../report/summary-facts.ts';
 import type { FileSummary, ThresholdResult } from '../report/summary-types.ts';
+import { targetAddresses } from '../report/target-addresses.ts';
 import { TIMELINE_BOUNDS } from '../report/timeline.ts';
 import type { PlannedAt } from '../report/timeline-report.ts';
 import type { LoadedRun } from './load-run.ts';
@@ -145,6 +147,8 @@ export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts
   return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
 }
 
+const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretsAmong(bundle.variables));
+
 export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const { state, run, aggregate } = init;
   const { scenario, plan, manifest } = run;
@@ -162,6 +166,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   return {
     runId: manifest.runId,
     scenario: scenario.name,
+    targets: targetsShown(run),
     version: init.version,
     planHash: plan.hash,
     tags: { ...scenario.tags, ...run.bundle.tags },
@@ -226,6 +231,7 @@ export function boardFacts(
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
     scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
+    ...(run === null ? {} : { targets: targetsShown(run) }),
     phase: chain.phase,
     elapsedMs: t0Ms === null ? nowMs - state.bootedMs : Math.max(0, sinceT0Ms),
     t0SwarmMs: t0Ms,

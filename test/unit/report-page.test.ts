@@ -17,9 +17,28 @@ describe('the page of a run', () => {
         .match(/(?<=<h2>)[^<]+/g)
         ?.join(', '),
     ).toBe(
-      'Verdict, Asked and delivered, Thresholds, Biggest changes, Impact of faults, Latency, Failures, Media quality, Meetings, ' +
+      'Verdict, Requests, Thresholds, Load, Biggest changes, Impact of faults, Latency, Failures, Media quality, Meetings, ' +
         'Generator health, Hosts, Cost, Timeline, How to reproduce',
     );
+  });
+
+  it('begins with the target and the key metrics, and counts only load nodes', () => {
+    const analysis = analysisOf();
+    const { run, nodes } = analysis.summary;
+    const [node] = nodes;
+    if (node === undefined) throw new Error('the analysis has no node');
+    const summary = {
+      ...analysis.summary,
+      run: { ...run, targets: ['shop.test:443'] },
+      nodes: [
+        { ...node, role: 'load' as const },
+        { ...node, role: 'witness' as const },
+      ],
+    };
+    const page = reportPage({ ...analysis, summary });
+    expect(page).toContain('Target: <b>shop.test:443</b>');
+    expect(page).toMatch(/ · 1 node\b/);
+    expect(page.match(/(?<=<dt>)[^<]+/g)?.slice(0, 3)).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
   });
 
   it('leaves out a section of which the run has nothing', () => {

@@ -17,11 +17,13 @@ import { ANY_TIME, type RunFold } from '../../report/run-fold.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
+import { targetAddresses } from '../../report/target-addresses.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { type FoldOptions, foldRun } from './fold-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { accountOf, type RunAccount, readJson } from './run-account.ts';
+import { readStarted } from './started.ts';
 import { withStoredVerdict } from './stored-verdict.ts';
 
 export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'watched' | 'windowsResumed'> {
@@ -170,6 +172,7 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
   const summary = factsFlaw === null ? judged : { ...judged, files: [{ what: 'run folder', path: folder }] };
   const { t0SwarmMs, plannedAt } = stretchOf(facts);
   const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
+  const secrets = secretsOf(folder);
   return ok({
     summary,
     aggregate,
@@ -184,7 +187,9 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
     // The window in which the last endpoint leaves has its samples, and no load at its end.
     stretch: { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) },
     types: facts.types,
-    secrets: secretsOf(folder),
+    secrets,
+    // Without the record of the command, the secrets that a hostname may contain are unknown.
+    ...(manifest === null || readStarted(folder) === null ? {} : { targets: targetAddresses(manifest.targets, secrets) }),
     reproduction: reproductionOf(folder, manifest?.bundleHash ?? null),
   });
 }

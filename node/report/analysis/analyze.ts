@@ -28,6 +28,8 @@ export interface AnalyzedRun extends ReadRun {
   readonly reproduction: Reproduction;
   /** Values that the analysis must not show. */
   readonly secrets: readonly string[];
+  /** Used if the summary has no targets, as in runs of older versions. */
+  readonly targets?: readonly string[];
 }
 
 /** Tenths, then eight steps to each further nine, for as long as there is a sample beyond. */
@@ -70,6 +72,9 @@ function spectraOf({ summary, aggregate }: ReadRun): Spectrum[] {
   );
 }
 
+const withTargets = ({ summary, targets }: AnalyzedRun): Summary =>
+  targets === undefined ? summary : { ...summary, run: { targets, ...summary.run } };
+
 export function analyze(
   run: AnalyzedRun,
   details: Details,
@@ -78,7 +83,7 @@ export function analyze(
 ): Analysis {
   const { aggregate, t0SwarmMs, stretch, requests } = run;
   const hide = hiderOf(run.summary, run.secrets);
-  const summary = hiddenIn(run.summary, hide);
+  const summary = hiddenIn(withTargets(run), hide);
   const isLoadUnknown = hasClockFlaws(run.flaws) || hasGapsOfLiving(summary.integrity.gaps, summary.nodes);
   const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
   const keys = keysOf(aggregate, t0SwarmMs, stretch);

@@ -11,6 +11,8 @@ export interface Section {
 
 export interface PageInit {
   readonly title: string;
+  /** What was tested, shown below the title. */
+  readonly target?: string | undefined;
   readonly subtitle?: Content;
   /** Those with an empty body are left out. */
   readonly sections: readonly Section[];
@@ -21,7 +23,7 @@ const LISTED_SECTIONS_MIN = 5;
 
 const anchorOf = (title: string): string => title.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 
-export function page({ title, subtitle, sections }: PageInit): string {
+export function page({ title, target, subtitle, sections }: PageInit): string {
   const shown = sections.filter(({ body }) => render(body) !== '');
   const links = shown.map((section) => html`<a href="#${anchorOf(section.title)}">${section.title}</a>`);
   return render(html`<!doctype html>
@@ -34,7 +36,7 @@ export function page({ title, subtitle, sections }: PageInit): string {
 ${STYLE}
 </head>
 <body>
-<header><p class="brand">quilt-swarm</p><h1>${title}</h1><p class="note">${subtitle}</p></header>
+<header><p class="brand">quilt-swarm</p><h1>${title}</h1>${target !== undefined && html`<p class="target">Target: <b>${target}</b></p>`}<p class="note">${subtitle}</p></header>
 ${shown.length >= LISTED_SECTIONS_MIN && html`<nav aria-label="Contents">${links}</nav>`}
 <main>
 ${shown.map((section) => html`<section id="${anchorOf(section.title)}"><h2>${section.title}</h2>${section.body}</section>\n`)}

@@ -38,7 +38,7 @@ function terms(look: string, all: readonly Fact[]): Content {
 }
 
 export const facts = (all: readonly Fact[]): Content => terms('facts', all);
-export const tiles = (all: readonly Fact[]): Content => terms('tiles', all);
+export const tiles = (all: readonly Fact[], look?: 'key'): Content => terms(look === undefined ? 'tiles' : `tiles ${look}`, all);
 
 /** A head that begins with `>` stands over numbers. */
 export function table(heads: readonly string[], rows: Rows): Content {

@@ -2,6 +2,7 @@
 // asks. A section of which the run has nothing (media, meetings, faults, cost) is left out.
 
 import type { Analysis } from '../analysis/types.ts';
+import { targetsText } from '../target-addresses.ts';
 import { formatDuration, plural } from '../units.ts';
 import { page } from './frame.ts';
 import { type Content, html } from './html.ts';
@@ -11,6 +12,7 @@ import { latencySection } from './run-latency.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
+import { requestsSection } from './run-requests.ts';
 import { clock, viewOf } from './run-view.ts';
 
 const TONES = { info: 'calm', warning: 'warn', error: 'bad' } as const;
@@ -54,11 +56,13 @@ export function reportPage(analysis: Analysis): string {
   const tags = Object.entries(run.tags).map(([name, value]) => `${name}=${value}`);
   return page({
     title: run.scenario,
-    subtitle: [`Run ${run.runId}`, began, plural(nodes.length, 'node'), ...tags].join(' · '),
+    target: run.targets?.length ? targetsText(run.targets) : undefined,
+    subtitle: [`Run ${run.runId}`, began, plural(nodes.filter(({ role }) => role === 'load').length, 'node'), ...tags].join(' · '),
     sections: [
       { title: 'Verdict', body: verdictSection(view) },
-      { title: 'Asked and delivered', body: loadSection(view) },
+      { title: 'Requests', body: requestsSection(view) },
       { title: 'Thresholds', body: thresholdsSection(view) },
+      { title: 'Load', body: loadSection(view) },
       { title: 'Biggest changes', body: changesSection(view) },
       { title: 'Impact of faults', body: faultsSection(view) },
       { title: 'Latency', body: latencySection(view) },

@@ -1,16 +1,15 @@
 // Latency in a run's page. The main metric of each endpoint type is shown as percentiles over time, as a heat map and
-// as its whole spectrum, on HdrHistogram's axis, where each further nine takes the same room. Requests and all other
-// metrics follow as tables.
+// as its whole spectrum, on HdrHistogram's axis, where each further nine takes the same room. All other metrics
+// follow as tables.
 
 import { isMedia } from '../analysis/quality.ts';
-import type { MetricSummary, RequestSummary } from '../summary-types.ts';
+import type { MetricSummary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
-import { formatCount, formatMs, formatRate } from '../units.ts';
 import { unitAxis } from './axis.ts';
 import { COLORS, chart } from './chart.ts';
 import { heatMap } from './heat-map.ts';
-import { type Content, type Html, html } from './html.ts';
-import { fold, grid, leftOut, longTable, note, table, titled } from './parts.ts';
+import type { Content, Html } from './html.ts';
+import { fold, grid, leftOut, note, titled } from './parts.ts';
 import { metricTables } from './run-metrics.ts';
 import { gallery, type RunView, timeChart } from './run-view.ts';
 
@@ -61,27 +60,15 @@ function groupsChart(view: RunView, { metric, unit, help }: MetricSummary): Html
   return timeChart(view, `${metric}, p95`, unit, lines, help);
 }
 
-const requestRow = ({ name, type, group, count, ratePerS, failed, judged, p50, p95, p99, max }: RequestSummary): Content[] => [
-  html`${name} <small>${group ?? type}</small>`,
-  formatCount(count),
-  formatRate(ratePerS),
-  failed > 0 ? html`<span class="bad">${formatCount(failed)}</span>` : judged === 0 ? '–' : 0,
-  ...[p50, p95, p99, max].map((ms) => (ms === null ? '–' : formatMs(ms))),
-];
-
 export function latencySection(view: RunView): Content {
   const main = mainLatencies(view);
   const times = view.metrics.filter((one) => one.kind === 'trend' && one.unit === 'ms' && !isMedia(one));
   const byGroup = gallery([...new Set([...main, ...times])], (one) => groupsChart(view, one), times.length);
-  const heads = ['request', '>count', '>a second', '>failed', '>p50', '>p95', '>p99', '>max'];
-  const requests = view.summary.requests?.rows ?? [];
   const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricTables(metrics)));
   return [
     metricTables(main),
     main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(`${one.metric} in detail`, inDetail(view, one))),
     leftOut(main.length - DETAILED_MAX, 'Heat maps'),
-    titled('By request', longTable(heads, requests.filter(({ group }) => group === null).map(requestRow))),
-    fold('Requests by group', table(heads, requests.filter(({ group }) => group !== null).map(requestRow))),
     fold('Every latency over time, by group', byGroup),
     fold('Every metric of the run', all),
   ];

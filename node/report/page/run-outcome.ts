@@ -2,14 +2,14 @@
 // for against the load delivered, thresholds, the biggest changes and what faults did. Nothing is judged here: verdict
 // and words are the summary's.
 
-import { REQUESTS_WATCHED_MAX } from '../analysis/changes-requests.ts';
 import type { Change, Missing } from '../analysis/types.ts';
 import { IMPACT_TITLES, impactCells, playDetails, playName, playText, searchText, stuckOf } from '../impact/words.ts';
+import { type KeyMetric, keyMetrics } from '../key-metrics.ts';
 import type { GroupSummary } from '../summary-types.ts';
 import { formatCount, formatDuration, formatMeasured, formatPercent, formatValue } from '../units.ts';
 import type { Line } from './chart.ts';
 import { type Content, html } from './html.ts';
-import { badge, banner, code, facts, fold, grid, list, longTable, note, table, tiles, titled } from './parts.ts';
+import { badge, banner, code, type Fact, facts, fold, grid, list, longTable, note, table, tiles, titled } from './parts.ts';
 import { mainLatencies } from './run-latency.ts';
 import { clock, during, gallery, isOutside, type RunView, sumOf, timeChart } from './run-view.ts';
 
@@ -33,6 +33,11 @@ export function missingList(missing: readonly Missing[]): Content {
   return [list(items.slice(0, MISSING_OPEN)), fold(`${formatCount(items.length - MISSING_OPEN)} more`, list(items.slice(MISSING_OPEN)))];
 }
 
+const keyTile = ({ label, value, detail, isBad }: KeyMetric): Fact => [
+  label,
+  html`<span${isBad === true && html` class="bad"`}>${value}</span> <small>${detail}</small>`,
+];
+
 export function verdictSection({ summary, missing, sources }: RunView): Content {
   const { verdict, run, load, thresholds, errors, integrity } = summary;
   const { tone, word } = LOOKS[verdict.verdict];
@@ -44,26 +49,29 @@ export function verdictSection({ summary, missing, sources }: RunView): Content 
   return [
     banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`)]),
     stuckOf(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
+    tiles(keyMetrics(summary).map(keyTile), 'key'),
     run.startedWallMs !== null &&
       tiles([
         [
           'Duration',
           run.end === 'completed' ? formatDuration(run.durationMs) : outOf(run.durationMs, run.plannedDurationMs, formatDuration),
         ],
-        ['Endpoints at peak', outOf(load.total.activePeak, load.total.activePeakPlanned)],
-        ['Thresholds held', thresholds.length === 0 ? 'none set' : outOf(held.length, thresholds.length)],
-        ['Errors of the target', formatCount(errors.targetTotal)],
-        ['Errors of the generator', formatCount(errors.generatorTotal)],
+        ['Peak virtual users', outOf(load.total.activePeak, load.total.activePeakPlanned)],
+        ['Thresholds passed', thresholds.length === 0 ? 'none set' : outOf(held.length, thresholds.length)],
+        ['Target errors', formatCount(errors.targetTotal)],
+        ['Generator errors', formatCount(errors.generatorTotal)],
         ['Tainted windows', formatPercent(integrity.taintedShare)],
       ]),
-    titled('What this report lacks', missingList([...missing, ...ofSources])),
+    titled('Missing data', missingList([...missing, ...ofSources])),
   ];
 }
 
 function loadLines(view: RunView, groups: RunView['timeline']['groups']): Line[] {
   const isPlanKnown = groups.every(({ planned }) => planned !== undefined);
-  const asked = view.line(isPlanKnown ? 'asked' : 'claimed by nodes', sumOf(groups.map(({ planned, owned }) => planned ?? owned)));
-  return [view.line('delivered', sumOf(groups.map(({ active }) => active))), { ...asked, style: 'dashed', color: 5 }];
+  const planned = view.line(isPlanKnown ? 'planned' : 'claimed by nodes', sumOf(groups.map(({ planned, owned }) => planned ?? owned)));
+  // The line ends with the load. Joining it to the zero after the end would draw a ramp-down that was never planned.
+  const y = planned.y.map((value, index) => ((planned.x[index] ?? 0) < view.summary.run.durationMs ? value : null));
+  return [view.line('active', sumOf(groups.map(({ active }) => active))), { ...planned, y, style: 'dashed', color: 5 }];
 }
 
 export function loadSection(view: RunView): Content {
@@ -81,14 +89,14 @@ export function loadSection(view: RunView): Content {
   const groupCharts = gallery(byGroup, (one) => timeChart(view, one.group, 'count', loadLines(view, [one])), byGroup.length);
   return [
     grid([
-      timeChart(view, 'Active endpoints', 'count', loadLines(view, view.timeline.groups)),
-      timeChart(view, 'Throughput: answers a second', 'count', rates, 'by the metric that times them'),
+      timeChart(view, 'Virtual users', 'count', loadLines(view, view.timeline.groups)),
+      timeChart(view, 'Responses per second', 'count', rates, 'by latency metric'),
     ]),
     table(
-      ['group', 'type', '>peak asked', '>peak delivered', '>starts due', '>started', '>finished', '>failed'],
+      ['group', 'type', '>planned peak', '>actual peak', '>planned starts', '>started', '>finished', '>failed'],
       (groups.length > 1 ? [...groups, total] : groups).map(row),
     ),
-    fold('Active endpoints by group', groupCharts),
+    fold('Virtual users by group', groupCharts),
   ];
 }
 
@@ -113,8 +121,7 @@ ${note(nearest === null ? 'No event near it.' : `Nearest event, at ${clock(neare
 
 export function changesSection({ changes, summary }: RunView): Content {
   if (changes.length > 0) return html`<div class="cards">${changes.map(changeCard)}</div>`;
-  const limits = `Of single requests only the median latency is watched: of ${REQUESTS_WATCHED_MAX} at most, and of none in a large run.`;
-  return summary.run.durationMs > 0 && note(`No step was found in latency, errors, throughput or quality. ${limits}`);
+  return summary.run.durationMs > 0 && note('No step change was detected in latency, errors, throughput or quality.');
 }
 
 /** The terminal's last column matters most, and a phone shows only the first ones. */

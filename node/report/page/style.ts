@@ -51,6 +51,10 @@ pre { padding: 12px; background: var(--calm-soft); border-radius: 6px; white-spa
 .tiles small { white-space: nowrap; }
 td code { overflow-wrap: anywhere; }
 .tiles dd, .cards strong { font-size: 20px; font-weight: 600; }
+.key > div { background: var(--bg); }
+.key dd { font-size: 28px; line-height: 1.25; }
+.key small { display: block; white-space: normal; }
+.target { margin: 4px 0; font-size: 16px; overflow-wrap: anywhere; }
 .facts > div { display: grid; grid-template-columns: 180px minmax(0, 1fr); gap: 0 16px; padding: 4px 0; }
 .scroll {
   margin: 8px 0; overflow-x: auto;

@@ -79,6 +79,7 @@ export const boardView = schemaOf<BoardView>()(
   z.strictObject({
     boardVersion: z.literal(1),
     scenario: text('its name'),
+    targets: texts('host:port of the targets, with secrets masked; absent until the scenario is loaded').optional(),
     phase: z.enum(['forming', 'claiming', 'running', 'draining', 'sealed']).describe('phases in the order they are passed'),
     elapsedMs: ms('since T0, or since the start while there is no T0'),
     totalMs: maybe(ms('as planned; null = not known yet')),

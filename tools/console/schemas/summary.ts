@@ -8,7 +8,7 @@ import { TAINT_CAUSE_NAMES } from '../../../node/report/taint-causes.ts';
 import type { RunReport } from '../../../node/runtime/collector.ts';
 import { metricSummary, spending, thresholdResult } from './figures.ts';
 import { faultsSummary, hostSummary } from './impact.ts';
-import { count, figures, labels, maybe, ms, named, schemaOf, text, wallMs } from './parts.ts';
+import { count, figures, labels, maybe, ms, named, schemaOf, text, texts, wallMs } from './parts.ts';
 import { artifacts, errors, events, files, integrity, nodes, places, requests, webrtc } from './summary-parts.ts';
 
 export const endReason = schemaOf<EndReason>()(
@@ -38,6 +38,7 @@ const runSummary = schemaOf<RunSummary>()(
   z.strictObject({
     runId: text('id of the run'),
     scenario: text('its name'),
+    targets: texts('host:port of the targets, with secrets masked; absent in runs of older versions').optional(),
     version: text('of the program'),
     planHash: text('hash of the plan: equal plans have equal hashes'),
     tags: labels('--tag of the command'),
