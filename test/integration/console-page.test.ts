@@ -43,6 +43,40 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await expect.poll(() => page.locator('.chart table').first().locator('tbody tr').count()).toBeGreaterThan(5);
   });
 
+  it('leads with the target and the key metrics, live and after the end, and charts throughput first', async () => {
+    const { page, demo } = await open({}, '#/live');
+    const labels = async (): Promise<string[]> => (await page.locator('.key-metrics dt').allTextContents()).slice(0, 3);
+    await expect.poll(labels).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
+    expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
+    await expect.poll(() => page.locator('.chart h3').first().textContent()).toContain('Requests per second');
+    demo.finish();
+    await page.locator('.report').waitFor();
+    expect(await labels()).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
+    expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
+  });
+
+  it('shows a loading message until a stored report has arrived, and downloads it as HTML', async () => {
+    const { page, demo } = await kit.open();
+    const held = Promise.withResolvers<void>();
+    await page.route('**/api/v1/runs/a/summary', (route) => held.promise.then(() => route.continue()));
+    await page.route('**/api/v1/runs/a/report.html', (route) => route.fulfill({ contentType: 'text/html', body: '<h1>a</h1>' }));
+    await page.goto(`${demo.url}/#/runs/a`);
+    await page.getByText('Loading the report…').waitFor();
+    held.resolve();
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('button', { name: 'Download HTML report' }).click(),
+    ]);
+    expect(download.suggestedFilename()).toMatch(/^report-\w+\.html$/);
+    expect(readFileSync(await download.path(), 'utf8')).toBe('<h1>a</h1>');
+    expect(await page.locator('.loading').count()).toBe(0);
+  });
+
+  it('offers the number of nodes that run would start', async () => {
+    const { page } = await open({}, '#/catapult');
+    await expect.poll(() => page.getByLabel('Nodes').inputValue(), { timeout: 30_000 }).toBe('4');
+  });
+
   it('has rate, failures and latency by request first, live and in the report, and nothing where there are none', async () => {
     const { page, demo } = await open({}, '#/live');
     const table = page.getByRole('table', { name: 'Requests' });

@@ -193,7 +193,13 @@ describe('a run', () => {
   it('is planned, started, watched, steered and over', { timeout: PATIENCE_MS * 2 }, async () => {
     const text = await (await ask('/api/v1/scenario?path=mine.yaml', { cookie: operator })).text();
     const plan = await json<PlanView>('/api/v1/plan', { body: { path: 'mine.yaml', text, variables: {}, nodes: 2 } });
-    expect(plan).toMatchObject({ ok: true, activeMax: 12, unplaceable: [], nodes: [{ name: 'node-1' }, { name: 'node-2' }] });
+    expect(plan).toMatchObject({
+      ok: true,
+      activeMax: 12,
+      nodesDefault: 1,
+      unplaceable: [],
+      nodes: [{ name: 'node-1' }, { name: 'node-2' }],
+    });
 
     const messages: LiveMessage[] = [];
     const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: reader, origin } });
@@ -225,6 +231,7 @@ describe('a run', () => {
 
     for (const path of ['status', 'timeline', 'timeline?fromMs=1000', 'runs'])
       expect((await ask(`/api/v1/${path}`, { cookie: reader })).status, path).toBe(200);
+    expect(await json('/api/v1/report.html')).toMatchObject({ code: 'QUILT_NO_SUMMARY' });
     expect(await json('/api/v1/run')).toMatchObject({ isRunning: true, run: { verdict: 'running', exitCode: null } });
 
     const far = state?.nodes.find(({ name }) => name === 'node-2')?.node ?? '';
@@ -247,7 +254,16 @@ describe('a run', () => {
     await json('/api/v1/orders', { body: { order: 'stop', mode: 'drain' } });
     await until('it is over', async () => (await json<RunRow[]>('/api/v1/runs'))[0]?.exitCode === 105, PATIENCE_MS);
     const [row] = await json<RunRow[]>('/api/v1/runs');
-    expect(await json(`/api/v1/runs/${row?.id}/summary`)).toMatchObject({ run: { end: 'stopped' } });
+    const targets = [expect.stringMatching(/^127\.0\.0\.1:\d+$/)];
+    expect(await json(`/api/v1/runs/${row?.id}/summary`)).toMatchObject({ run: { end: 'stopped', targets } });
+    expect(state?.board.targets).toEqual(targets);
+    for (const path of ['report.html', `runs/${row?.id}/report.html`]) {
+      expect((await ask(`/api/v1/${path}`)).status, path).toBe(401);
+      const report = await ask(`/api/v1/${path}`, { cookie: reader });
+      expect(report.headers.get('content-disposition'), path).toBe(`attachment; filename="report-${state?.runId}.html"`);
+      expect(await report.text(), path).toContain(`Target: <b>${state?.board.targets?.[0]}</b>`);
+    }
+    expect((await ask('/api/v1/runs/no-such-run/report.html', { cookie: reader })).status).toBe(404);
     expect(await json('/api/v1/report')).toMatchObject({ text: expect.stringContaining('mine') });
     await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, PATIENCE_MS);
     expect(await json('/api/v1/run')).toEqual({ isRunning: false, run: row, complaint: null });

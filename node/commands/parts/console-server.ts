@@ -93,6 +93,7 @@ function pageFolder(): string {
 /** What is asked of the swarm, and of the folder of its run once nobody answers. */
 const sourceOf = (target: ControlTarget): FeedSource => ({
   id: target.folder ?? 'a ticket',
+  folder: target.folder,
   isFar: target.folder === null,
   isOneMachine: target.folder !== null && readStarted(target.folder)?.verb === 'run',
   status: () => askFor<StatusView>(target, { ask: 'status' }),

@@ -120,6 +120,7 @@ function stateAt(
     board: {
       boardVersion: 1,
       scenario: `rush-hour${hostile}`,
+      targets: ['meet.example.com:443'],
       phase: second >= totalS ? 'sealed' : 'running',
       elapsedMs: second * 1000,
       totalMs: totalS * 1000,
@@ -140,6 +141,7 @@ function stateAt(
         machines: nodes,
         usdAtEnd: (nodes * 0.19 * (totalS + 90)) / 3600,
       },
+      total: { ratePerS: Math.max(1, sum(active) / 7), failedPerS: sum(failed) / 9, p95Ms },
       requests: [
         { name: `list meetings${hostile}`, type: 'http', ratePerS: sum(active) / 7, failedPerS: sum(failed) / 9, p95Ms },
         { name: 'log in', type: 'http', ratePerS: 0, failedPerS: 0, p95Ms: null },

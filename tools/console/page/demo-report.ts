@@ -39,6 +39,7 @@ export function demoReport({ seed, nodes, totalS, groups: count, hostile = '' }:
       runId: `7f3a${seed}`,
       scenario: `rush-hour${hostile}`,
       version: '0.1.0',
+      targets: ['meet.example.com:443'],
       planHash: '0f'.repeat(32),
       tags: {},
       startedWallMs,

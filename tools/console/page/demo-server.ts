@@ -144,6 +144,7 @@ function plan(
       stepMs: 3250,
       total: Array.from({ length: 121 }, (_, index) => Math.round(1200 * Math.min(1, index / 18, (120 - index) / 9))),
     },
+    nodesDefault: 4,
     nodes: Array.from({ length: nodes }, (_, index) => ({
       name: `node-${index + 1}`,
       shards: Math.ceil(24 / nodes),

@@ -180,6 +180,7 @@ export const planView = named(
         .describe('the load as a whole: what `total` of a request changes'),
       groups: z.array(planGroup),
       curve: z.strictObject({ stepMs: ms('between two points'), total: figures('active endpoints') }).describe('the load over time'),
+      nodesDefault: count('number of local nodes that quilt-swarm run starts for this plan without --nodes'),
       nodes: z.array(planNode).describe('who would carry what'),
       thresholds: texts('as they are written'),
       faults: texts('the timetable, a sentence for each fault; left out where there is none').optional(),

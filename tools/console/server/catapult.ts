@@ -47,7 +47,7 @@ export interface PlanQuestion {
   readonly total?: TotalRequest | undefined;
 }
 
-export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'summary' | 'timeline'> {
+export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
   plan(question: PlanQuestion): Promise<PlanView>;
   start(request: StartRequest): Promise<Result<Done>>;
   /** How a run of the list was started. */
@@ -101,7 +101,7 @@ const inText = (text: string) => {
 export function createCatapult(folder: string): Catapult {
   const root = realpathSync(folder);
   const files = createScenarioFolder(root);
-  const list = createRunList(root);
+  const { started: startOf, ...storedRuns } = createRunList(root);
   const run = createStartedRun(root);
   const { inside } = files;
 
@@ -144,9 +144,7 @@ export function createCatapult(folder: string): Catapult {
   return {
     ...files,
     ...createNewFiles(root, files),
-    runs: list.runs,
-    summary: list.summary,
-    timeline: list.timeline,
+    ...storedRuns,
     started: run.watched,
     startedHere: run.view,
     runFolder: run.runFolder,
@@ -168,7 +166,7 @@ export function createCatapult(folder: string): Catapult {
       return begin({ ...request, path }, startWords({ ...request, path }));
     },
     async again(id) {
-      const kept = list.started(id);
+      const kept = startOf(id);
       if (!kept.ok) return kept;
       const { record, text } = kept.value;
       const real = inside(record.scenario);
@@ -186,7 +184,7 @@ export function createCatapult(folder: string): Catapult {
       });
     },
     async startAgain(id, agreedUsd) {
-      const kept = list.started(id);
+      const kept = startOf(id);
       if (!kept.ok) return kept;
       const { record } = kept.value;
       const request = requestOf(record);

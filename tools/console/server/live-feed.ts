@@ -22,6 +22,8 @@ export type Told = LiveTimeline & Partial<TimelineAnswer>;
 export interface FeedSource {
   /** Another one = everything begins anew. */
   readonly id: string;
+  /** Its run folder or data folder on this machine, if it has one. */
+  readonly folder?: string | null;
   /** Nothing of it lies on this machine: what is not asked for in time is never known here. */
   readonly isFar: boolean;
   /** Its nodes are processes of one `quilt-swarm run`. */

@@ -3,6 +3,7 @@
 
 import { parse } from 'yaml';
 import { targetsOf } from '../../../node/base/host-port.ts';
+import { nodesFor } from '../../../node/commands/parts/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../../node/commands/parts/placed-plan.ts';
 import { timetableText, whereText } from '../../../node/plan/fault-words.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
@@ -52,6 +53,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
       const own = plan.shards.filter(({ groupIndex }) => groupIndex === index);
       return { name, type, peak: peakOf(own), cores: coresOf(own) };
     }),
+    nodesDefault: nodesFor(plan),
     nodes: (placed?.nodes ?? []).map(({ node, shards, endpointsMax, millicores, capacityMillicores }) => ({
       name: node,
       shards,

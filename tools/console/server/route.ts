@@ -67,7 +67,7 @@ interface Described {
   /** Of what goes in; default: that of the server. */
   readonly bodyBytesMax?: number;
   /** Default: JSON. */
-  readonly media?: 'text/plain';
+  readonly media?: 'text/plain' | 'text/html';
 }
 
 export interface RouteInit<P extends Input, Q extends Input, B extends Input, A extends z.ZodType> extends Described {

@@ -17,6 +17,7 @@ import { report } from '../schemas/summary.ts';
 import { typeRowOf } from './fault-rows.ts';
 import { folderRoutes } from './folder-routes.ts';
 import { launchRoutes } from './launch-routes.ts';
+import { reportRoutes } from './report-routes.ts';
 import { type RouteRow, route } from './route.ts';
 import { stateViewOf } from './state.ts';
 import { COOKIE } from './visitor.ts';
@@ -182,4 +183,4 @@ const swarmRoutes: readonly RouteRow[] = [
   }),
 ];
 
-export const API: readonly RouteRow[] = [...sessionRoutes, ...swarmRoutes, ...folderRoutes, ...launchRoutes];
+export const API: readonly RouteRow[] = [...sessionRoutes, ...swarmRoutes, ...folderRoutes, ...launchRoutes, ...reportRoutes];

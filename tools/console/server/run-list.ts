@@ -19,6 +19,8 @@ const NO_RUN: Problem = { code: 'QUILT_NO_RUN', message: 'there is no such run h
 
 export interface RunList {
   runs(): readonly RunRow[];
+  /** The path of the run's folder. */
+  folder(id: string): Result<string>;
   summary(id: string): Promise<Result<Summary>>;
   /** By the second. */
   timeline(id: string): Promise<Result<LiveTimeline>>;
@@ -39,6 +41,10 @@ export function createRunList(root: string): RunList {
         .reverse()
         .slice(0, RUNS_MAX)
         .map((id) => runRow(id, join(at, id)));
+    },
+    folder(id) {
+      const folder = folderOf(id);
+      return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : ok(folder);
     },
     async summary(id) {
       const folder = folderOf(id);

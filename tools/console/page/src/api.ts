@@ -95,6 +95,9 @@ export const api = {
   plan: (question: PlanQuestion) => json<PlanView>(ask('POST', 'plan', question)),
   runs: () => json<RunRow[]>(ask('GET', 'runs')),
   summary: (id: string) => json<Summary>(ask('GET', `runs/${encodeURIComponent(id)}/summary`)),
+  /** Null means the watched run. */
+  reportHtml: async (id: string | null) =>
+    (await ask('GET', id === null ? 'report.html' : `runs/${encodeURIComponent(id)}/report.html`)).blob(),
   runTimeline: (id: string) => json<RunBySecond>(ask('GET', `runs/${encodeURIComponent(id)}/timeline`)),
   start: (request: StartRequest) => json<Done>(ask('POST', 'runs', request)),
   clouds: () => json<CloudRow[]>(ask('GET', 'clouds')),

@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Banner } from './banner.tsx';
 import { Catapult } from './catapult.tsx';
 import { type Line, useModel } from './model.ts';
-import { type Tab, Tabs } from './parts.tsx';
+import { Loading, type Tab, Tabs } from './parts.tsx';
 import { goTo, useRoute } from './route.ts';
 import { Runs } from './runs.tsx';
 import { Scoreboard } from './scoreboard.tsx';
@@ -98,7 +98,7 @@ export function App() {
       <Banner {...model} />
       <main>
         <div id="page" class="page" role="tabpanel" aria-labelledby={`tab-${chosen}`} tabIndex={-1}>
-          {chosen === 'live' && !isUnknown && <Scoreboard />}
+          {chosen === 'live' && (isUnknown ? <Loading what="the console" /> : <Scoreboard />)}
           {chosen === 'catapult' && <Catapult path={rest} />}
           {chosen === 'runs' && <Runs path={rest} />}
         </div>

@@ -17,7 +17,7 @@ import { asWritten, type LoadForm, loadOf, readLoad } from './load-form.ts';
 import { MachinesForm } from './machines-form.tsx';
 import { useModel } from './model.ts';
 import { NewScenario } from './new-form.tsx';
-import { Card, Chip, Trouble } from './parts.tsx';
+import { Card, Chip, Loading, Trouble } from './parts.tsx';
 import { type Machines, machinesOf, nowhereElse, requestOf } from './placements.ts';
 import { Plan, Problems } from './plan-view.tsx';
 import { goTo } from './route.ts';
@@ -57,6 +57,7 @@ export function Catapult({ path }: { path: readonly string[] }) {
   return (
     <>
       {error !== null && <Trouble error={error} />}
+      {scenarios === null && error === null && <Loading what="scenarios" />}
       {isOver && <p class="drop-here">Drop it: it becomes a scenario of this folder</p>}
       {taken.length > 0 && !isPast && <TakenFiles taken={taken} onClose={forget} />}
       <div class={`catapult ${scenarios?.length === 0 ? 'alone' : ''}`}>
@@ -137,7 +138,8 @@ function usePlan(
 /** The form's values; those of a past run where it is opened from one. */
 function useForm(again: string | null) {
   const [variables, setVariables] = useState<Readonly<Record<string, string>>>({});
-  const [nodes, setNodes] = useState(2);
+  /** Null until the user chooses a number. */
+  const [nodes, setNodes] = useState<number | null>(null);
   const [machines, setMachines] = useState<Machines>(nowhereElse);
   const [load, setLoad] = useState<LoadForm>(asWritten);
   const [from, setFrom] = useState<AgainView | null>(null);
@@ -169,7 +171,9 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
   const [saved, setSaved] = useState<ReadScenario | null>(null);
   const [text, setText] = useState<string | null>(null);
   const form = useForm(again);
-  const { variables, nodes } = form;
+  const { variables } = form;
+  const [nodesDefault, setNodesDefault] = useState(1);
+  const nodes = form.nodes ?? nodesDefault;
   const machines = requestOf(form.machines);
   const { total, wrong } = readLoad(form.load);
   const [error, setError] = useState<unknown>(null);
@@ -191,6 +195,9 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
   useEffect(() => {
     if (saved !== null && text !== null) keepDraft(path, { saved, text });
   }, [saved, text]);
+  useEffect(() => {
+    if (plan?.ok === true) setNodesDefault(plan.nodesDefault);
+  }, [plan]);
   useEffect(() => editor.current?.setProblems(plan?.ok === false ? plan.problems : []), [plan]);
 
   const act = async (action: () => Promise<unknown>): Promise<void> => {
@@ -234,6 +241,7 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
     <div class="workbench">
       <Card title={shown(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
         {again !== null && form.from !== null && <From id={again} view={form.from} />}
+        {saved === null && error === null && <Loading what="the scenario" />}
         {saved !== null && (
           <EditorPlace key={path} text={text ?? saved.text} onChange={setText} onReady={(ready) => (editor.current = ready)} />
         )}

@@ -14,6 +14,18 @@ export interface ChartInit {
   readonly lines: readonly Line[];
   readonly format: (value: number) => string;
   readonly range?: readonly [number, number];
-  /** A line that shall not be crossed. */
+  /** A threshold, drawn as a horizontal line. */
   readonly limit?: number;
+}
+
+/** A threshold may stretch the axis to this multiple of the highest value. Any more would flatten the lines. */
+const LIMIT_STRETCH_MAX = 2;
+const HEADROOM = 1.12;
+
+/** The top of the value axis, and whether the threshold lies above it. `highest` is null if there is no data. */
+export function valueScale(highest: number | null, limit: number | undefined): { top: number; isLimitOffScale: boolean } {
+  const high = highest ?? 0;
+  const isLimitOffScale = limit !== undefined && high > 0 && limit > high * LIMIT_STRETCH_MAX;
+  const top = isLimitOffScale ? high : Math.max(high, limit ?? 0);
+  return { top: top > 0 ? top * HEADROOM : 1, isLimitOffScale };
 }

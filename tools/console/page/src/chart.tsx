@@ -4,7 +4,7 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { ChartInit, Line } from './chart-init.ts';
+import { type ChartInit, type Line, valueScale } from './chart-init.ts';
 import { chartKey, listenToPointer } from './chart-input.ts';
 import { type Box, paintMarks } from './mark-paint.ts';
 import { kindNames, marksAt } from './marks.ts';
@@ -35,7 +35,12 @@ function axes(format: ChartInit['format']): uPlot.Axis[] {
   ];
 }
 
-function optionsOf({ lines, format, range, limit }: ChartInit, width: number, onCursor: (plot: uPlot) => void): uPlot.Options {
+function optionsOf(
+  { lines, format, range, limit }: ChartInit,
+  width: number,
+  onCursor: (plot: uPlot) => void,
+  onScale: (isLimitOffScale: boolean) => void,
+): uPlot.Options {
   const box = ({ bbox }: uPlot): Box => bbox;
   return {
     width,
@@ -48,8 +53,9 @@ function optionsOf({ lines, format, range, limit }: ChartInit, width: number, on
       y: {
         range: (_plot, _low, high) => {
           if (range !== undefined) return [range[0], range[1]];
-          const top = Math.max(high ?? 0, limit ?? 0);
-          return [0, top > 0 ? top * 1.12 : 1];
+          const { top, isLimitOffScale } = valueScale(high, limit);
+          onScale(isLimitOffScale);
+          return [0, top];
         },
       },
     },
@@ -73,7 +79,7 @@ function optionsOf({ lines, format, range, limit }: ChartInit, width: number, on
         (plot) => {
           const { fromMs, toMs } = chartWindow.stretch;
           paintMarks(plot.ctx, box(plot), fromMs, toMs, uPlot.pxRatio);
-          if (limit === undefined) return;
+          if (limit === undefined || limit > (plot.scales.y?.max ?? 0)) return;
           plot.ctx.fillStyle = tone('bad');
           plot.ctx.fillRect(plot.bbox.left, plot.valToPos(limit, 'y', true), plot.bbox.width, uPlot.pxRatio);
         },
@@ -112,6 +118,7 @@ export function Chart(init: ChartInit) {
   const place = useRef<HTMLDivElement>(null);
   const values = useRef<HTMLDListElement>(null);
   const moment = useRef<HTMLElement>(null);
+  const [isLimitOffScale, setLimitOffScale] = useState(false);
   const current = useRef(init);
   current.current = init;
   const shape = `${init.lines.map(({ label, tone: name }) => label + name).join('|')}|${init.limit}`;
@@ -131,7 +138,11 @@ export function Chart(init: ChartInit) {
         cell.textContent = value == null ? '–' : current.current.format(value);
       });
     };
-    const plot = new uPlot(optionsOf(current.current, Math.max(200, at.clientWidth), showValues), [[], ...init.lines.map(() => [])], at);
+    const plot = new uPlot(
+      optionsOf(current.current, Math.max(200, at.clientWidth), showValues, setLimitOffScale),
+      [[], ...init.lines.map(() => [])],
+      at,
+    );
     const stopPointer = listenToPointer(plot.over);
     let drawnWidth = at.clientWidth;
     const kept = keepDrawn(at, {
@@ -177,6 +188,12 @@ export function Chart(init: ChartInit) {
         aria-label={`${shown(init.title)}; arrows move, plus and minus zoom, End follows`}
         onKeyDown={onKeyDown}
       />
+      {init.limit !== undefined && (
+        <p class="limit key tone-bad">
+          threshold {init.format(init.limit)}
+          {isLimitOffScale && ' (above the chart)'}
+        </p>
+      )}
       <ChartTable {...init} />
     </figure>
   );

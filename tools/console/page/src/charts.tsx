@@ -11,6 +11,7 @@ import { hostCharts, hostNames } from './host-charts.ts';
 import { MarkLegend } from './mark-legend.tsx';
 import { chartWindow, history } from './model.ts';
 import { formatClock, shown } from './text.ts';
+import { throughputCharts } from './throughput-chart.ts';
 
 const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [
   ['2 min', 120_000],
@@ -116,6 +117,7 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
   // Which charts there are depends on what `shape` names
   const lists = useMemo(
     () => ({
+      throughput: throughputCharts(history, group),
       load: loadCharts(history, group),
       latency: chosen === '' ? [] : [latencyChart(history, chosen, group, limit)],
       media: mediaCharts(history, group),
@@ -146,7 +148,7 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
         <MarkLegend />
       </div>
       <div class="chart-grid">
-        {[...lists.load, ...lists.latency].map((chart) => (
+        {[...lists.throughput, ...lists.latency, ...lists.load].map((chart) => (
           <Chart key={`${group}${chart.title}`} {...chart} />
         ))}
         {heat !== undefined && <HeatChart metric={heat} group={group} title={`${heat}, heat map`} />}

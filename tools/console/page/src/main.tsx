@@ -13,6 +13,8 @@ import { startTheme } from './theme.ts';
 startTheme();
 const place = document.getElementById('app');
 if (place !== null) {
+  // Removes the loading message of index.html.
+  place.replaceChildren();
   render(
     <>
       <App />

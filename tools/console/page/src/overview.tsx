@@ -1,9 +1,11 @@
 // The top of the scoreboard: phase and clock, the figures that decide whether all is well, and the groups with what was
 // planned, is owned and is active.
 
+import { liveKeyMetrics } from '../../../../node/report/key-metrics.ts';
 import type { BoardView } from '../../../../node/report/summary-types.ts';
 import type { LiveState } from '../../protocol.ts';
 import { loadKey } from './history.ts';
+import { KeyMetrics, Target } from './key-metrics.tsx';
 import { history } from './model.ts';
 import { Bar, Card, Chip, Text, type Tone } from './parts.tsx';
 import { ALL, factorOf } from './scaling.ts';
@@ -32,7 +34,6 @@ function Figure({ name, value, of, tone }: { name: string; value: string; of?: s
 export function Overview({ live, isOver }: { live: LiveState; isOver: boolean }) {
   const { board, term, coordinator, factors, isOneMachine } = live;
   const errors = board.groups.reduce((sum, { errorsPerS }) => sum + errorsPerS, 0);
-  const p95s = board.groups.flatMap(({ p95Ms }) => p95Ms ?? []);
   const isShort = board.phase === 'running' && board.endpointsActive < board.endpointsPlanned * 0.95;
   // The plan's clock begins with the load.
   const hasBegun = live.sinceT0Ms !== null;
@@ -66,27 +67,30 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
           )}
         </p>
       </div>
-      <dl class="figures">
-        <Figure
-          name="Active"
-          value={formatCount(board.endpointsActive)}
-          of={`of ${formatCount(board.endpointsPlanned)} planned`}
-          tone={isShort ? 'warn' : undefined}
-        />
-        <Figure
-          name="Nodes"
-          value={formatCount(board.nodesLive)}
-          of={`of ${formatCount(board.nodesExpected)}`}
-          tone={board.nodesLive < board.nodesExpected && !isOver ? 'warn' : undefined}
-        />
-        <Figure name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
-        <Figure name="Worst p95" value={formatMs(p95s.length === 0 ? null : Math.max(...p95s))} />
-        {/* On one machine there is nobody to take over, and nothing is rented. */}
-        {!isOneMachine && <Figure name="Coordinator" value={shown(coordinator ?? '–')} of={`term ${term}`} />}
-        {(!isOneMachine || board.spending !== null) && (
-          <Figure name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
-        )}
-      </dl>
+      <div class="results">
+        <Target addresses={board.targets} />
+        <KeyMetrics metrics={liveKeyMetrics(board)} />
+        <dl class="figures secondary">
+          <Figure
+            name="Virtual users"
+            value={formatCount(board.endpointsActive)}
+            of={`of ${formatCount(board.endpointsPlanned)} planned`}
+            tone={isShort ? 'warn' : undefined}
+          />
+          <Figure
+            name="Nodes"
+            value={formatCount(board.nodesLive)}
+            of={`of ${formatCount(board.nodesExpected)}`}
+            tone={board.nodesLive < board.nodesExpected && !isOver ? 'warn' : undefined}
+          />
+          <Figure name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
+          {/* On one machine there is nobody to take over, and nothing is rented. */}
+          {!isOneMachine && <Figure name="Coordinator" value={shown(coordinator ?? '–')} of={`term ${term}`} />}
+          {(!isOneMachine || board.spending !== null) && (
+            <Figure name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
+          )}
+        </dl>
+      </div>
     </section>
   );
 }

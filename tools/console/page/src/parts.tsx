@@ -100,6 +100,8 @@ export function Trouble({ error }: { error: unknown }) {
   );
 }
 
+export const Loading = ({ what }: { what: string }) => <p class="empty dim loading">Loading {what}…</p>;
+
 export interface Tab {
   readonly id: string;
   readonly name: string;

@@ -4,12 +4,14 @@
 import type { ComponentChildren } from 'preact';
 import { exitWords } from '../../../../node/base/errors.ts';
 import { firstReason } from '../../../../node/report/first-reason.ts';
+import { keyMetrics } from '../../../../node/report/key-metrics.ts';
 import type { MetricSummary, NodeSummary, Summary, WebrtcSummary } from '../../../../node/report/summary-types.ts';
 import { BYTES_PER_MB, formatDuration } from '../../../../node/report/units.ts';
 import { isCutShort, outcomeOf } from '../../../scoreboard/outcome.ts';
 import type { RunRow } from '../../protocol.ts';
 import { Grid } from './grid.tsx';
 import { ImpactOfRun, StillBroken } from './impact.tsx';
+import { KeyMetrics, Target } from './key-metrics.tsx';
 import { Card, Chip, Text, type Tone } from './parts.tsx';
 import { RequestsOfRun } from './requests.tsx';
 import { SmallCurve } from './small-curve.tsx';
@@ -26,7 +28,15 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
 };
 
 /** `children` stand between what decided the verdict and all that was measured. */
-export function ReportView({ summary, children }: { summary: Summary; children?: ComponentChildren }) {
+export function ReportView({
+  summary,
+  download,
+  children,
+}: {
+  summary: Summary;
+  download: ComponentChildren;
+  children?: ComponentChildren;
+}) {
   const { run, verdict, load, errors, integrity, spending } = summary;
   const outcome = outcomeOf(verdict);
   const first = firstReason(summary);
@@ -54,24 +64,29 @@ export function ReportView({ summary, children }: { summary: Summary; children?:
             <Text text={run.scenario} max={60} /> · run <Text text={run.runId} max={24} />
             {run.startedWallMs === null ? '' : ` · ${new Date(run.startedWallMs).toLocaleString()}`}
           </p>
+          {download}
         </div>
-        <dl class="figures">
-          {[
-            ['Active peak', formatCount(load.total.activePeak), `of ${formatCount(load.total.activePeakPlanned)} planned`],
-            ['Started', formatCount(load.total.started), `${formatCount(load.total.failed)} failed`],
-            ['Errors', formatCount(errors.targetTotal), `${formatCount(errors.generatorTotal)} own`],
-            ['Tainted', formatShare(integrity.taintedShare), 'of windows'],
-            ['Start skew', formatMs(integrity.startSkewMsP99), 'p99'],
-            ...(spending === null ? [] : [['Cost', formatUsd(spending.usd), '']]),
-          ].map(([name, value, of]) => (
-            <div class="figure" key={name}>
-              <dt>{name}</dt>
-              <dd>
-                {value} <small>{of}</small>
-              </dd>
-            </div>
-          ))}
-        </dl>
+        <div class="results">
+          <Target addresses={run.targets} />
+          <KeyMetrics metrics={keyMetrics(summary)} />
+          <dl class="figures secondary">
+            {[
+              ['Peak virtual users', formatCount(load.total.activePeak), `of ${formatCount(load.total.activePeakPlanned)} planned`],
+              ['Started', formatCount(load.total.started), `${formatCount(load.total.failed)} failed`],
+              ['Target errors', formatCount(errors.targetTotal), `${formatCount(errors.generatorTotal)} generator errors`],
+              ['Tainted', formatShare(integrity.taintedShare), 'of windows'],
+              ['Start skew', formatMs(integrity.startSkewMsP99), 'p99'],
+              ...(spending === null ? [] : [['Cost', formatUsd(spending.usd), '']]),
+            ].map(([name, value, of]) => (
+              <div class="figure" key={name}>
+                <dt>{name}</dt>
+                <dd>
+                  {value} <small>{of}</small>
+                </dd>
+              </div>
+            ))}
+          </dl>
+        </div>
       </section>
       {verdict.reasons.length > 0 && (
         <ul class="troubles" aria-label="Reasons">

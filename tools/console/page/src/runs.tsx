@@ -15,8 +15,9 @@ import { olderFirst } from './comparison.ts';
 import { EndedRun } from './ended-run.tsx';
 import { useFreshness } from './freshness.ts';
 import { change, useModel } from './model.ts';
-import { Card, Chip, Command, Text, Trouble } from './parts.tsx';
+import { Card, Chip, Command, Loading, Text, Trouble } from './parts.tsx';
 import { outcomeTone } from './report.tsx';
+import { ReportDownload } from './report-download.tsx';
 import { goTo } from './route.ts';
 import { NONE, shown } from './text.ts';
 
@@ -73,6 +74,7 @@ function RunList() {
   );
   return (
     <Card title="Runs" aside={aside}>
+      {runs === null && error === null && <Loading what="runs" />}
       {error !== null && <Trouble error={error} />}
       {problem !== null && <Trouble error={problem} />}
       {runs?.length === 0 && <p class="dim">None yet.</p>}
@@ -197,7 +199,8 @@ function OneRun({ id }: { id: string }) {
     <>
       <Back />
       {error !== null && <Trouble error={error} />}
-      {value !== null && <EndedRun {...value} />}
+      {value === null && error === null && <Loading what="the report" />}
+      {value !== null && <EndedRun {...value} download={<ReportDownload id={id} runId={value.summary.run.runId} />} />}
       <Command command={words('quilt-swarm', 'report', `runs/${id}`)} />
     </>
   );
@@ -214,6 +217,7 @@ function Comparison({ left, right }: { left: string; right: string }) {
     <>
       <Back />
       {error !== null && <Trouble error={error} />}
+      {value === null && error === null && <Loading what="the comparison" />}
       {value !== null && <Compared runs={value} />}
       <Command command={words('quilt-swarm', 'compare', ...ids.map((id) => `runs/${id}`))} />
     </>

@@ -13,6 +13,7 @@ import { LogView } from './log-view.tsx';
 import { type Model, useModel } from './model.ts';
 import { OtherRun } from './other-run.tsx';
 import { Overview, Troubles } from './overview.tsx';
+import { ReportDownload } from './report-download.tsx';
 import { RequestsNow } from './requests.tsx';
 import { type Stand, standOf } from './stand.ts';
 import { StartedCard } from './started-card.tsx';
@@ -67,7 +68,11 @@ export function Scoreboard() {
         {heads}
         <EndNote {...model} />
         {log}
-        <EndedRun summary={report} run={watchedRun} />
+        <EndedRun
+          summary={report}
+          run={watchedRun}
+          download={model.line.is !== 'lost' && <ReportDownload key={report.run.runId} id={null} runId={report.run.runId} />}
+        />
         {live !== null && <LastSeen live={live} events={events} onLog={setLogOf} />}
       </>
     );

@@ -1,0 +1,34 @@
+// The top of the live view and of the report: the target address and the key metrics as large tiles.
+
+import type { KeyMetric } from '../../../../node/report/key-metrics.ts';
+import { targetsText } from '../../../../node/report/target-addresses.ts';
+import { Text } from './parts.tsx';
+import { shown } from './text.ts';
+
+export function Target({ addresses = [] }: { addresses: readonly string[] | undefined }) {
+  if (addresses.length === 0) return null;
+  return (
+    <p class="target">
+      <span class="dim">Target</span>{' '}
+      <strong>
+        <Text text={targetsText(addresses)} />
+      </strong>
+    </p>
+  );
+}
+
+export function KeyMetrics({ metrics }: { metrics: readonly KeyMetric[] }) {
+  if (metrics.length === 0) return null;
+  return (
+    <dl class="figures key-metrics">
+      {metrics.map(({ label, value, detail, isBad }) => (
+        <div class="figure" key={`${label} ${detail}`}>
+          <dt>{label}</dt>
+          <dd class={isBad === true ? 'bad' : ''}>
+            {value} <small>{shown(detail, 60)}</small>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

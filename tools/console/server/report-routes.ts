@@ -1,0 +1,58 @@
+// API routes that download the HTML report of a finished run. They have the same access rules as the JSON summaries.
+
+import type { FastifyReply } from 'fastify';
+import { z } from 'zod';
+import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { reportHtmlOf } from '../../../node/commands/parts/report-html.ts';
+import { runId } from '../schemas/folder.ts';
+import { named } from '../schemas/parts.ts';
+import { inFolder } from './folder-routes.ts';
+import { type RouteRow, route } from './route.ts';
+
+/** Each download reads all stored metrics of the run. */
+const DOWNLOADS_PER_MINUTE = 20;
+
+const NO_RUN_FOLDER = fail({
+  code: 'QUILT_NO_RUN',
+  message: 'this console has no run folder to build the HTML report from',
+  hint: 'run quilt-swarm report on the machine that has the run folder, or on the artifact store',
+});
+
+const DOWNLOAD = {
+  method: 'get',
+  role: 'reader',
+  refused: [404, 409],
+  media: 'text/html',
+  perMinuteMax: DOWNLOADS_PER_MINUTE,
+  answers: named('ReportHtml', 'A self-contained HTML page, as written by quilt-swarm report.', z.string()),
+} as const;
+
+async function download(folder: string, reply: FastifyReply): Promise<Result<string>> {
+  const report = await reportHtmlOf(folder);
+  if (!report.ok) return report;
+  reply.header('content-disposition', `attachment; filename="report-${report.value.runId.replace(/[^\w-]/g, '_')}.html"`);
+  return ok(report.value.html);
+}
+
+export const reportRoutes: readonly RouteRow[] = [
+  route({
+    ...DOWNLOAD,
+    path: '/api/v1/report.html',
+    summary: 'downloads the HTML report of the watched run after it has finished',
+    handle({ reply }, { source }) {
+      const folder = source()?.folder ?? null;
+      return folder === null ? NO_RUN_FOLDER : download(folder, reply);
+    },
+  }),
+  route({
+    ...DOWNLOAD,
+    path: '/api/v1/runs/{id}/report.html',
+    summary: 'downloads the HTML report of a finished run in the folder of the console',
+    params: runId,
+    handle: ({ params: { id }, reply }, context) =>
+      inFolder(context, (catapult) => {
+        const folder = catapult.folder(id);
+        return folder.ok ? download(folder.value, reply) : folder;
+      }),
+  }),
+];
