@@ -52,7 +52,7 @@ function flagsIn(help: string): string[] {
 }
 
 /** Sentences for people in a summary. Their wording may change, but they must still be there. */
-const PROSE = new Set(['message', 'text', 'help', 'example', 'why', 'hint']);
+const PROSE = new Set(['message', 'text', 'help', 'example', 'why', 'hint', 'method']);
 const withAnyWording = (json: string): Record<string, unknown> =>
   JSON.parse(json, (key, value) => (PROSE.has(key) && typeof value === 'string' ? expect.any(String) : value));
 

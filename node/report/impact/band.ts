@@ -5,8 +5,9 @@
 import { mean } from '../numbers.ts';
 
 export const METHOD =
-  'The band of a figure is its median before the fault, give or take at least five robust deviations; it follows the load. ' +
-  'Damage is three readings outside it, or one far outside, and ends with the last of them if 3 s of calm follow.';
+  'The normal range of a metric is its median before the fault, plus or minus at least five robust standard deviations, ' +
+  'adjusted for the load. Three samples outside that range, or one far outside it, count as damage. ' +
+  'The damage ends with the last such sample if 3 s of normal values follow.';
 
 const BEFORE_MAX = 60;
 export const BEFORE_MIN = 3;
