@@ -184,4 +184,11 @@ describe('a stored run whose limits the releases read differently', () => {
     const { verdict, thresholds } = JSON.parse(report) as Summary;
     expect([verdict.exit, thresholds.map(({ limit }) => limit)]).toEqual([exit, limits]);
   });
+
+  it('is compared across the releases by request, without a warning that the load differed', () => {
+    const runs = ['d10c96f', '2615698b'].map((release) => join(release, 'run'));
+    const { stdout } = start(resolve(import.meta.dirname, 'percent-limit'), 'compare', ...runs, '--max-worse', '10%');
+    expect(stdout).toContain('home p(95)');
+    expect(stdout).not.toContain('plans differ');
+  });
 });

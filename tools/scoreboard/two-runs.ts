@@ -38,11 +38,13 @@ function hadSamePlan(first: Summary, second: Summary): boolean {
   if (one.planned.length === 0 || other.planned.length === 0) return first.run.planHash === second.run.planHash;
   const kindsOf = ({ load }: Summary): string => load.groups.map(({ group, type }) => `${group} ${type}`).join('\u001f');
   const tolerance = Math.max(1, ...one.planned) / 100;
+  // Releases record the same plan at different resolutions, of which the coarsest for a short run is one second.
+  const reach = first.run.planHash === second.run.planHash ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
   return (
     kindsOf(first) === kindsOf(second) &&
     one.planned.every((level, sample) => {
       const at = Math.floor(((sample + 0.5) * one.stepMs) / other.stepMs);
-      const near = [at - 1, at, at + 1].map((index) => other.planned[index] ?? 0);
+      const near = Array.from({ length: 2 * reach + 1 }, (_, offset) => other.planned[at - reach + offset] ?? 0);
       return level >= Math.min(...near) - tolerance && level <= Math.max(...near) + tolerance;
     })
   );
