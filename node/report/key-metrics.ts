@@ -13,7 +13,8 @@ export interface KeyMetric {
 }
 
 const QUALITY_PER_TYPE_MAX = 2;
-const QUALITY_MAX = 4;
+/** With the three request metrics, this fills one row of tiles on a desktop. */
+const QUALITY_MAX = 3;
 
 const latencyMetric = (p95Ms: number | null, detail: string): KeyMetric =>
   p95Ms === null

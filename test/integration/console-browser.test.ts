@@ -94,9 +94,9 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await page.keyboard.press('Enter');
     await page.getByRole('timer').waitFor();
     await page.getByText('of 12 planned').waitFor();
-    await tabTo(page, 'node-2');
+    await tabTo(page, 'node-1');
     await page.keyboard.press('Enter');
-    await page.getByRole('list', { name: 'Log of node-2, newest first' }).getByRole('listitem').first().waitFor();
+    await page.getByRole('list', { name: 'Log of node-1, newest first' }).getByRole('listitem').first().waitFor();
     await page.getByText('The run is over:').waitFor();
     await page.getByText('nothing more is asked for').waitFor();
     await page
@@ -138,6 +138,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
       await page.getByText('<img src=x').first().waitFor();
       expect(await page.locator('#app img').count(), 'names are text').toBe(0);
       await page.getByRole('button', { name: /mine/ }).click();
+      await page.getByLabel('Nodes').fill('2');
       await page.getByRole('button', { name: 'Start the run' }).click();
       await expect.poll(() => other.title(), { message: 'nobody chose a part here', timeout: PATIENCE_MS }).toBe('forming · quilt-swarm');
       expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');

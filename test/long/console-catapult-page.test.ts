@@ -156,7 +156,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
       path: 'spike.yaml',
       version: '"demo"',
       variables: {},
-      nodes: 2,
+      nodes: 4,
       agreedUsd: expect.closeTo(0.1853, 3),
       machines: {
         on: ['local:here:c2=1', 'aws:eu-central-1:c7i.large=4@spot+'],

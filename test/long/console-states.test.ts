@@ -34,6 +34,7 @@ async function start(scenario: string): Promise<void> {
   const before = kit.runFolder();
   await page.getByRole('tab', { name: 'Catapult' }).click();
   await page.getByRole('button', { name: new RegExp(scenario) }).click();
+  await page.getByLabel('Nodes').fill('2');
   await page.getByRole('button', { name: 'Start the run' }).click();
   await page.getByRole('status').filter({ hasText: 'forming' }).waitFor();
   await until('the run has a folder', () => kit.runFolder() !== before, PATIENCE_MS);

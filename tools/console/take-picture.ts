@@ -1,9 +1,9 @@
-// Makes scoreboard.png, the picture of the README, anew: the demo's load on a swarm of this computer, with a node that is
-// killed half way, as the page shows it shortly before the end. In a checkout that was built (`npm run build`):
+// Regenerates scoreboard.png, the README's screenshot of the console shortly before the end of the demo scenario, which
+// kills one node. Run it on an idle machine, in a checkout that was built (`npm run build`):
 // node tools/console/take-picture.ts [FILE]
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -16,11 +16,10 @@ import { startTarget } from '../target/target.ts';
 const program = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.meta.url));
 const scenario = fileURLToPath(new URL('../../scenarios/demo.yaml', import.meta.url));
 const usual = fileURLToPath(new URL('scoreboard.png', import.meta.url));
-const DESK = { width: 1280, height: 2000 };
+const DESK = { width: 1280, height: 2400 };
 /** Below the first charts. */
 const MARGIN_PX = 12;
-/** Since T0: at its full height, and when the loss and what followed from it are in the charts. */
-const KILLED_AT = /^0:1[0-4]\s*\//;
+/** By this time the charts show the loss of the node and the recovery. */
 const TAKEN_AT = /^0:2[4-6]\s*\//;
 
 /** The link that it prints for browsers. */
@@ -48,8 +47,6 @@ try {
   await page.goto(await linkOf(run));
   run.stderr?.resume();
   const clock = (moment: RegExp): Promise<void> => page.getByRole('timer').filter({ hasText: moment }).waitFor({ timeout: 120_000 });
-  await clock(KILLED_AT);
-  process.kill(Number(readFileSync(join(folder, 'latest', 'nodes', 'node-2', 'pid'), 'utf8')), 'SIGKILL');
   await clock(TAKEN_AT);
   const chart = await page.locator('.chart').first().boundingBox();
   const height = chart === null ? DESK.height : Math.round(chart.y + chart.height + MARGIN_PX);
