@@ -119,6 +119,14 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
             - list "Marks over the charts":
             - group: Table of the marks
             - figure
+              - heading "Requests per second" [level=3]
+              - group "Requests per second; arrows move, plus and minus zoom, End follows"
+              - group: Table of Requests per second
+            - figure
+              - heading "http_req_duration" [level=3]
+              - group "http_req_duration; arrows move, plus and minus zoom, End follows"
+              - group: Table of http_req_duration
+            - figure
               - heading "Endpoints" [level=3]
               - group "Endpoints; arrows move, plus and minus zoom, End follows"
               - group: Table of Endpoints
@@ -134,10 +142,6 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
               - heading "Errors per second by cause" [level=3]
               - group "Errors per second by cause; arrows move, plus and minus zoom, End follows"
               - group: Table of Errors per second by cause
-            - figure
-              - heading "http_req_duration" [level=3]
-              - group "http_req_duration; arrows move, plus and minus zoom, End follows"
-              - group: Table of http_req_duration
             - figure
               - heading "http_req_duration, heat map" [level=3]
               - group "http_req_duration, heat map; arrows move, plus and minus zoom, End follows"
