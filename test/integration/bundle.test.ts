@@ -123,7 +123,7 @@ describe('the program bundle', () => {
     expect(readFileSync(at('there', 'extras', 'sim', 'link'), 'utf8')).toBe('long\n');
   });
 
-  it('keeps the symbolic links of a git revision, also those that point outside it', async () => {
+  it.skipIf(need.isMissing)(need.title('keeps the symbolic links of a git revision, also those that point outside it'), async () => {
     mkdirSync(at('sim'));
     symlinkSync('/usr/share/sounds', at('sim', 'absolute'));
     symlinkSync('../other/data', at('sim', 'relative'));
