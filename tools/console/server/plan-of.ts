@@ -53,7 +53,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
       const own = plan.shards.filter(({ groupIndex }) => groupIndex === index);
       return { name, type, peak: peakOf(own), cores: coresOf(own) };
     }),
-    nodesDefault: nodesFor(plan),
+    nodesDefault: nodesFor(plan, scenario.timetable),
     nodes: (placed?.nodes ?? []).map(({ node, shards, endpointsMax, millicores, capacityMillicores }) => ({
       name: node,
       shards,
