@@ -13,8 +13,12 @@ const SET_UP = [
   'ip link set lo up',
   'ip link add v0 type veth peer name v1',
   `ip address add ${OWN_ADDRESS}/24 dev v0`,
+  // Chromium aborts its requests (ERR_NETWORK_CHANGED) when an IPv6 link-local address or a carrier appears after its start.
+  'ip link set v0 addrgenmode none',
+  'ip link set v1 addrgenmode none',
   'ip link set v0 up',
   'ip link set v1 up',
+  'for try in $(seq 50); do [ "$(ip link | grep -c "state UP")" = 2 ] && break; sleep 0.1; done',
   'exec "$@"',
 ].join(' && ');
 const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
