@@ -299,8 +299,9 @@ class Running {
   }
 
   #startWorkers({ bundle, folder, plan, manifest, scenario }: LoadedRun): void {
-    const { clock, spawnWorker, workerCount, openFilesMax, log, dataFolder } = this.#init;
+    const { clock, spawnWorker, workerCount, openFilesMax, log, dataFolder, config } = this.#init;
     if (this.#pool !== null || this.#isEnding) return;
+    const connections = plan.shards.reduce((sum, shard) => sum + connectionsOf(scenario, shard), 0);
     this.#pool = createWorkerPool({
       count: workerCount,
       spawn: spawnWorker,
@@ -312,6 +313,7 @@ class Running {
         variables: bundle.variables,
         targets: manifest.targets,
         workFolder: `${dataFolder}/work`,
+        connections: Math.ceil(connections / Math.max(1, config.expectNodes * workerCount)),
         types: scenario.groups.map(({ type }) => type),
         windowDueAtMs: this.#windows.dueAtMs(),
       },

@@ -16,6 +16,7 @@ import { TAINT_CAUSES } from '../report/taint-causes.ts';
 import type { EndpointRegistry } from '../runtime/registry.ts';
 import { type ClaimLoad, createClaimLoad } from './claim.ts';
 import { createDeltas } from './deltas.ts';
+import { growDescriptorTable } from './descriptor-table.ts';
 import { createGrant } from './grant.ts';
 import { closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
@@ -177,6 +178,7 @@ class Host implements WorkerHost {
       running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
     });
     this.#ready = { scenario, groups, desk, troubles };
+    if (message.connections) growDescriptorTable(message.connections);
     // What the process did to get up (loading, parsing) is no second of the run.
     this.#health.reset(this.#timers.nowMs());
     this.#deltas.start(message.windowDueAtMs);

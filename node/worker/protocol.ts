@@ -30,6 +30,8 @@ export type ToWorker =
       readonly targets: readonly string[];
       readonly workFolder: string;
       readonly workerIndex: number;
+      /** About how many connections this worker will hold at the peak. */
+      readonly connections?: number;
       /** The endpoint types that the scenario uses. Without this list, the worker loads all types. */
       readonly types?: readonly string[];
       /** A moment at which the node closes a window. Deltas are sent just before, so samples land in their own second. */
