@@ -9,7 +9,10 @@ type Metric = Pick<MetricDeclaration, 'kind' | 'unit' | 'percentScale'>;
 
 /** On a metric near 100%, "less than 9%" would fail every healthy run, and so would "more than twice". */
 const FACTOR_BELOW = { upperLimit: 10, lowerLimit: 2 };
-/** A program that reports a value above this counts from 0 to 100, not from 0 to 1. */
+/**
+ * A program that reports a value above this may count from 0 to 100. It may also report fractions that far exceed the
+ * limit, so the stricter reading applies: a lower limit is the plain number, and an upper limit stays a percentage.
+ */
 const FRACTION_MAX = 2;
 
 function isBarePercent({ kind, unit }: Metric, expression: ThresholdExpression): boolean {
@@ -17,12 +20,14 @@ function isBarePercent({ kind, unit }: Metric, expression: ThresholdExpression):
   return isPercent && expression.unit === undefined && expression.limit > 1;
 }
 
-const isFactor = ({ percentScale }: Metric, { operator, limit }: ThresholdExpression): boolean =>
-  percentScale === 'factor' && limit < (operator.startsWith('<') ? FACTOR_BELOW.upperLimit : FACTOR_BELOW.lowerLimit);
+const isUpperLimit = ({ operator }: ThresholdExpression): boolean => operator.startsWith('<');
+
+const isFactor = ({ percentScale }: Metric, expression: ThresholdExpression): boolean =>
+  percentScale === 'factor' && expression.limit < (isUpperLimit(expression) ? FACTOR_BELOW.upperLimit : FACTOR_BELOW.lowerLimit);
 
 /** Returns the limit in the scale of the metric's values. `observedMax` is the largest of them, or null without samples. */
 export function effectiveLimit(metric: Metric, expression: ThresholdExpression, observedMax: number | null): number {
-  const isOutOfHundred = metric.percentScale === 'unknown' && (observedMax ?? 0) > FRACTION_MAX;
+  const isOutOfHundred = metric.percentScale === 'unknown' && !isUpperLimit(expression) && (observedMax ?? 0) > FRACTION_MAX;
   const isLiteral = !isBarePercent(metric, expression) || isFactor(metric, expression) || isOutOfHundred;
   return isLiteral ? expression.limit : expression.limit / 100;
 }
@@ -35,8 +40,9 @@ export function explainLimit(metric: Metric, expression: ThresholdExpression): {
   if (isFactor(metric, expression)) return { message: `the limit is read as ${asFactor}`, hint: `write ${asFactor} to make that explicit` };
   if (metric.percentScale !== 'unknown')
     return { message: `the limit is read as ${limit}%`, hint: `write ${limit}% to make that explicit` };
+  const exception = `, but as the plain number ${limit} if the program reports any value above ${FRACTION_MAX}`;
   return {
-    message: `the limit is read as ${limit}%, but as the plain number ${limit} if the program reports any value above ${FRACTION_MAX}`,
+    message: `the limit is read as ${limit}%${isUpperLimit(expression) ? '' : exception}`,
     hint: `write ${limit}% if the program reports fractions (0.75 is 75%), or declare unit: count if it reports 0 to 100`,
   };
 }
