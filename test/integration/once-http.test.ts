@@ -137,6 +137,15 @@ test('exits with 100 if provisioning fails, and with 101 if teardown fails', asy
   });
 });
 
+test('says that a meeting may be left if the target created it but a capture failed', async () => {
+  const { meetings, journey } = await startServer();
+  const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
+  const { provision, ...rest } = meetings();
+  const run = await runOnce(kit, { meetings: { ...rest, provision: { ...provision, save: { id: '$.absent' } } }, groups });
+  expect(run).toMatchObject({ code: 100, text: expect.stringContaining('the meeting may exist there') });
+  expect((await runOnce(kit, { meetings: meetings('/invalid'), groups })).text).not.toContain('may exist');
+});
+
 test('provisions no meeting that no group joins', async () => {
   const { requests, meetings, journey } = await startServer();
   await runOnce(kit, { meetings: meetings(), groups: { users: journey({ requests: [{ url: '/page' }] }) } });

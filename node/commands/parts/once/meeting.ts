@@ -1,5 +1,6 @@
 // Provisions and tears down the one meeting that `run --once` needs, through the worker's meeting code.
 
+import type { Trace } from '../../../base/trace.ts';
 import type { MeetingFacts } from '../../../core/messages.ts';
 import { createMeetingDesk, type MeetingDeskInit } from '../../../worker/meetings.ts';
 import type { FromWorker } from '../../../worker/protocol.ts';
@@ -18,17 +19,25 @@ export interface SingleMeeting {
 export const PROVISION = '(provision)';
 const TEARDOWN = '(teardown)';
 
+const SUCCESS_STATUS = /^HTTP\/\S+ 2\d\d/;
+const NOT_TORN_DOWN = 'The target accepted the request, so the meeting may exist there; it was not torn down.';
+
 export function createSingleMeeting(init: Omit<MeetingDeskInit, 'send' | 'trace'>, log: EventLog): SingleMeeting {
   let phase = PROVISION;
   const provisioned = Promise.withResolvers<string | null>();
   const tornDown = Promise.withResolvers<boolean>();
+  let wasAccepted = false;
   const send = (message: FromWorker): void => {
     if (message.type === 'provisioned') provisioned.resolve(null);
-    if (message.type === 'provision-failed') provisioned.resolve(message.message);
+    if (message.type === 'provision-failed') provisioned.resolve(wasAccepted ? `${message.message}. ${NOT_TORN_DOWN}` : message.message);
     if (message.type === 'torn-down') tornDown.resolve(message.failures === 0);
     if (message.type === 'note') log.add(phase, { kind: 'note', text: message.message });
   };
-  const desk = createMeetingDesk({ ...init, send, trace: (event) => log.add(phase, event) });
+  const trace: Trace = (event) => {
+    wasAccepted ||= event.kind === 'message' && event.direction === 'received' && SUCCESS_STATUS.test(event.summary);
+    log.add(phase, event);
+  };
+  const desk = createMeetingDesk({ ...init, send, trace });
   return {
     provision() {
       desk.provision('once', [0]);
