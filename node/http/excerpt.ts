@@ -8,15 +8,26 @@ import { bodyStart } from './body.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import type { HttpAnswer, HttpRequest } from './types.ts';
 
-/** How much of a body is kept and searched for credentials. A credential that starts in the excerpt ends within it. */
+/** How much of a body is kept and searched for credentials. */
 export const EXCERPT_SOURCE_BYTES = 2048;
 const EXCERPT_LENGTH_MAX = 160;
 /** Longer request bodies are searched only this far for credentials. */
 const REQUEST_BODY_LENGTH_MAX = 16 * 1024;
 
+/** Removes the start of a secret from the end of a text that was cut off, where masking would not recognize it. */
+function withoutCutSecret(text: string, secrets: readonly string[]): string {
+  if (Buffer.byteLength(text) < EXCERPT_SOURCE_BYTES / 2) return text;
+  let cutAt = text.length;
+  for (const secret of secrets)
+    for (let start = Math.max(0, text.length - secret.length); start < cutAt; start++)
+      if (text[start] === secret[0] && secret.startsWith(text.slice(start))) cutAt = start;
+  return cutAt === text.length ? text : `${text.slice(0, cutAt)}...`;
+}
+
 /** `secrets` are values to mask wherever they appear. */
 export function excerpt(text: string, secrets: readonly string[]): string {
-  const line = clean(maskCredentials(text.slice(0, EXCERPT_SOURCE_BYTES), secrets).replace(/\s+/g, ' ').trim());
+  const source = withoutCutSecret(text.slice(0, EXCERPT_SOURCE_BYTES), secrets);
+  const line = clean(maskCredentials(source, secrets).replace(/\s+/g, ' ').trim());
   const start = line.slice(0, EXCERPT_LENGTH_MAX).toWellFormed();
   if (start.split('\ufffd').length - 1 > Math.max(2, start.length / 10)) return '(binary data)';
   return line.length > start.length ? `${start}...` : start;
@@ -28,9 +39,18 @@ export function bodySuffix(bytes: Uint8Array, headers: IncomingHttpHeaders, secr
   return shown === '' ? '' : `: ${shown}`;
 }
 
+/** A multipart body comes in pieces. */
+function searchedText(body: HttpRequest['body']): string {
+  if (typeof body === 'string') return body.slice(0, REQUEST_BODY_LENGTH_MAX);
+  return [body ?? []]
+    .flat()
+    .map((piece) => piece.toString('utf8', 0, REQUEST_BODY_LENGTH_MAX))
+    .join('');
+}
+
 /** The credentials in a request's headers, query and body. Validation errors often repeat them. */
 export function secretsSent({ path, headers, body }: Pick<HttpRequest, 'path' | 'headers' | 'body'>): string[] {
-  const values = secretFieldValues(`${path} ${typeof body === 'string' ? body.slice(0, REQUEST_BODY_LENGTH_MAX) : ''}`);
+  const values = secretFieldValues(`${path} ${searchedText(body)}`);
   const named: string[] = [];
   for (let index = 0; index < headers.length; index += 2) {
     const name = (headers[index] as string).toLowerCase();

@@ -3,7 +3,7 @@
 import * as dagCbor from '@ipld/dag-cbor';
 import { describe, expect, it } from 'vitest';
 import { boundedFields } from '../../node/base/error-fields.ts';
-import { excerpt } from '../../node/http/excerpt.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt, secretsSent } from '../../node/http/excerpt.ts';
 import { keptSample } from '../../node/report/error-sample.ts';
 import type { ErrorCount } from '../../node/report/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
@@ -42,8 +42,13 @@ describe('the fields of an error', () => {
 });
 
 it.each([
-  ['{"access_token":"a\\"b","user":"ann","pin":1234,"passed":true}', '{"access_token":"...","user":"ann","pin":...,"passed":true}'],
-  ['{"auth": {"password": "cut off', '{"auth": {"password": "...'],
+  ['{"access_token":"a\\"b","user":"ann","pin":1234,"passed":true}', '{"access_token":"...","user":"ann","pin":"...","passed":true}'],
+  ['{"auth": {"password": "cut off', '{"auth": "..."'],
+  ['{"user": {"password": "cut off', '{"user": {"password": "..."'],
+  ['{"tokens":["abc"],"credentials":{"value":"abc"},"id":1}', '{"tokens":"...","credentials":"...","id":1}'],
+  ['<input name="csrf_token" value="abc">', '<input name="csrf_token" value="...">'],
+  ['cannot reach postgres://app:abc@db/main', 'cannot reach postgres://...@db/main'],
+  ['form-data; name="password"\r\n\r\nabc\r\n--end', 'form-data; name="password" ... --end'],
   ['{"body":"{\\"secret\\":\\"abc\\"}"}', '{"body":"{\\"secret\\":\\"...\\"}"}'],
   ["{'api_key': 'abc'}", "{'api_key': '...'}"],
   ['{"next":"/a?page=2&sig=abc","cookie":"sid=1"}', '{"next":"/a?page=2&sig=...","cookie":"..."}'],
@@ -52,6 +57,15 @@ it.each([
   ['a Bearer credential is required; token: expired', 'a Bearer credential is required; token: expired'],
 ])('an excerpt masks the credentials in %s', (text, shown) => {
   expect(excerpt(text, [])).toBe(shown);
+});
+
+it('an excerpt masks a secret that is cut off where the search ends', () => {
+  expect(excerpt(`key${' '.repeat(EXCERPT_SOURCE_BYTES - 12)}long-secret-value`, ['long-secret-value'])).toBe('key ...');
+});
+
+it('the credentials of a request include those in a multipart body', () => {
+  const body = [Buffer.from('--b\r\ncontent-disposition: form-data; name="password"\r\n\r\nhunter22\r\n--b--')];
+  expect(secretsSent({ path: '/', headers: [], body })).toContain('hunter22');
 });
 
 it('an excerpt masks a secret before it is shortened', () => {

@@ -58,6 +58,18 @@ describe('masking', () => {
     expect(masker.text('/a/0123456789abcdef/top%20secret/active')).toBe('/a/***/***/active');
   });
 
+  test.each<Partial<TraceMessage>>([
+    { headers: [['authorization', `Basic ${btoa('bob:hunter 22')}`]] },
+    { headers: [['x-api-key', 'hunter 22']] },
+    { body: '{"password":"hunter 22"}' },
+    { body: Buffer.from('password=hunter+22') },
+    { summary: 'GET http://host/login?password=hunter%2022' },
+  ])('masks a credential that a response repeats from the request %j', (parts) => {
+    const masker = createMasker();
+    masker.learnRequest(message(parts));
+    expect(masker.text('wrong login bob:hunter 22')).toBe('wrong login bob:***');
+  });
+
   test('masks H.235 fields but not addresses in H.323 messages', () => {
     const fields = { cryptoTokens: [{ hash: Uint8Array.of(1) }], callSignalAddress: { ip: Uint8Array.of(10, 0, 0, 1) }, sessionID: 1 };
     expect(printed({ fields }).fields).toEqual({ cryptoTokens: '***', callSignalAddress: { ip: '10.0.0.1' }, sessionID: 1 });

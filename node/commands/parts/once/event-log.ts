@@ -30,6 +30,7 @@ export function createEventLog(clock: Clock, masker: Masker, print: (event: Prin
     add(group, event) {
       if (event.kind === 'result' || event.kind === 'verdict' || event.kind === 'endpoint') return enqueue(group, event);
       if (event.kind === 'capture' && event.found !== null) masker.learn(`${event.name} ${event.source}`, event.found);
+      if (event.kind === 'message' && event.direction === 'sent' && event.protocol === 'http') masker.learnRequest(event);
       const count = (counts.get(group) ?? 0) + 1;
       counts.set(group, count);
       if (count === EVENTS_PER_GROUP_MAX + 1)
