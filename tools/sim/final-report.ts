@@ -48,7 +48,7 @@ function aggregateAt(world: World, judge: SimNode): Aggregate {
 /** What the coordinator would write now. */
 export function finalReport(world: World, judge: SimNode, { reason, message, missing }: JudgeStart): Summary {
   const { plan, manifest } = world.spec;
-  const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {} }, types: [] } as unknown as LoadedRun;
+  const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types: [] } as unknown as LoadedRun;
   const aggregate = aggregateAt(world, judge);
   const ended = { version: 'sim', wallMs: 0, end: reason, endMessage: message };
   const { lostAtMs } = judge.ghost;
