@@ -13,6 +13,7 @@ import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
 import { hostOf, targetsOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
+import type { NodeProcess } from '../runtime/node-contract.ts';
 import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
@@ -148,7 +149,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   saveTicket(folder, seed.value);
   children.invite(seed.value.ticket);
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
-  const made = madeNodes(children, scouts, join(folder, RUN_FILES.nodes, 'seed'), flags);
+  const made = madeNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
   finish(await conduct({ seed: seed.value, prepared, folder, flags, made }));
   if (isAddress(file)) err(`this run as a scenario file: ${join(folder, RUN_FILES.scenario)}`);
 }
@@ -190,22 +191,39 @@ function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]):
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>
   `metrics at ${url}, the nodes' ${isAnyPort ? `as ${join(runFolder, RUN_FILES.nodes)}/*/output.log says` : 'on the ports after it'}`;
 
-const madeNodes = (children: ChildNodes, scouts: ChildNodes, seedFolder: string, { artifacts }: Flags): MadeNodes => ({
-  stopMsMax: END_MS_MAX,
-  share: (bundleHash) => children.share(seedFolder, bundleHash),
-  async end({ phase, interrupts }) {
-    // Nodes of a sealed run leave by themselves, with their evidence sent; others would wait for a coordinator that is
-    // gone.
-    const uploadMs = artifacts === undefined || interrupts > 1 ? 0 : UPLOAD_MS_MAX;
-    const graceMs = phase === 'sealed' && interrupts <= 2 ? END_MS_MAX + uploadMs : 0;
-    await Promise.all([children.end(graceMs), scouts.end(Math.min(graceMs, END_MS_MAX))]);
-  },
-  interrupted(interrupts, hasLeft) {
-    if (hasLeft)
-      err(interrupts === 1 ? 'the run is over, its evidence is still being sent; once more leaves the rest where it is' : 'stopping now');
-    if (interrupts > 2 || (interrupts === 2 && hasLeft)) void children.end(0);
-  },
-});
+function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, seedFolder: string, { artifacts }: Flags): MadeNodes {
+  let isEnding = false;
+  return {
+    stopMsMax: END_MS_MAX,
+    share: (bundleHash) => children.share(seedFolder, bundleHash),
+    watch(say, giveUp) {
+      // Once the swarm has formed, it notices a lost node itself. Until then it would wait for that node in vain.
+      for (const { name, exited, output } of children.nodes) {
+        void exited.then((how) => {
+          if (isEnding || seed.status().phase !== 'forming') return;
+          isEnding = true;
+          for (const line of output().split('\n').filter(Boolean)) say(`${name}: ${line}`);
+          giveUp({ exit: 'capacityNeverReached', message: `${name} exited before the run started (${how})` });
+        });
+      }
+    },
+    async end({ phase, interrupts }) {
+      isEnding = true;
+      // Nodes of a sealed run leave by themselves, with their evidence sent; others would wait for a coordinator that is
+      // gone.
+      const uploadMs = artifacts === undefined || interrupts > 1 ? 0 : UPLOAD_MS_MAX;
+      const graceMs = phase === 'sealed' && interrupts <= 2 ? END_MS_MAX + uploadMs : 0;
+      await Promise.all([children.end(graceMs), scouts.end(Math.min(graceMs, END_MS_MAX))]);
+    },
+    interrupted(interrupts, hasLeft) {
+      // Ctrl-C reaches the whole process group, and kills a node that is still loading.
+      isEnding = true;
+      if (hasLeft)
+        err(interrupts === 1 ? 'the run is over, its evidence is still being sent; once more leaves the rest where it is' : 'stopping now');
+      if (interrupts > 2 || (interrupts === 2 && hasLeft)) void children.end(0);
+    },
+  };
+}
 
 /** `words`: what was typed after the verb, for the run folder. */
 export function command(words: readonly string[] = []): Command {

@@ -108,11 +108,13 @@ export type Start =
  */
 export type SignalMode = 'leave' | 'now' | 'orphaned';
 
-/** Why a node leaves in the middle of a run: its machine is being taken back. */
+/** Why a node leaves before the end of its run: its machine is being taken back, or the run cannot start. */
 export interface Departure {
   readonly reason: string;
   /** Endpoints that are slower in leaving are stopped. */
   readonly graceMsMax: number;
+  /** How a node that leaves at once exits and reports the run; by default, as stopped by a signal. */
+  readonly exit?: ExitName;
 }
 
 export interface MissingWindows {

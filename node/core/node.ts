@@ -180,10 +180,12 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
   }
 }
 
-export const exitOfSignal = (mode: SignalMode): { exit: ExitName; message: string } =>
-  mode === 'orphaned'
+export function exitOfSignal(mode: SignalMode, why: Departure | undefined): { exit: ExitName; message: string } {
+  if (why?.exit !== undefined) return { exit: why.exit, message: why.reason };
+  return mode === 'orphaned'
     ? { exit: 'quorumLost', message: 'the process that started this node has exited' }
     : { exit: 'stoppedByOperator', message: 'stopped by a signal' };
+}
 
 function onSignal(state: NodeState, mode: SignalMode, why: Departure | undefined): void {
   // Before a roster there is nothing to hand over, and after the seal nobody to hand it to.
@@ -194,7 +196,7 @@ function onSignal(state: NodeState, mode: SignalMode, why: Departure | undefined
     return;
   }
   state.leave = 'now';
-  state.exitAs = exitOfSignal(mode);
+  state.exitAs = exitOfSignal(mode, why);
   state.exitAtMs = state.nowMs;
 }
 

@@ -457,7 +457,7 @@ class Running {
     this.#push({ type: 'signal', mode, ...(why === undefined ? {} : { why }) });
     if (mode === 'leave') return;
     this.#artifacts?.hurry();
-    this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode)));
+    this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, why)));
     // It may be leaving already, patient with the artifact store.
     this.#init.clock.after(LEAVE_MS_MAX * 2, () => this.#done());
   }

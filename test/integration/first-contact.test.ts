@@ -1,8 +1,9 @@
 // The first ten minutes of somebody who has read nothing: an address is enough for a result, the usual slips are
 // answered with what was meant, and Ctrl-C before anything has begun leaves nothing behind.
 
+import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
@@ -65,6 +66,28 @@ it.concurrent.each<[string[], string]>([
   expect(err()).toContain(words);
   expect(code).toBe(104);
 });
+
+it('a node that exits before it joins ends the run with its output', { timeout: PATIENCE_MS }, async () => {
+  // The seed serves its metrics on the given port, and the first node on the next one, which is taken here.
+  const { taken, freePort } = await takenPortAfterFreeOne();
+  const { code, out, err } = await kit.run('run', 'mine.yaml', '--json', '--nodes', '1', '--metrics-listen', String(freePort));
+  taken.close();
+  expect(err()).toMatch(/node-1: .*EADDRINUSE/);
+  // The seed has a summary only if it had read the scenario by then.
+  expect(out()).toContain('node-1 exited before the run started (exit code 104)');
+  expect(out()).not.toContain('stopped by a signal');
+  expect(code).toBe(113);
+});
+
+async function takenPortAfterFreeOne(): Promise<{ taken: Server; freePort: number }> {
+  const free = createServer().listen(0, '127.0.0.1');
+  await once(free, 'listening');
+  const { port: freePort } = free.address() as AddressInfo;
+  const taken = createServer().listen(freePort + 1, '127.0.0.1');
+  const isListening = await once(taken, 'listening').then(Boolean, () => false);
+  await once(free.close(), 'close');
+  return isListening ? { taken, freePort } : takenPortAfterFreeOne();
+}
 
 const inside = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);
 

@@ -24,6 +24,8 @@ export interface ChildNode {
   readonly pid: number;
   readonly isRunning: () => boolean;
   readonly exitCode: () => number | null;
+  /** Resolves with how the process ended, such as `exit code 104`, or with why it could not be started. */
+  readonly exited: Promise<string>;
   /** All that it has printed. */
   readonly output: () => string;
 }
@@ -52,11 +54,15 @@ function startChild(init: ChildNodesInit, name: string, words: readonly string[]
     env: childEnvironment({ QUILT_TICKET: '' }),
   });
   closeSync(output);
-  // A child that could not be started is one that never joins; its log says why, and the swarm says that it is missing.
-  child.on('error', () => {});
   child.stdin?.on('error', () => {});
   return child;
 }
+
+const exitOf = (child: ChildProcess): Promise<string> =>
+  new Promise((resolve) => {
+    child.on('error', (error) => resolve(error.message));
+    child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
+  });
 
 export function startChildNodes(init: ChildNodesInit): ChildNodes {
   const children = init.children.map(({ name, words }) => ({ name, child: startChild(init, name, words) }));
@@ -76,6 +82,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
       pid: child.pid ?? -1,
       isRunning: () => isRunning(child),
       exitCode: () => child.exitCode,
+      exited: exitOf(child),
       output: () => readFileSync(join(init.folder, name, OUTPUT_FILE), 'utf8'),
     })),
     invite(ticket) {

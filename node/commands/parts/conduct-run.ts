@@ -90,11 +90,7 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
   const board = flags.quiet ? null : startLiveBoard({ clock, color, plain: isPlain, status: () => askStatus(seed) });
   const say = (text: string): void => (board === null ? err(text) : board.print(text));
 
-  let givenUp: NodeExit | null = null;
-  made?.watch?.(say, (why) => {
-    givenUp = why;
-    node.signal('now');
-  });
+  made?.watch?.(say, ({ exit, message }) => node.signal('now', { exit, reason: message, graceMsMax: 0 }));
   const stopping = prepared === null ? null : stopper({ node, runId, give, say, after: clock.after, made });
   if (stopping === null) leaveOnSignals(node);
   else if (made === null) onSignals(seedStopper(node, stopping, say));
@@ -113,8 +109,7 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
       : listenToRunKeys({ runId, give, status: () => node.status(), interrupt: stopping.again, say });
   const closeConsole = await openNodeConsole(flags, { folder, canSteer: true, say });
 
-  const left = await seed.exited;
-  const { exit, message } = givenUp ?? left;
+  const { exit, message } = await seed.exited;
   stopping?.left();
   board?.stop();
   stopKeys?.();
