@@ -1,7 +1,7 @@
 // `npm run build`: bundles the node into dist/quilt-swarm.mjs and the worker into dist/worker.mjs, with their chunks
 // beside them, and each cloud provider into dist/clouds. The bundle starts several times faster than the sources and uses
 // a third less memory. dist/ is self-contained: copied to another machine with Node 24, it runs without node_modules, and
-// it is what `npm pack` packs. `npm ci` runs this script too.
+// it is what `npm pack` packs. `npm ci` runs this script too, and tolerates a failure unless npm is packing a git dependency.
 // `--out` names another folder than dist/; its content is replaced. `--no-page` leaves out the console's page.
 
 import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
@@ -32,12 +32,13 @@ const late: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
 ];
 const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
-  ['node/main.ts', 'quilt-swarm.mjs'],
   ['node/main.ts', 'scout.mjs'],
   ['node/worker/worker.ts', 'worker.mjs'],
   ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
   ...late,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
+  // Last, because node/quilt-swarm.mjs takes this file to mean that dist/ is complete.
+  ['node/main.ts', 'quilt-swarm.mjs'],
 ];
 
 const startedMs = wallNowMs();
@@ -187,6 +188,10 @@ copySolver();
 // Machines that boot run it before they have a Node; the seed looks for it beside its program
 // (bootstrap/bundle-server.ts).
 cpSync(join(rootPath, 'bootstrap', 'spread.py'), join(distPath, 'spread.py'));
+if (!options['no-page']) {
+  const { buildPage } = await import('./build-page.ts');
+  await buildPage(join(distPath, 'console'));
+}
 for (const [source, bundle] of entries) {
   const outfile = join(distPath, bundle);
   if (!existsSync(join(rootPath, source))) {
@@ -221,9 +226,5 @@ for (const [source, bundle] of entries) {
   // (node/quilt-swarm.mjs).
   utimesSync(outfile, startedMs / 1000, startedMs / 1000);
   out(`${relative(process.cwd(), outfile)}  ${(statSync(outfile).size / 1e6).toFixed(1)} MB`);
-}
-if (!options['no-page']) {
-  const { buildPage } = await import('./build-page.ts');
-  await buildPage(join(distPath, 'console'));
 }
 out(`built in ${wallNowMs() - startedMs} ms`);

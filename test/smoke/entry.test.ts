@@ -216,7 +216,23 @@ describe('the bundle', () => {
     expect(await sharedBuild()).toMatchObject({ status: 0, stderr: '' });
   });
 
+  it('gets its entry file last, so that a checkout does not run an interrupted build', async () => {
+    const written = (await sharedBuild()).stdout.match(/[\w-]+\.mjs/g);
+    expect(written).toContain('worker.mjs');
+    expect(written?.at(-1)).toBe('quilt-swarm.mjs');
+  });
+
   answersAsAlways(process.execPath, () => join(bundlePath, 'quilt-swarm.mjs'));
+});
+
+// `npm ci --omit=optional` leaves out the native code of the bundlers. For a git dependency, npm passes --include.
+it.each([
+  { what: 'does not fail the installation of a checkout', flags: [], status: 0 },
+  { what: 'fails the packing of a git dependency', flags: ['--include=dev'], status: 1 },
+])('a failed build $what', ({ flags, status }) => {
+  const folder = mkdtempSync(join(scratchPath, 'unbuildable-'));
+  writeFileSync(join(folder, 'package.json'), readFileSync(join(rootPath, 'package.json')));
+  expect(start('npm', 'run', 'postprepare', '--prefix', folder, ...flags).status).toBe(status);
 });
 
 describe('type stripping', () => {

@@ -196,8 +196,8 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
     await git('commit', '--quiet', '--message', 'all');
     const { stdout } = await run(process.execPath, at('git'), 'npm', 'pack', '--silent', `git+file://${at('repository')}`);
     const files = await run(process.execPath, at('git'), 'tar', '-tzf', stdout.trim().split('\n').at(-1) ?? '');
-    // Names of the page's parts have a hash of where they were built.
-    const plain = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.js$/, '.js');
+    // Names of the page's parts and of the bundle's chunks have a hash of where they were built.
+    const plain = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
     const there = new Set(files.stdout.split('\n').map(plain));
     expect(packed.files.map(({ path }) => plain(path)).filter((path) => !there.has(path))).toEqual([]);
   });

@@ -20,13 +20,14 @@ function buildOnDemand(folder: string): () => void {
   const looking = setInterval(() => {
     if (!existsSync(wanted)) return;
     clearInterval(looking);
-    const child = spawn(process.execPath, [script, '--out', dist], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn(process.execPath, [script, '--out', dist], { stdio: ['ignore', 'pipe', 'pipe'] });
     stop = () => child.kill();
-    let stderr = '';
+    let [stdout, stderr] = ['', ''];
+    child.stdout.on('data', (bytes) => (stdout += bytes));
     child.stderr.on('data', (bytes) => (stderr += bytes));
     child.once('close', (status) => {
       if (!existsSync(folder)) return;
-      writeFileSync(`${said}.part`, JSON.stringify({ status, stderr }));
+      writeFileSync(`${said}.part`, JSON.stringify({ status, stdout, stderr }));
       renameSync(`${said}.part`, said);
     });
   }, LOOK_MS);

@@ -11,7 +11,7 @@ export const placesIn = (folder: string) => ({
   /** Somebody needs the build. */
   wanted: join(folder, 'wanted'),
   dist: join(folder, 'dist'),
-  /** There when the build has ended: its exit code and what it complained about. */
+  /** There when the build has ended: its exit code and what it printed. */
   said: join(folder, 'said.json'),
 });
 /** For the hook that waits for the build, which takes seconds on an idle machine: only says when to give up. */
@@ -19,6 +19,7 @@ export const BUILD_MS_MAX = 90_000;
 
 export interface SharedBuild {
   readonly status: number | null;
+  readonly stdout: string;
   readonly stderr: string;
   readonly distFolder: string;
 }
@@ -34,7 +35,7 @@ export async function sharedBuild(): Promise<SharedBuild> {
   const { wanted, dist, said } = placesIn(buildFolder());
   writeFileSync(wanted, '');
   await until('the program is built for all tests', () => existsSync(said), BUILD_MS_MAX);
-  return { ...(JSON.parse(readFileSync(said, 'utf8')) as Pick<SharedBuild, 'status' | 'stderr'>), distFolder: dist };
+  return { ...(JSON.parse(readFileSync(said, 'utf8')) as Omit<SharedBuild, 'distFolder'>), distFolder: dist };
 }
 
 /** The built program as it lies, for who only starts it. */
