@@ -84,8 +84,8 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await table.waitFor();
     expect(await rows()).toEqual([
       'RequestPer secondFailedp95',
-      expect.stringMatching(/^list meetings http[\d.]+.*\/s.*ms$/),
-      'log in http00/s–',
+      expect.stringMatching(/^list meetings http[\d.]+.*%.*ms$/),
+      'log in http0––',
     ]);
     expect(await page.getByRole('table').first().getAttribute('aria-label')).toBe('Requests');
     demo.finish();
@@ -106,7 +106,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('list', { name: 'Marks over the charts' }).getByText('Loss').waitFor();
     const names = await page.getByRole('list', { name: 'Marks over the charts' }).getByRole('listitem').allTextContents();
     expect(names).toEqual(['Election', 'Loss', 'Move', 'Fault', 'Threshold', 'Order', 'Leave']);
-    await page.getByText('Table of the marks').click();
+    await page.getByText('Table of annotations').click();
     const loss = page.locator('.marks').getByRole('row', { name: /^Loss/ });
     await loss.waitFor();
     expect((await loss.getByRole('cell').allTextContents()).slice(0, 3).map((text) => text.replaceAll('\u2009', ' '))).toEqual([
@@ -280,7 +280,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
 
   it('offers neither Catapult nor orders to who only watches', async () => {
     const { page } = await open({ mode: 'watch', canSteer: false }, '#/live');
-    await page.getByText('reads only').waitFor();
+    await page.getByText('read-only access').waitFor();
     await page.getByRole('timer').waitFor();
     expect(await page.getByRole('tab').allTextContents()).toEqual(['Scoreboard']);
     expect(await page.getByRole('region', { name: 'Steer the run' }).count()).toBe(0);

@@ -171,7 +171,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
 
   it('lets the cheapest machines of some places be chosen', async () => {
     const { page } = await open({}, '#/catapult/spike.yaml');
-    await page.getByLabel('Length').fill('10');
+    await page.getByLabel('Duration').fill('10');
     await page.getByRole('button', { name: 'Cheapest mix' }).click();
     await page.getByLabel('Spot at most, % of the cores').fill('40');
     await page.getByLabel('This computer, as they reach it').fill('203.0.113.7');
@@ -255,7 +255,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await page.keyboard.press('Escape');
     expect(await page.evaluate('document.activeElement.getAttribute("aria-label")')).toBe('Share, read only');
     const { page: reader } = await open({ mode: 'watch', canSteer: false }, '#/live');
-    await reader.getByText('reads only').waitFor();
+    await reader.getByText('read-only access').waitFor();
     expect(await reader.getByRole('button', { name: 'Share, read only' }).count()).toBe(0);
   });
 

@@ -42,7 +42,7 @@ describe.skipIf(need.isMissing)(need.title('the console in an empty folder'), ()
     await page.getByText('Begin with http://').waitFor();
     await typeInto('Address of your service', `${kit.target.url}/api/meetings`);
     await page.keyboard.press('Tab');
-    await typeInto('People at once', '4');
+    await typeInto('Virtual users', '4');
     await page.keyboard.press('Tab');
     await typeInto('Minutes', '0.05');
     await page.keyboard.press('Tab');

@@ -103,13 +103,13 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
           - region "Groups":
             - heading "Groups" [level=2]
             - table "Groups":
-                - row "Group Active of peak Planned Owned Active Rate pN Errors"
+                - row "Group Active of peak Planned Assigned Active Rate pN Errors"
           - region "Thresholds":
             - heading "Thresholds" [level=2]
             - list:
           - region "Charts over time":
             - heading "Charts over time" [level=2]
-            - group "How much of the run":
+            - group "Time range":
               - button "N min"
               - button "N h"
               - button "All" [pressed]
@@ -117,7 +117,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
             - combobox "Group":
             - combobox "Latency":
             - list "Marks over the charts":
-            - group: Table of the marks
+            - group: Table of annotations
             - figure
               - heading "Requests per second" [level=3]
               - group "Requests per second; arrows move, plus and minus zoom, End follows"
@@ -190,7 +190,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
           - region "Events":
             - heading "Events" [level=2]
             - list "Events, newest first":
-      - contentinfo: version N · swarm bNcNe · may steer
+      - contentinfo: version N · swarm bNcNe · operator access
       - status "News of the run""
     `);
   });
@@ -214,9 +214,9 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
             - list "Problems of the scenario":
                 - button "line N"
             - button "Copy the command quilt-swarm plan scenario.yaml -n N": Copy
-              - textbox "People at once": "N"
+              - textbox "Virtual users": "N"
               - textbox "Arrivals a second": "N"
-              - textbox "Length": NmNs
+              - textbox "Duration": NmNs
             - textbox "bridge · Address of the bridge": N
             - textbox "port": "N"
             - textbox "callers · Phones at once": "N"

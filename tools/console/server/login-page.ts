@@ -16,7 +16,7 @@ export const loginPage = (nextLink: string): string => `<!doctype html>
 <p><input id="code" name="code" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="answer" autofocus required> <button>Log in</button></p>
 <p id="answer" role="status"></p>
 </form>
-<p class="next">A link from the terminal is good once, for ten minutes. ${escaped(nextLink)}</p>
+<p class="next">A link from the terminal works once and expires in ten minutes. ${escaped(nextLink)}</p>
 <noscript><p>The console needs JavaScript.</p></noscript>
 </main>
 </body>

@@ -104,7 +104,8 @@ export function App() {
         </div>
       </main>
       <footer class="bottom dim">
-        {session !== null && `version ${session.version} · ${subjectOf(model)} · ${session.canSteer ? 'may steer' : 'reads only'}`}
+        {session !== null &&
+          `version ${session.version} · ${subjectOf(model)} · ${session.canSteer ? 'operator access' : 'read-only access'}`}
       </footer>
     </>
   );

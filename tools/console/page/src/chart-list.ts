@@ -34,7 +34,7 @@ export function loadCharts(history: History, group: string): ChartInit[] {
       title: 'Endpoints',
       format: formatCount,
       lines: [
-        { label: 'owned', tone: 'series-3', read: sum('owned') },
+        { label: 'assigned', tone: 'series-3', read: sum('owned') },
         { label: 'planned', tone: 'dim', isDashed: true, read: sum('planned') },
         // Last, and so on top.
         { label: 'active', tone: 'series-1', isFilled: true, read: sum('active') },

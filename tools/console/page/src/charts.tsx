@@ -133,7 +133,7 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
       </h2>
       <div class="toolbar">
         <fieldset class="segments">
-          <legend class="hidden">How much of the run</legend>
+          <legend class="hidden">Time range</legend>
           {spans.map(([name, ms]) => (
             <button type="button" key={name} aria-pressed={isFollowing && spanMs === ms} onClick={() => chartWindow.show(ms)}>
               {name}

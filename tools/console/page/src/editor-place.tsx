@@ -38,7 +38,7 @@ export function EditorPlace({
   return (
     <>
       <div class="editor" ref={place} />
-      <p class="dim keys">Tab leaves the editor; Ctrl ] indents, Ctrl Space offers words.</p>
+      <p class="dim keys">Tab leaves the editor; Ctrl ] indents, Ctrl Space shows completions.</p>
     </>
   );
 }

@@ -98,7 +98,7 @@ export function createEditor(place: HTMLElement, schema: Schema, onChange: (text
         EditorState.tabSize.of(2),
         EditorView.contentAttributes.of({
           'aria-label': 'Scenario, YAML',
-          'aria-description': 'Tab leaves the editor; Control and ] indents; Control and Space offers words',
+          'aria-description': 'Tab leaves the editor; Control and ] indents; Control and Space shows completions',
           tabindex: '0',
         }),
         EditorView.updateListener.of((update) => {

@@ -6,9 +6,9 @@ import type { PlanView } from '../../protocol.ts';
 import { asWritten, type LoadForm, plannedTexts, readLoad } from './load-form.ts';
 
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
-  ['endpoints', 'People at once', 'A whole number, from 1'],
+  ['endpoints', 'Virtual users', 'A whole number, from 1'],
   ['rate', 'Arrivals a second', 'A number above 0'],
-  ['length', 'Length', 'Such as 30s, 10m or 2h'],
+  ['length', 'Duration', 'Such as 30s, 10m or 2h'],
 ];
 
 interface LoadFieldsInit {

@@ -24,7 +24,7 @@ export function MarkLegend() {
         ))}
       </ul>
       <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
-        <summary>Table of the marks</summary>
+        <summary>Table of annotations</summary>
         {isOpen && <MarkTable marks={marks} />}
       </details>
     </div>

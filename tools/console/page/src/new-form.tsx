@@ -125,7 +125,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
           </Labelled>
           <p class="dim">http, https, ws, wss, sip or h323. A copied curl command works too.</p>
         </div>
-        <Labelled title="People at once" wrong={saidOf('people')}>
+        <Labelled title="Virtual users" wrong={saidOf('people')}>
           {(id) => <input {...field('people', id)} type="text" inputMode="numeric" value={form.people} />}
         </Labelled>
         <Labelled title="Minutes" wrong={saidOf('minutes')}>

@@ -157,7 +157,7 @@ export function Groups({ board }: { board: BoardView }) {
                 Planned
               </th>
               <th scope="col" class="number">
-                Owned
+                Assigned
               </th>
               <th scope="col" class="number">
                 Active

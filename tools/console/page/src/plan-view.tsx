@@ -55,7 +55,7 @@ export function Plan({ plan }: { plan: GoodPlan }) {
   const figures: ReadonlyArray<readonly [string, string]> = [
     ['Duration', formatClock(durationMs)],
     ['Endpoints', formatCount(endpointCount)],
-    ['At once', formatCount(activeMax)],
+    ['Peak concurrent', formatCount(activeMax)],
     ['Meetings', formatCount(meetingCount)],
     ['Shards', formatCount(shardCount)],
   ];
@@ -78,7 +78,7 @@ export function Plan({ plan }: { plan: GoodPlan }) {
           </div>
         ))}
       </dl>
-      <SmallCurve label="Endpoints that are planned" stepMs={curve.stepMs} main={curve.total} mainName="planned" />
+      <SmallCurve label="Planned endpoints" stepMs={curve.stepMs} main={curve.total} mainName="planned" />
       <h3>Groups</h3>
       <Grid
         caption="Groups"

@@ -116,7 +116,7 @@ export function ReportView({
           />
           <Grid
             caption="Load by group"
-            head={['Group', 'Type', 'Due', 'Started', 'Finished', 'Failed', 'Planned', 'Owned', 'Active']}
+            head={['Group', 'Type', 'Scheduled', 'Started', 'Finished', 'Failed', 'Planned', 'Assigned', 'Active']}
             texts={2}
             rows={[...load.groups, load.total].map((group) => [
               ...[group.group, group.type],
@@ -173,7 +173,7 @@ function Category({ category, metrics }: { category: string; metrics: readonly M
         <Grid caption="Latencies" head={['Metric', 'Count', 'Mean', 'Min', 'p50', 'p90', 'p95', 'p99', 'Max']} rows={trends} />
       )}
       {others.length > 0 && (
-        <Grid caption="Counters and rates" head={['Metric', 'What it is', 'Value', 'Detail']} texts={2} rows={others} />
+        <Grid caption="Counters and rates" head={['Metric', 'Description', 'Value', 'Detail']} texts={2} rows={others} />
       )}
     </Card>
   );
@@ -261,7 +261,7 @@ function Rest({ summary }: { summary: Summary }) {
         </Card>
       )}
       {events.length > 0 && (
-        <Card title="What happened" id="run-events">
+        <Card title="Run events" id="run-events">
           <Grid
             caption="Events"
             head={['Time', 'Level', 'Event']}

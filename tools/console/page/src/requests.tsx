@@ -75,10 +75,11 @@ function RequestTable({ head, rows, leftOut, span }: TableInit) {
 export function RequestsNow({ requests }: Pick<BoardView, 'requests'>) {
   if (requests === undefined || requests.length === 0) return null;
   const rows = requests.map(({ name, type, ratePerS, failedPerS, p95Ms }): Row => {
-    const figures = [formatCount(ratePerS), `${formatCount(failedPerS)}/s`, formatMs(p95Ms)];
+    const failed = ratePerS === 0 ? NONE : formatShare(Math.min(1, failedPerS / ratePerS));
+    const figures = [formatCount(ratePerS), failed, formatMs(p95Ms)];
     return { name, type, group: null, figures, hasFailed: failedPerS > 0 };
   });
-  return <RequestTable head={FIGURES} rows={rows} leftOut={0} span={`of the last ${RECENT_S} s`} />;
+  return <RequestTable head={FIGURES} rows={rows} leftOut={0} span={`last ${RECENT_S} s`} />;
 }
 
 /** Of a whole run: how many failed, and which share of all that is. */

@@ -96,7 +96,7 @@ export function Steer({ live, runId }: { live: LiveState; runId: string }) {
       </div>
       <div class="done" aria-live="polite">
         {done.length === 0 ? (
-          <span class="dim">Orders are shown here as commands</span>
+          <span class="dim">The equivalent command appears here</span>
         ) : (
           done.map((command) => <Command key={command} command={command} />)
         )}
