@@ -95,7 +95,7 @@ function checkCurve(written: WrittenLoad, segments: readonly Segment[], facts: L
   if (segments.length === 0) return complain(['load', 'shape'], 'ends as it begins: none of its stages takes time', 'add {hold: 30s}');
   const isRate = written.rate !== undefined;
   if (isRate ? cumulativeTotal(segments) <= 0 : wantedSlots(peakOf(segments)) === 0) {
-    return complain(['load', 'shape'], 'never leaves 0: nothing would ever start', 'ramp or step to 100%');
+    return complain(['load', 'shape'], 'stays at 0, so no endpoint would start', 'add a ramp or a step to 100%');
   }
   const lives = isRate ? cumulativeTotal(segments) : livesEstimate(segments, facts);
   if (lives > LIVES_MAX) {

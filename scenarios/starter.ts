@@ -12,19 +12,19 @@ export const starterText = (name: string, type: StarterType): string => [head(na
 /** What may follow the one request, by type. */
 const more: Readonly<Record<string, readonly string[]>> = {
   http: [
-    '  # A journey is a list. To log in first, and show the token from then on:',
+    '  # Each user repeats this list of requests. To log in and send the token with later requests:',
     '  # - { method: POST, url: /api/login, json: { user: ann, password: secret }, captures: { token: $.token } }',
     "  # - { url: /api/me, headers: { authorization: 'Bearer ${captured.token}' }, checks: [{ status: 200 }] }",
   ],
   websocket: [
-    '# What is sent, once a second by each, and what comes back for it:',
+    '# To send one message per second from each user and measure the time to its response:',
     "# send: { rate: 1, json: { id: '${message.id}', text: hello } }",
     '# roundTrip: { when: { json: $.text, equals: hello }, id: $.id }',
   ],
   hls: [
-    '# Some of an audience are on the train:',
+    '# To give some viewers a slow network:',
     '# lines: [{ share: 10%, down: 1.5Mbit, delay: 80ms }]',
-    '# verify: true              # some look into what they load',
+    '# verify: true              # a sample of the viewers validates the segments',
   ],
   webrtc: ['  # token: secret', '# Media that comes from another address needs a line under targets, as media: 10.0.0.21:*'],
   sip: ['# auth: { user: alice, password: secret }', '# register: { expires: 10m }'],
@@ -34,24 +34,24 @@ const more: Readonly<Record<string, readonly string[]>> = {
 /** For the user's own service: one request, one connection or one call, which need no more than that it answers. */
 export function addressStarter(address: string): string {
   const { name, target, type, load, behavior, thresholds } = quickParts(address, {});
-  return `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, look at what it would do with \`quilt-swarm plan\`, run it with
-# \`quilt-swarm run\`. More people, for longer: \`quilt-swarm run FILE --users 200 --for 10m\`
+  return `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, preview it with \`quilt-swarm plan\`, and run it with
+# \`quilt-swarm run\`. For more users or a longer test: \`quilt-swarm run FILE --users 200 --for 10m\`
 
 name: ${name}
 
-# Load goes to these and nowhere else.
+# Load goes only to the targets listed here.
 targets:
   service: ${target}
 
 groups:
   people:
     type: ${type}
-    # So many at once, over all machines; 100% of them after the ramp.
+    # endpoints is the number of concurrent virtual users across all machines; it is 100% in the shape.
     load: ${load}
     behavior:
 ${[...behavior, ...(more[type] ?? [])].map((line) => `      ${line}`).join('\n')}
 
-# What must be true for the run to pass: metric{tag:value}: aggregation operator number.
+# The run passes only if every threshold is met. Syntax: metric{tag:value}: aggregation operator number
 thresholds:
 ${thresholds.map((line) => `  ${line}`).join('\n')}
 `;
@@ -59,25 +59,27 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 
 const head = (
   name: string,
-): string => `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, look at what it would do with \`quilt-swarm plan\`, run it with
-# \`quilt-swarm run\`. To have something to run it against: \`quilt-swarm target --port 8080\`.
-# Load is always the total of the swarm: 20 endpoints are 20, on one node or on a hundred.
+): string => `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, preview it with \`quilt-swarm plan\`, and run it with
+# \`quilt-swarm run\`. To start a test service for it: \`quilt-swarm target --port 8080\`.
+# An endpoint is one virtual user. All load settings are totals across all nodes.
 
 name: ${name}
-description: What this is for
+description: Describe the purpose of this test
 
 # Values that change from run to run: quilt-swarm run FILE -e target=http://10.0.0.5:8080
 variables:
   target:
     default: http://127.0.0.1:8080
-    description: Where the service is
+    description: Address of the service under test
 
-# Load goes to these and nowhere else. Used as \${targets.api}.
+# Load goes only to the targets listed here. Refer to one as \${targets.api}.
 targets:
   api: \${vars.target}
 `;
 
-const meetings = (saved: string): string => `# Made before the load starts, removed after it. What is saved becomes \${meeting.NAME}.
+const meetings = (
+  saved: string,
+): string => `# Meetings are created before the load starts and deleted after it. Saved values are available as \${meeting.NAME}.
 meetings:
   count: 4
   provision:
@@ -97,14 +99,14 @@ const bodies: Readonly<Record<StarterType, string>> = {
   visitors:
     type: http
     load:
-      endpoints: 20            # how many at once: 100% below. Or rate: 5 (arrivals per second) together with stay: 30s
+      endpoints: 20            # concurrent users at 100%; for an arrival rate, use rate: 5 (per second) with stay: 30s
       shape:
         - { ramp: 100%, over: 10s }
         - { hold: 20s }
         # - { spike: 300%, over: 2s, for: 5s }
         # - { sawtooth: 100%, low: 20%, period: 10s, times: 3 }
         - { ramp: 0, over: 5s }
-    behavior:                  # the journey of one visitor, again and again until it leaves
+    behavior:                  # each user repeats these requests until it is stopped
       baseUrl: \${targets.api}
       think: { uniform: [500ms, 2s] }
       requests:
@@ -117,12 +119,12 @@ const bodies: Readonly<Record<StarterType, string>> = {
           url: /api/me
           headers: { authorization: 'Bearer \${captured.token}' }
           checks:
-            - { name: is me, json: $.user, matches: '^visitors-' }
+            - { name: correct user, json: $.user, matches: '^visitors-' }
 `,
   websocket: `${meetings('id: $.id, passcode: $.passcode')}groups:
   talkers:
     type: websocket
-    perMeeting: 5              # 4 meetings of 5 are 20 endpoints: 100% below
+    perMeeting: 5              # 4 meetings of 5 are 20 endpoints at 100%
     load:
       shape:
         - { ramp: 100%, over: 10s }
@@ -142,10 +144,10 @@ const bodies: Readonly<Record<StarterType, string>> = {
       send:
         rate: 1                # messages per second of each endpoint
         json: { type: message, id: '\${message.id}', sentAt: '\${message.sentAtMs}', body: hello }
-      roundTrip:               # ws_rtt: until the own message comes back
+      roundTrip:               # ws_rtt: time until the sender receives its own message
         when: { json: $.type, equals: message }
         id: $.id
-      delivery:                # ws_delivery: until the others' messages arrive
+      delivery:                # ws_delivery: time until other users receive a message
         when: { json: $.type, equals: message }
         id: $.id
         sentAt: $.sentAt
@@ -154,24 +156,24 @@ const bodies: Readonly<Record<StarterType, string>> = {
   viewers:
     type: hls
     load:
-      endpoints: 20            # how many at once: 100% below
+      endpoints: 20            # concurrent users at 100%
       shape:
         - { ramp: 100%, over: 10s }
         - { hold: 20s }
         - { ramp: 0, over: 5s }
     behavior:
       url: \${targets.api}/live/master.m3u8
-      lines:                   # the others have what this machine has
+      lines:                   # network conditions; the remaining viewers are not limited
         - { share: 10%, down: 1.5Mbit, delay: 80ms }
       # quality: lowest        # or highest, buffer; auto chooses as browsers do
-      # verify: true           # some look into what they load
+      # verify: true           # a sample of the viewers validates the segments
       # before: [{ url: \${targets.api}/api/login, json: { user: ann, password: secret } }]
 `,
   viewer: `groups:
   viewers:
     type: viewer
     load:
-      endpoints: 20            # how many at once: 100% below
+      endpoints: 20            # concurrent users at 100%
       shape:
         - { ramp: 100%, over: 10s }
         - { hold: 20s }
@@ -183,7 +185,7 @@ const bodies: Readonly<Record<StarterType, string>> = {
           captures: { socketUrl: $.socketUrl, streamUrl: $.streamUrl }
       stream:
         url: \${captured.streamUrl}
-      socket:                  # held beside it
+      socket:                  # a WebSocket that stays open during playback
         url: \${captured.socketUrl}
         joinedWhen: { json: $.type, equals: welcome }
         replies:               # a poll is answered within seconds
@@ -210,7 +212,7 @@ groups:
       publish: camera-360p     # audio, talker, camera-720p, camera-720p-simulcast, screen
   viewers:
     type: webrtc
-    perMeeting: 10             # 2 streams with 10 each are 20 endpoints: 100% below
+    perMeeting: 10             # 2 streams with 10 each are 20 endpoints at 100%
     load:
       shape:
         - { ramp: 100%, over: 10s }
@@ -226,7 +228,7 @@ groups:
 groups:
   callers:
     type: sip
-    perMeeting: 5              # 4 meetings of 5 are 20 endpoints: 100% below
+    perMeeting: 5              # 4 meetings of 5 are 20 endpoints at 100%
     load:
       shape:
         - { ramp: 100%, over: 10s }
@@ -240,28 +242,28 @@ groups:
       # auth: { user: alice, password: secret }
       # register: { expires: 10m }
       # pin: { digits: '\${meeting.passcode}#', after: 2s }   # keys pressed after the answer
-      joinedWhen: media        # in with the first packet, not with the 200
+      joinedWhen: media        # a call counts as joined at the first media packet, not at the 200 OK
       media:
         audio: audio-80k       # PCMU, 20 ms
         # video: video-150k
       do:
         - talk: 10s
         - mute: 5s
-        # - hold: 5s           # re-INVITE, and back
+        # - hold: 5s           # hold and resume with re-INVITE
       repeat: true
 `,
   h323: `${meetings('id: $.id, passcode: $.passcode')}# The target takes calls with --h323-port 1720, and registrations with --gatekeeper-port 1719.
 groups:
   rooms:
     type: h323
-    perMeeting: 5              # 4 meetings of 5 are 20 endpoints: 100% below
+    perMeeting: 5              # 4 meetings of 5 are 20 endpoints at 100%
     load: { shape: [{ ramp: 100%, over: 10s }, { hold: 20s }, { ramp: 0, over: 5s }] }
     behavior:
       server: h323:127.0.0.1:1720    # bridge, gateway or gatekeeper
       call: \${meeting.id}      # a number or a name
       # register: { expires: 10m }
       # pin: { digits: '\${meeting.passcode}#', after: 2s }   # keys pressed after the answer
-      joinedWhen: media        # in with the first packet, not with the Connect
+      joinedWhen: media        # a call counts as joined at the first media packet, not at Connect
       media: { audio: audio-80k, video: video-150k }
       do: [{ talk: 10s }, { mute: 5s }]
       repeat: true
@@ -270,13 +272,13 @@ groups:
   streams:
     type: rtp
     load:
-      endpoints: 20            # how many at once: 100% below
+      endpoints: 20            # concurrent users at 100%
       shape:
         - { ramp: 100%, over: 10s }
         - { hold: 20s }
         - { ramp: 0, over: 5s }
-    behavior:                  # bare streams; calls with media are type sip
-      # To whatever sends them back. SIPp does: sipp -sn uas -rtp_echo -mp 4000
+    behavior:                  # RTP without signaling; use type sip for calls with media
+      # The target must echo the packets, as SIPp does: sipp -sn uas -rtp_echo -mp 4000
       streams:
         - to: 127.0.0.1:4000   # HOST:PORT, or what a meeting's provisioning returned: \${meeting.host}:\${meeting.port}
           audio: audio-80k     # PCMU, 20 ms
@@ -286,16 +288,16 @@ groups:
 groups:
   callers:
     type: sipp
-    perMeeting: 5              # 4 meetings of 5 are 20 calls at once: 100% below
+    perMeeting: 5              # 4 meetings of 5 are 20 concurrent calls at 100%
     load:
       shape:
         - { ramp: 100%, over: 10s }
         - { hold: 20s }
         - { ramp: 0, over: 5s }
-    gracefulStop: 20s          # calls that are going may finish
+    gracefulStop: 20s          # time for calls in progress to finish
     behavior:
-      server: 127.0.0.1:5060   # whom SIPp calls
-      scenario: uac            # SIPp's own, or ./my-call.xml: \`quilt-swarm new --from my-call.xml\` sees what it needs
+      server: 127.0.0.1:5060   # the server that SIPp calls
+      scenario: uac            # a built-in SIPp scenario, or ./my-call.xml (import it with \`quilt-swarm new --from my-call.xml\`)
       user: \${meeting.id}     # [service] in the XML
       # inject: [./users.csv]  # [field0]
       # auth: { user: load, password: secret }
@@ -305,7 +307,7 @@ groups:
   callers:
     type: exec
     load:
-      endpoints: 10            # how many at once: 100% below
+      endpoints: 10            # concurrent users at 100%
       shape:
         - { ramp: 100%, over: 5s }
         - { hold: 20s }
@@ -331,7 +333,7 @@ groups:
               if select.select([0], [], [], 1)[0]:
                   chunk = os.read(0, 65536)
                   if not chunk:
-                      sys.exit()                    # whoever started us is gone
+                      sys.exit()                    # the parent process has exited
                   *lines, rest = (rest + chunk).split(b'\\n')
                   for message in map(json.loads, lines):
                       if message['type'] == 'setup':
@@ -371,11 +373,13 @@ const thresholds: Readonly<Record<StarterType, readonly string[]>> = {
   exec: ['call_duration: p(95)<500', 'ep_failed: count==0'],
 };
 
-const tail = (lines: readonly string[]): string => `# What must be true for the run to pass: metric{tag:value}: aggregation operator number.
+const tail = (
+  lines: readonly string[],
+): string => `# The run passes only if every threshold is met. Syntax: metric{tag:value}: aggregation operator number
 thresholds:
 ${lines.map((line) => `  ${line}`).join('\n')}
 
-# What happens when machines fail: onNodeLoss reassign | {tolerate: 10%} | fail, onCoordinatorLoss terminate | reelect.
+# How to handle a lost load generator: onNodeLoss reassign | {tolerate: 10%} | fail, onCoordinatorLoss terminate | reelect.
 policies:
   onNodeLoss: reassign
   onCoordinatorLoss: terminate

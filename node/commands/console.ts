@@ -80,7 +80,7 @@ async function openConsole(where: string | undefined, flags: Flags): Promise<voi
 
 function tellLinks(page: RunningConsole, { share, token, operatorToken }: Flags): void {
   out(page.link());
-  err('open it in a browser: the link is good once, for ten minutes');
+  err('open this link in a browser; it works once and expires in ten minutes');
   if (share === true) {
     out(page.shareLink());
     err('the second link only reads, as often as it is used');

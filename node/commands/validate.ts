@@ -29,7 +29,7 @@ async function validate(files: readonly string[], flags: Flags, command: Command
   if (!extras.ok) return finishWithProblems(extras.problems);
   const hosts = await readHosts(flags.scout);
   const problems: Problem[] = hosts.ok ? [] : [...hosts.problems];
-  if (hosts.ok && files.length === 0 && !flags.json) for (const path of flags.scout) err(`${path}: fine`);
+  if (hosts.ok && files.length === 0 && !flags.json) for (const path of flags.scout) err(`${path}: valid`);
   for (const file of files) {
     const read = await readScenarioFile(file, flags.variable, extras.value.folder);
     if (!read.ok) {
@@ -41,7 +41,7 @@ async function validate(files: readonly string[], flags: Flags, command: Command
     problems.push(...(faults?.problems ?? []));
     if (flags.json) continue;
     if (faults !== undefined) for (const line of renderFaultPlan(faults.plan)) err(line);
-    if (faults === undefined || faults.problems.length === 0) err(`${file}: fine`);
+    if (faults === undefined || faults.problems.length === 0) err(`${file}: valid`);
   }
   extras.value.close();
   if (flags.json) out(JSON.stringify({ ok: problems.length === 0, problems }));

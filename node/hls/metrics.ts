@@ -26,7 +26,7 @@ export const hlsMetrics = [
   { name: 'hls_fell_out', kind: 'counter', unit: 'count', help: 'viewers so far behind that the live stream had dropped what came next' },
   { name: 'hls_restarts', kind: 'counter', unit: 'count', help: 'players that could not go on and began anew' },
   { name: 'hls_errors', kind: 'counter', unit: 'count', help: 'what went wrong, by cause', tags: ['cause'] },
-  { name: 'hls_connecting', kind: 'trend', unit: 'ms', help: 'making one connection, TLS included' },
+  { name: 'hls_connecting', kind: 'trend', unit: 'ms', help: 'time to establish a connection, including TLS' },
   {
     name: 'hls_reqs_resent',
     kind: 'counter',
@@ -41,7 +41,7 @@ export const hlsMetrics = [
     tags: ['name'],
     requests: { by: 'name' },
   },
-  { name: 'checks', kind: 'rate', unit: 'percent', help: 'share of checks that held', tags: ['check'] },
+  { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'data_sent', kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
   { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
 ] as const satisfies readonly MetricDeclaration[];

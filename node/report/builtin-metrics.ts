@@ -49,16 +49,16 @@ export const DERIVED_METRICS: ReadonlySet<string> = new Set([
 ]);
 
 export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
-  { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'from when an endpoint was due to start until it was in' },
-  { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'from when an endpoint was due to start until the generator started it' },
-  { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'share of checks that held', tags: ['check'] },
+  { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time from the scheduled start of an endpoint until it joined' },
+  { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
+  { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: METRIC.dataSent, kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
   { name: METRIC.dataReceived, kind: 'counter', unit: 'bytes', help: 'application bytes received' },
   { name: METRIC.active, kind: 'gauge', unit: 'count', help: 'endpoints active now, over all nodes' },
   { name: METRIC.planned, kind: 'gauge', unit: 'count', help: 'endpoints that the owned shards plan for now, over all nodes' },
-  { name: METRIC.started, kind: 'counter', unit: 'count', help: 'endpoint lives started' },
-  { name: METRIC.finished, kind: 'counter', unit: 'count', help: 'endpoint lives that ended as planned' },
-  { name: METRIC.failed, kind: 'counter', unit: 'count', help: 'endpoint lives that ended by an error' },
+  { name: METRIC.started, kind: 'counter', unit: 'count', help: 'endpoint sessions started' },
+  { name: METRIC.finished, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended as planned' },
+  { name: METRIC.failed, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended with an error' },
   { name: METRIC.errors, kind: 'counter', unit: 'count', help: 'errors of the target and of the generator', tags: ['side', 'cause'] },
   { name: METRIC.cost, kind: 'gauge', unit: 'usd', help: 'what the machines and their traffic cost so far, by their price tables' },
   { name: METRIC.costPerHour, kind: 'gauge', unit: 'usd', help: 'what they cost an hour at the present pace' },

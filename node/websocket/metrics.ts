@@ -21,7 +21,7 @@ export const websocketMetrics = [
     name: 'ws_rtt',
     kind: 'trend',
     unit: 'ms',
-    help: 'from when an own message was due until its answer or echo, or until nobody waited any more',
+    help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
     requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
   },
   { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'share of own messages that were answered in time' },
@@ -56,7 +56,7 @@ export const websocketMetrics = [
     tags: ['name'],
     requests: { by: 'name' },
   },
-  { name: 'checks', kind: 'rate', unit: 'percent', help: 'share of checks that held', tags: ['check'] },
+  { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
   { name: 'data_sent', kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
   { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
 ] as const satisfies readonly MetricDeclaration[];

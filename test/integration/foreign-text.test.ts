@@ -99,7 +99,7 @@ async function said(...args: string[]): Promise<string> {
 
 it.concurrent.each<[string, string[], string]>([
   ['plan', [`good${EVIL}.yaml`], 'callers'],
-  ['validate', [`good${EVIL}.yaml`], 'fine'],
+  ['validate', [`good${EVIL}.yaml`], 'valid'],
   ['validate', [`bad${EVIL}.yaml`], 'is not known here'],
   ['run', [`none${EVIL}.yaml`], 'none'],
   ['compare', ['summary.json', 'summary.json', '--max-worse', '10%'], 'REQUESTS'],

@@ -108,7 +108,7 @@ it('is the same at every node, and steers where the key is', { timeout: PATIENCE
   expect(await reader.ask('session')).toMatchObject({ canSteer: false, watchesBecause: 'link' });
   for (const [words, canSteer] of [
     ['console, token that only reads: ', false],
-    ['console, token that may steer: ', true],
+    ['console, operator token: ', true],
   ] as const) {
     const { origin } = new URL(await pageOf(seed));
     const headers = { authorization: `Bearer ${await pageOf(seed, words)}` };

@@ -24,6 +24,6 @@ it('a machine that is too small says how much is needed and how much is there; o
   expect(await problemOf(10)).toBeNull();
   expect(await problemOf(100_000)).toMatchObject({
     code: 'QUILT_TOO_SMALL',
-    message: expect.stringMatching(/^this machine is too small: \d{3}\.\d\d cores needed at the peak, 2\.00 there$/),
+    message: expect.stringMatching(/^this machine is too small: \d{3}\.\d\d cores needed at the peak, 2\.00 available$/),
   });
 });

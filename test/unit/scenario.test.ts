@@ -181,7 +181,7 @@ describe('one mistake', () => {
       'flat zero',
       'ramp: 100%',
       'ramp: 0%',
-      'scenario.yaml:13:7  groups.viewers.load.shape  never leaves 0: nothing would ever start  (ramp or step to 100%)',
+      'scenario.yaml:13:7  groups.viewers.load.shape  stays at 0, so no endpoint would start  (add a ramp or a step to 100%)',
     ],
     [
       'rate without stay',

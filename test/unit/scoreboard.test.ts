@@ -48,7 +48,7 @@ describe('the board', () => {
   it('has no total before the load starts, when the clock is not that of the plan', () => {
     const forming: BoardView = { ...VIEW, phase: 'forming' };
     expect(renderBoard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +endpoints/);
-    expect(renderPlain(forming)).toMatch(/^forming 00:22 \|/);
+    expect(renderPlain(forming)).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
   });
 
   it('has a line for trouble only while there is some', () => {

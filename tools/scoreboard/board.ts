@@ -122,9 +122,11 @@ export function renderBoard(view: BoardView, size: BoardSize, style: Style, opti
 export function renderPlain(view: BoardView): string {
   const coordinator = coordinatorText(view);
   const groups = isOneGroupWithTotal(view) ? [] : view.groups;
+  const explanation = PHASES[view.phase].text;
   const parts = [
     `${view.phase} ${clockText(view)}`,
     ...(view.total === undefined ? [] : [totalItems(view.total).join(', ')]),
+    ...(explanation === null ? [] : [explanation]),
     endpointsText(view),
     `nodes ${view.nodesLive}/${view.nodesExpected}`,
     ...(coordinator === null ? [] : [coordinator]),

@@ -111,5 +111,5 @@ function sayLinks(page: RunningConsole, flags: ConsoleFlags, say: (text: string)
   say(`console: ${page.link()}`);
   if (flags.consoleShare === true) say(`console, reading only: ${page.shareLink()}`);
   if (flags.consoleToken === true) say(`console, token that only reads: ${page.token('reader')}`);
-  if (flags.consoleOperatorToken === true) say(`console, token that may steer: ${page.token('operator')}`);
+  if (flags.consoleOperatorToken === true) say(`console, operator token: ${page.token('operator')}`);
 }

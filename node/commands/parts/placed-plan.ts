@@ -58,7 +58,7 @@ export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Probl
   const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
   return {
     code: 'QUILT_TOO_SMALL',
-    message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(there)} there`,
+    message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(there)} available`,
     hint: 'fewer endpoints, longer think times, or more machines: quilt-swarm seed and join, or launch; quilt-swarm plan shows what needs how much',
   };
 }

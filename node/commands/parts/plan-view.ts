@@ -35,8 +35,8 @@ export const renderPlan = (view: PlanView): string[] => linesOf(view).map(clean)
 function linesOf(view: PlanView): string[] {
   const { scenario, plan } = view;
   const counts = [
-    `${plan.endpointCount} endpoint lives`,
-    `at most ${plan.activeMax} at once`,
+    `${plan.endpointCount} endpoint sessions`,
+    `at most ${plan.activeMax} concurrent`,
     ...(scenario.meetings === null ? [] : [`${scenario.meetings.count} meetings`]),
     `${plan.shards.length} shards`,
   ];
@@ -82,7 +82,7 @@ function groupTable({ scenario, plan }: PlanView): string[] {
       cores(sum(({ costMillicores }) => costMillicores)),
     ];
   });
-  return table(['group', 'type', 'lives', 'peak', 'from', 'to', 'cores'], rows);
+  return table(['group', 'type', 'sessions', 'peak', 'from', 'to', 'cores'], rows);
 }
 
 function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
@@ -98,7 +98,7 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
   return [
     ...table(['node', 'shards', 'peak', 'cores'], rows),
     '',
-    ...section('capacity', [`${cores(neededMillicores)} cores needed at the peak, ${cores(capacityMillicores)} there${enough}`]),
+    ...section('capacity', [`${cores(neededMillicores)} cores needed at the peak, ${cores(capacityMillicores)} available${enough}`]),
     ...section(
       'unplaceable',
       unplaceable.map(({ reason, shards }) => `${shards} shards: ${reason}`),

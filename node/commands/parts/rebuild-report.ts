@@ -158,8 +158,8 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
   if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
       code: 'QUILT_NO_WINDOWS',
-      message: `${folder} holds no windows of a run`,
-      hint: `name a run folder: it has a ${RUN_FILES.windows}`,
+      message: `${folder} does not contain the metrics of a run`,
+      hint: `specify a run folder, which contains ${RUN_FILES.windows}`,
     });
   }
   const folded = await foldRun(folder, terms, options, copies);

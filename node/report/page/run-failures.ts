@@ -11,7 +11,7 @@ import { clock, during, type RunView, sumOf, timeChart } from './run-view.ts';
 
 function breakdown(what: string, all: readonly FailureRow[]): Content {
   const rows = all.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
-  return rows.length > 0 && html`<div>${titled(`By ${what}`, longTable([what, '>of the target', '>of the generator'], rows, 8))}</div>`;
+  return rows.length > 0 && html`<div>${titled(`By ${what}`, longTable([what, '>target errors', '>generator errors'], rows, 8))}</div>`;
 }
 
 export function failuresSection(view: RunView): Content {
@@ -22,9 +22,9 @@ export function failuresSection(view: RunView): Content {
   const lines = [...causes].map(([name, columns]) => view.line(name, sumOf(columns.map(({ perS }) => perS))));
   const examples = errors.causes.map(({ cause, side, group, count, example }) => [cause, side, group, formatCount(count), prose(example)]);
   return [
-    timeChart(view, 'Errors a second', 'count', lines),
+    timeChart(view, 'Errors per second', 'count', lines),
     grid([breakdown('cause', byCause), breakdown('endpoint type', byType), breakdown('region', byRegion), breakdown('node', byNode)]),
-    titled('An example of each', longTable(['cause', 'side', 'group', '>count', 'example'], examples, 8)),
+    titled('Examples', longTable(['cause', 'side', 'group', '>count', 'example'], examples, 8)),
   ];
 }
 

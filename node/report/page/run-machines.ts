@@ -68,7 +68,7 @@ export function generatorSection(view: RunView): Content {
     grid(charts),
     machines !== undefined && fold('Node by node', readingCharts(view, machines, NODE_CHARTS_MAX)),
     titled('Tainted stretches', longTable(['when', 'nodes', 'why', '>windows'], stretches, 6)),
-    titled('Nodes, each at its highest', longTable(NODE_HEADS, nodes.toSorted(worstFirst).map(nodeRow))),
+    titled('Peak values by node', longTable(NODE_HEADS, nodes.toSorted(worstFirst).map(nodeRow))),
   ];
 }
 
