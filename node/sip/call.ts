@@ -240,7 +240,12 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (request !== this.#offer && request.method === 'INVITE') return this.#onLateAnswer(response);
     if (this.#answerChallenge(request, response)) return;
     if (request === this.#offer) return this.#onOfferAnswered(request, response, atMs);
-    if (request.method === 'BYE') return this.finish(this.endEvent(atMs, atMs - request.startedAtMs));
+    if (request.method === 'BYE') {
+      const ended = this.endEvent(atMs, atMs - request.startedAtMs);
+      // A peer that hung up at the same moment answers 481 (RFC 3261, 15.1.1).
+      const isRejected = ended.kind === 'ended' && status >= 300 && status !== 481;
+      return this.finish(isRejected ? { ...ended, rejectedWith: status } : ended);
+    }
     this.#tellResponse(request, response, atMs);
     this.#leaveIfGone(request, status, atMs);
   }

@@ -280,6 +280,8 @@ export type CallEvent =
       readonly reason: string;
       readonly atMs: number;
       readonly responseMs: number | null;
+      /** The status with which the peer rejected our BYE. The call is over nonetheless. */
+      readonly rejectedWith?: number;
     }
   /**
    * Re-INVITE or UPDATE with an offer: to be answered, at once or later. Without a listener the last local SDP is given

@@ -1,5 +1,7 @@
 // Tests `run --once` with WebSocket, SIP, H.323, WebRTC, HLS and external programs against the embedded target.
 
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -109,6 +111,27 @@ test('SIP: a call without media, a callee without a call and a failed registrati
     rejected: expect.stringContaining('503'),
   });
   expect(run.ofKind('error', 'rejected')).toHaveLength(1);
+});
+
+test('SIP: a rejected BYE is a failure, unless the peer no longer knows the call', async () => {
+  // The peer echoes RTP, and answers a BYE with the status in the user part of the called address.
+  const peer = createSocket('udp4').bind(0, '127.0.0.1');
+  onTestFinished(() => void peer.close());
+  await once(peer, 'listening');
+  const { port } = peer.address();
+  const sdp = `v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nc=IN IP4 127.0.0.1\r\nt=0 0\r\nm=audio ${port} RTP/AVP 0\r\n`;
+  peer.on('message', (bytes, from) => {
+    if (bytes.readUInt8(0) >= 0x80) return peer.send(bytes, from.port, from.address);
+    const [, method, user] = /^(INVITE|BYE) sip:(\d+)@/.exec(String(bytes)) ?? [];
+    if (method === undefined) return;
+    const copied = String(bytes).match(/^(via|from|to|call-id|cseq):.*/gim) ?? [];
+    const headers = copied.map((line) => (method === 'INVITE' && /^to/i.test(line) ? `${line};tag=1` : line));
+    const accepted = ['SIP/2.0 200 OK', ...headers, `Contact: <sip:${user}@127.0.0.1:${port}>`, 'Content-Type: application/sdp', '', sdp];
+    peer.send((method === 'INVITE' ? accepted : [`SIP/2.0 ${user} No`, ...headers, '', '']).join('\r\n'), from.port, from.address);
+  });
+  const caller = (status: number) => groupOf('sip', { server: `sip:127.0.0.1:${port}`, call: `sip:${status}@127.0.0.1:${port}` });
+  const run = await runOnce(kit, { groups: { rejected: caller(500), crossed: caller(481) } }, '--for', '2s');
+  expect(run.results).toEqual({ rejected: 'bye-status-500: BYE was rejected with 500', crossed: 'passed' });
 });
 
 test('H.323: prints RAS, Q.931 and H.245, and starts a callee before its caller', async () => {

@@ -83,7 +83,11 @@ export class SipLine implements Call {
       case 'ended':
         if (event.responseMs !== null) this.#series.requestDuration('BYE').record(event.responseMs);
         else if (event.by === 'local') listener.goodbyeLost('no answer to BYE');
-        if (event.by === 'local') this.#series.requestFailed('BYE').add(event.responseMs === null);
+        if (event.by === 'local') {
+          const { responseMs, rejectedWith } = event;
+          this.#series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined);
+          if (rejectedWith !== undefined) listener.refused(`bye-status-${rejectedWith}`, `BYE was rejected with ${rejectedWith}`);
+        }
         return listener.ended(event.by, event.reason);
       case 'offer': {
         const answer = this.#sdp.answerTo(event.sdp);
