@@ -33,7 +33,7 @@ it('lets a late window, and a node that wants to leave, wait until the report is
     state,
     lostAtMs,
     store: { windowNodes: async () => [], windows: async () => [] },
-    run: () => ({ manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {} }, types: [] }) as unknown as LoadedRun,
+    run: () => ({ manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types: [] }) as unknown as LoadedRun,
     onMerged,
     notes: [],
     note() {},

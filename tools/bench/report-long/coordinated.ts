@@ -48,7 +48,7 @@ function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
 export async function coordinate(folder: string, simulated: SimulatedRun, beforeVerdict = nothing): Promise<void> {
   const { state, plan, manifest, lostAtMs, windows, end } = simulated;
   const types = [{ type: 'http', metrics: METRICS }];
-  const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {} }, types } as unknown as LoadedRun;
+  const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types } as unknown as LoadedRun;
   const clock = createLeapingClock();
   const runFolder = openRunFolder(folder);
   runFolder.writeManifest(manifest);
