@@ -19,7 +19,7 @@ import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
 import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
 import { composeSeedIn, saveTicket } from './parts/compose-seed.ts';
-import { type ConductInit, conductRun, type MadeNodes } from './parts/conduct-run.ts';
+import { type ConductInit, conductRun, type MadeNodes, STILL_UPLOADING } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
@@ -218,8 +218,7 @@ function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, 
     interrupted(interrupts, hasLeft) {
       // Ctrl-C reaches the whole process group, and kills a node that is still loading.
       isEnding = true;
-      if (hasLeft)
-        err(interrupts === 1 ? 'the run is over, its evidence is still being sent; once more leaves the rest where it is' : 'stopping now');
+      if (hasLeft) err(interrupts === 1 ? STILL_UPLOADING : 'stopping now');
       if (interrupts > 2 || (interrupts === 2 && hasLeft)) void children.end(0);
     },
   };

@@ -62,6 +62,16 @@ export interface BoardFacts {
 const perSecond = (count: number, seconds: number): number | null => (seconds < 1 ? null : count / seconds);
 
 /**
+ * T0 on the scale of the timeline's seconds. A window is filed under the second in which it starts, so a node's samples
+ * appear earlier than they were taken by the fraction of a second at which its windows start.
+ */
+function loadBeganS({ nodes }: Aggregate, t0SwarmMs: number): number {
+  const starts = [...nodes.values()].filter(({ started }) => started > 0).map(({ newestStartMs }) => newestStartMs % 1000);
+  const earlyMs = starts.reduce((sum, ms) => sum + ms, 0) / Math.max(1, starts.length);
+  return (t0SwarmMs - earlyMs) / 1000;
+}
+
+/**
  * What a group's p95 is of: the latency of its type with most samples lately, the first declared of equals
  * (the whole before its parts). Where some are of requests the others are not asked: connections that come about
  * quickly are no answers.
@@ -90,7 +100,7 @@ function boardGroup(aggregate: Aggregate, facts: BoardFacts, { group, type, plan
   const { newest, stepS } = aggregate.timeline;
   const endS = (newest - Math.ceil(ARRIVING_S / stepS) + 1) * stepS;
   // In the first seconds a part of the span lies before T0: divide by what there was.
-  const sinceT0S = facts.t0SwarmMs === null ? Number.POSITIVE_INFINITY : endS - facts.t0SwarmMs / 1000;
+  const sinceT0S = facts.t0SwarmMs === null ? Number.POSITIVE_INFINITY : endS - loadBeganS(aggregate, facts.t0SwarmMs);
   return {
     group,
     type,
@@ -175,7 +185,11 @@ function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: BoardFacts): Ret
   aggregate.requests ??= followRequests(requestRules(types), aggregate.newestStartMs);
   if (!Number.isFinite(aggregate.newestStartMs)) return null;
   const lastSecond = Math.floor(aggregate.newestStartMs / 1000) - ARRIVING_S;
-  return recentRequests(aggregate.requests, { lastSecond, spanS: RECENT_S, beganS: t0SwarmMs === null ? null : t0SwarmMs / 1000 });
+  return recentRequests(aggregate.requests, {
+    lastSecond,
+    spanS: RECENT_S,
+    beganS: t0SwarmMs === null ? null : loadBeganS(aggregate, t0SwarmMs),
+  });
 }
 
 export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spending | null = null): BoardView {

@@ -26,7 +26,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   tainted: SEE_GENERATOR,
   'load-short': SEE_GENERATOR,
   'load-missing': SEE_GENERATOR,
-  'capacity-never-reached': 'start the missing nodes sooner, or allow them more time (--join-within)',
+  'capacity-never-reached': 'check the logs of the missing nodes; with `seed` or `launch`, --join-within allows them more time',
 };
 
 interface Counted extends Trouble {

@@ -233,7 +233,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
       await until('it says what it waits for', () => ran.err().includes('Ctrl-C twice leaves the rest'), PATIENCE_MS);
       expect(ran.err()).toContain('this node still sends');
       ran.child.kill('SIGINT');
-      await until('the first is heard', () => ran.err().includes('once more leaves the rest'));
+      await until('the first is heard', () => ran.err().includes('again to skip the rest'));
       ran.child.kill('SIGINT');
       expectPassed(await ran.ended, ran.out(), ran.err());
       await proxy.close();

@@ -13,7 +13,7 @@ import { startTarget, type Target } from '../../tools/target/target.ts';
 import { needs } from '../support/parts.ts';
 import { createLabClock } from '../support/target-sip-lab.ts';
 
-const ffmpeg = needs('ffmpeg');
+const ffmpeg = needs('ffmpeg', 'ffprobe');
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 
 afterEach(async () => {

@@ -14,6 +14,7 @@ export type SystemPart =
   | 'curl'
   | 'faketime'
   | 'ffmpeg'
+  | 'ffprobe'
   | 'git'
   | 'ip'
   | 'janus'

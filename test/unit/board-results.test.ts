@@ -55,6 +55,25 @@ function busyView(): BoardView {
   return boardView(aggregate, facts);
 }
 const VIEW = busyView();
+
+it.each([0, 130, 870])('shows the true rate in the first seconds when windows start %i ms into a second', (phaseMs) => {
+  const t0SwarmMs = 10_000 + phaseMs + 100;
+  const facts = sampleBoardFacts({ types, t0SwarmMs, groups: [group('shop', 'http')] });
+  const aggregate = createAggregate({ isWinner: () => true });
+  boardView(aggregate, facts);
+  for (let number = 1; number <= 6; number++) {
+    const statistics = createStatistics();
+    const duration = statistics.tagged({ group: 'shop' }).trend('http_req_duration', { name: 'home' });
+    for (let index = 0; index < (number === 1 ? 90 : 100); index++) duration.record(20);
+    const load = [{ group: 'shop', owned: 1, active: 1, started: number === 1 ? 1 : 0, finished: 0, failed: 0, claims: ['1.1'] }];
+    const span = { startMs: 9000 + number * 1000 + phaseMs, durationMs: 1000 };
+    absorb(aggregate, 'node', { number, ...span, ...statistics.snapshot(), health: CLEAN_HEALTH, load });
+  }
+  const { total, groups } = boardView(aggregate, facts);
+  expect(total?.ratePerS).toBeCloseTo(100);
+  expect(groups[0]?.ratePerS).toBeCloseTo(100);
+});
+
 const history = [VIEW, VIEW, VIEW].reduce(extendHistory, NO_HISTORY);
 const draw = (columns: number, rows: number, hasKeys = true, hasColor = false): string[] =>
   renderBoard(VIEW, { columns, rows }, createStyle(hasColor), { history, hasKeys });

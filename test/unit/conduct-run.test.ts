@@ -7,6 +7,7 @@ import { conductRun, type MadeNodes } from '../../node/commands/parts/conduct-ru
 import { makeSwarm } from '../../node/commands/parts/operator.ts';
 import type { PreparedRun } from '../../node/commands/parts/prepare-run.ts';
 import type { RunFlags } from '../../node/commands/parts/run-flags.ts';
+import { exitOfSignal } from '../../node/core/node.ts';
 import type { NodeExit } from '../../node/runtime/node-contract.ts';
 
 const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -41,7 +42,7 @@ function bench(made: Partial<MadeNodes>) {
   const node = {
     putBundle: () => 'h',
     order() {},
-    signal: () => exited.resolve({ exit: 'stoppedByOperator', message: 'stopped by a signal' }),
+    signal: (...[mode, why]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, why)),
     status: () => ({ phase: 'running' }),
     report: () => null,
   };

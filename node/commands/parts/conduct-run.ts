@@ -27,6 +27,8 @@ import { listenToRunKeys } from './run-keys.ts';
 import { showSummary, summaryText } from './run-report.ts';
 import { leaveOnSignals, onSignals } from './signals.ts';
 
+export const STILL_UPLOADING = 'the run is over and its artifacts are being uploaded; press Ctrl-C again to skip the rest';
+
 /** Nodes that this process has made for the run, and ends with it. */
 export interface MadeNodes {
   /** How long after "stop now" this node waits for the run's end before it leaves without. */
@@ -204,8 +206,8 @@ function stopper({ node, runId, give, say, after, made }: StopperInit): Stopper 
       give({ order: 'stop', runId, mode: 'now', reason: 'interrupted twice' });
       after(phase === 'sealed' ? 0 : (made?.stopMsMax ?? STOP_MS_MAX), () => node.signal('now'));
     } else {
-      if (phase === 'sealed') say('the run is over, its evidence is still being sent; once more leaves the rest where it is');
-      else say('draining: endpoints leave politely, the summary follows; once more stops now');
+      if (phase === 'sealed') say(STILL_UPLOADING);
+      else say('draining: stopping the endpoints gracefully, then the summary follows; press Ctrl-C again to stop now');
       give({ order: 'stop', runId, mode: 'drain', reason: 'interrupted' });
       // Before the start there is nothing to drain, and nobody to seal the run.
       if (phase === 'forming') node.signal('now');

@@ -25,7 +25,7 @@ export function holdSignals(): () => boolean {
   const hear = (): void => {
     if (!isHeld) return;
     isInterrupted = true;
-    err('stopping before anything begins; once more leaves at once');
+    err('stopping before the run starts; press Ctrl-C again to exit at once');
   };
   for (const name of NAMES) process.once(name, hear);
   return () => {

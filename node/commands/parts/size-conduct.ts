@@ -141,7 +141,7 @@ export async function conductSearch(init: ConductInit, prepared: PreparedSearch,
     ending ??= 'interrupted';
     made?.interrupted(interrupts, hasLeft);
     if (hasLeft) return;
-    say(interrupts === 1 ? 'draining: what is known follows; once more stops now' : 'stopping now');
+    say(interrupts === 1 ? 'draining: the results so far follow; press Ctrl-C again to stop now' : 'stopping now');
     give({ order: 'stop', runId, mode: interrupts === 1 ? 'drain' : 'now', reason: 'interrupted' });
     if (interrupts > 1 || node.status().phase === 'forming') node.signal('now');
   };

@@ -98,7 +98,7 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
     'fault-search': searches.map(searchText).join('; '),
     'lost-on-purpose': told(
       losses,
-      (list) => `lost on purpose: ${list}; the load that was missing until other nodes took over does not affect the verdict`,
+      (list) => `planned node loss (${list}): the load that was missing until the takeover does not affect the verdict`,
     ),
     'scouts-lost': told(
       lost,
