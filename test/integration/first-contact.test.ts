@@ -98,7 +98,8 @@ it.each<[string, string[], string]>([
   const place = join(kit.folder, folder);
   kit.environment.QUILT_LOCAL_MACHINES = join(kit.folder, 'machines');
   const ran = kit.start(...args);
-  await until('its folder is there', () => inside(place).length > 0, PATIENCE_MS);
+  // The seed is up about 200 ms after its folder appears, and `until` polls too slowly for that.
+  while (inside(place).length === 0) await new Promise((resolve) => setTimeout(resolve, 2));
   ran.child.kill('SIGINT');
   expect(await ran.ended, ran.err()).toBe(105);
   expect(ran.err()).toContain('stopped by a signal before it began');
