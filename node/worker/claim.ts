@@ -8,6 +8,7 @@ import type { TimerEntry } from '../base/clock.ts';
 import type { LeaveReason } from '../endpoints/endpoint.ts';
 import type { EndpointLife, Shard } from '../plan/plan-types.ts';
 import type { OnGone, RunningLife } from './life.ts';
+import { SLICE_SIZE } from './start-slices.ts';
 import type { Timers } from './timers.ts';
 
 export interface ClaimLoad {
@@ -44,6 +45,8 @@ export interface ClaimInit {
   readonly timers: Timers;
   /** The next moment at which a restart is allowed, and takes it. */
   readonly takeRestart: () => number;
+  /** Gives the next endpoint of the step at `startMs` its delay (start-slices.ts). */
+  readonly sliceDelayMs: (startMs: number) => number;
   readonly isMeetingKnown: (meeting: number) => boolean;
   readonly start: (life: EndpointLife, dueMs: number, onGone: OnGone) => RunningLife;
   readonly gracefulStopMs: number;
@@ -55,9 +58,6 @@ export interface ClaimInit {
 export function createClaimLoad(init: ClaimInit): ClaimLoad {
   return new Claim(init);
 }
-
-/** Endpoints that are due together start in slices of this size, between which the worker serves its sockets. */
-const SLICE_MAX = 16;
 
 /** Slot and life in one number: what a running life is known by when the plan changes. */
 const keyOf = (life: EndpointLife): number => life.lifeIndex * 2 ** 32 + life.endpointIndex;
@@ -74,6 +74,8 @@ class Claim implements ClaimLoad {
   #lives: readonly EndpointLife[];
   #stopsMs: Float64Array;
   #next = 0;
+  /** When the next life starts, once it has been given its slice. */
+  #nextDueMs: number | null = null;
   /** Endpoints that a scale order adds are not late for the time before that order. */
   #replannedMs = Number.NEGATIVE_INFINITY;
   #ownedStarts = 0;
@@ -160,6 +162,7 @@ class Claim implements ClaimLoad {
     this.#lives = lives.filter((life) => life.stopMs > atMs || this.#active.has(keyOf(life)));
     this.#stopsMs = sortedStops(this.#lives);
     this.#next = 0;
+    this.#nextDueMs = null;
     this.#ownedStarts = 0;
     this.#ownedStops = 0;
     this.#startDue();
@@ -174,21 +177,28 @@ class Claim implements ClaimLoad {
     this.#endWhenDone();
   }
 
-  /** Starts what is due and sleeps until the next start. */
+  /** Starts what is due and sleeps until the next start. After a slice, the worker serves its sockets first. */
   #startDue(): void {
     const { timers, t0Ms } = this.#init;
+    const sleepUntil = (atMs: number): void => this.#sleep(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
     this.#sleep(null);
-    for (let looked = 0; !this.#isStopping && this.#next < this.#lives.length; looked++) {
+    for (let started = 0; !this.#isStopping && this.#next < this.#lives.length; this.#next++) {
       const life = this.#lives[this.#next] as EndpointLife;
-      const dueMs = t0Ms + life.startMs;
-      if (dueMs > timers.nowMs() || (looked >= SLICE_MAX && this.#isNew(life))) {
-        this.#sleep(timers.at(Math.max(dueMs, this.#replannedMs), () => this.#startDue()));
-        return;
-      }
-      this.#next++;
-      if (this.#isNew(life)) this.#begin(life, dueMs);
+      if (t0Ms + life.startMs > timers.nowMs()) return sleepUntil(t0Ms + life.startMs);
+      if (!this.#isNew(life)) continue;
+      const dueMs = this.#nextDueMs ?? this.#scheduledMs(life);
+      const mustWait = dueMs > timers.nowMs() || started++ >= SLICE_SIZE;
+      this.#nextDueMs = mustWait ? dueMs : null;
+      if (mustWait) return sleepUntil(dueMs);
+      this.#begin(life, dueMs);
     }
     this.#endWhenDone();
+  }
+
+  /** The planned start of the next life, or its slice if it belongs to a step. A short life keeps at least half its length. */
+  #scheduledMs({ startMs, stopMs }: EndpointLife): number {
+    const isInStep = this.#lives[this.#next - 1]?.startMs === startMs;
+    return this.#init.t0Ms + startMs + (isInStep ? Math.min(this.#init.sliceDelayMs(startMs), (stopMs - startMs) / 2) : 0);
   }
 
   #isNew(life: EndpointLife): boolean {

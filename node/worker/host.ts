@@ -25,6 +25,7 @@ import { createMeetingDesk, type MeetingDesk } from './meetings.ts';
 import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restarts.ts';
 import { setUp } from './setup.ts';
+import { createStartSlicer } from './start-slices.ts';
 import { createTimers } from './timers.ts';
 import { createTroubles, type Troubles } from './troubles.ts';
 
@@ -64,6 +65,7 @@ class Host implements WorkerHost {
   readonly #health: ReturnType<typeof createHealthMeter>;
   readonly #timers: ReturnType<typeof createTimers>;
   readonly #restarts: ReturnType<typeof createRestartLimiter>;
+  readonly #sliceDelayMs = createStartSlicer();
   readonly #grant: ReturnType<typeof createGrant>;
   readonly #deltas: ReturnType<typeof createDeltas>;
   readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
@@ -200,6 +202,7 @@ class Host implements WorkerHost {
       fromMs: message.fromMs,
       timers: this.#timers,
       takeRestart: () => this.#restarts.take(message.restartRatePerS),
+      sliceDelayMs: this.#sliceDelayMs,
       isMeetingKnown: (meeting) => ready.desk.factsOf(meeting) !== null,
       gracefulStopMs: group.gracefulStopMs,
       start: (life, dueMs, onGone) => startLife(scope, life, dueMs, onGone),

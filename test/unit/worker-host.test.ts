@@ -40,24 +40,47 @@ const countsOf = (worker: FakeWorker) => {
 };
 
 describe('the plan', () => {
-  it('starts endpoints that are due together in slices, and still counts their lateness from T0', async () => {
-    const costsOneMs: Behave = (context, lived) => {
-      vi.setSystemTime(Number(vi.getMockedSystemTime()) + 1);
+  const stepOf = (endpoints: number) => scenarioOf({ endpoints, shape: [{ step: endpoints, for: '20s' }] });
+
+  it('starts a small step at once', async () => {
+    const worker = await loaded(stepOf(90));
+    await worker.pass(100);
+    expect(worker.lives.map(({ dueMs }) => dueMs)).toEqual(Array(90).fill(1000));
+  });
+
+  it.each([
+    [1000, 448],
+    [5000, 1000],
+  ])('schedules a step of %i endpoints in slices over %i ms', async (endpoints, spreadMs) => {
+    const worker = await loaded(stepOf(endpoints));
+    await worker.pass(2000);
+    expect(worker.lives).toHaveLength(endpoints);
+    expect(Math.max(...worker.lives.map(({ dueMs }) => dueMs)) - 1000).toBe(spreadMs);
+    expect(worker.lives.filter(({ startedMs, dueMs }) => startedMs < dueMs)).toEqual([]);
+  });
+
+  it('keeps the planned times of a high arrival rate', async () => {
+    const worker = await loaded(scenarioOf({ rate: 5000, shape: [{ step: 5000, for: '1s' }] }, { stay: '1s' }));
+    await worker.pass(3000);
+    expect(worker.lives).toHaveLength(5000);
+    expect(Math.max(...worker.lives.map(({ dueMs }) => dueMs))).toBeLessThanOrEqual(2000);
+  });
+
+  it('serves its sockets between slices, and reports endpoints that it starts too slowly as late', async () => {
+    const costsTwoMs: Behave = (context, lived) => {
+      vi.setSystemTime(Number(vi.getMockedSystemTime()) + 2);
       return leaveWhenAsked(context, lived);
     };
-    const worker = await loaded(scenarioOf({ endpoints: 400, shape: [{ step: 400, for: '20s' }] }), costsOneMs);
-    const turns = [worker.lives.length];
+    const worker = await loaded(stepOf(400), costsTwoMs);
+    let mostInOneTurn = 0;
     while (worker.lives.length < 400) {
       const before = worker.lives.length;
       vi.advanceTimersToNextTimer();
-      turns.push(worker.lives.length - before);
+      mostInOneTurn = Math.max(mostInOneTurn, worker.lives.length - before);
     }
-    // The four claims begin with one slice each.
-    expect(turns[0]).toBe(64);
-    expect(Math.max(...turns.slice(1))).toBeLessThanOrEqual(32);
-    expect(new Set(worker.lives.map(({ dueMs }) => dueMs))).toEqual(new Set([1000]));
+    expect(mostInOneTurn).toBe(16);
     await worker.pass(1000);
-    expect(worker.of('delta')[0]?.health.latenessMsP99).toBeGreaterThan(350);
+    expect(worker.of('delta')[0]?.health.latenessMsP99).toBeGreaterThan(500);
   });
 
   it('starts and stops every life when it is due', async () => {
