@@ -19,6 +19,8 @@ export interface GroupFacts {
   readonly livesDue: number;
   /** Of these, in shards that no window tells of. */
   readonly livesUnseen?: number;
+  /** Of those due, the ones that were to start on a node while a fault had removed it. */
+  readonly livesLostOnPurpose?: number;
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
 }

@@ -50,7 +50,7 @@ function peak(aggregate: Aggregate, metric: string, group?: string): number {
   return selected?.kind === 'gauge' ? selected.max : 0;
 }
 
-function groupSummary(aggregate: Aggregate, { livesUnseen: _, ...facts }: GroupFacts): GroupSummary {
+function groupSummary(aggregate: Aggregate, { livesUnseen: _, livesLostOnPurpose: __, ...facts }: GroupFacts): GroupSummary {
   const counted = aggregate.groups.get(facts.group) ?? { started: 0, finished: 0, failed: 0 };
   return {
     ...facts,
@@ -181,6 +181,7 @@ function eventsOf({ mishaps }: Aggregate, facts: SummaryFacts, thresholds: reado
 
 interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
   readonly livesUnseen: number;
+  readonly livesLostOnPurpose: number;
   /** With what faults took on purpose. */
   readonly missingShare: number;
 }
@@ -188,7 +189,7 @@ interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
 function groupVerdictFacts(
   aggregate: Aggregate,
   group: GroupSummary,
-  { livesUnseen, missing, outages, missingShare }: GroupGaps,
+  { livesUnseen, livesLostOnPurpose, missing, outages, missingShare }: GroupGaps,
 ): GroupVerdictFacts {
   const errors = [...aggregate.errors.values()].filter((error) => error.group === group.group);
   const worst = keptOutBy(errors);
@@ -204,7 +205,7 @@ function groupVerdictFacts(
     ...(targetErrors < total ? { targetErrors } : {}),
     activePeakPlanned: group.activePeakPlanned,
     missing,
-    lostOnPurposeShare: missingShare - (missing?.share ?? 0),
+    lostOnPurposeShare: Math.max(missingShare - (missing?.share ?? 0), livesLostOnPurpose / Math.max(1, group.livesDue)),
     outages,
     unanswered: errors.find(({ cause }) => cause === UNANSWERED)?.count ?? 0,
     trouble: worst === null ? '' : troubleText(worst, total),
@@ -284,6 +285,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     groups: load.groups.map((group, index) =>
       groupVerdictFacts(aggregate, group, {
         livesUnseen: facts.groups[index]?.livesUnseen ?? 0,
+        livesLostOnPurpose: facts.groups[index]?.livesLostOnPurpose ?? 0,
         missing: missing.get(group.group) ?? null,
         missingShare: allMissing.get(group.group)?.share ?? 0,
         outages: outages.get(group.group)?.map((outage) => attributed(outage, faults)) ?? [],

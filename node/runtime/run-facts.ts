@@ -20,6 +20,7 @@ import { select } from '../report/aggregate-read.ts';
 import type { BoardFacts } from '../report/board-view.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import { valueAtPercentile } from '../report/histogram.ts';
+import { lossesOf } from '../report/impact/reasons.ts';
 import { secretsAmong } from '../report/secrets.ts';
 import { WIND_DOWN_MS } from '../report/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../report/summary-facts.ts';
@@ -29,6 +30,7 @@ import { TIMELINE_BOUNDS } from '../report/timeline.ts';
 import type { PlannedAt } from '../report/timeline-report.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
+import { sessionsLostOnPurpose } from './planned-losses.ts';
 
 /** Moments of the planned curve: one a second, of long runs as many as a timeline keeps. */
 const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_BOUNDS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
@@ -160,6 +162,12 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const scales = scalesOf(state);
   const seen = shardsSeen(aggregate);
   const plays = playsOf(state, true);
+  const nodes = nodeFacts(state, init.lostAtMs);
+  const { claims } = state.facts;
+  const losses = lossesOf({ plays }).map(({ node, fromMs, toMs }) => {
+    const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
+    return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
+  });
   let teardownFailures = 0;
   // Whoever holds the ticket can write into the log; only members of the run count.
   for (const [node, done] of state.facts.done) if (state.chain.roster.has(node)) teardownFailures += done.teardownFailures;
@@ -178,13 +186,16 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     endMessage: init.endMessage,
     ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, plan) }),
     onNodeLoss: manifest.onNodeLoss,
-    groups: scenario.groups.map((group) => groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs)),
+    groups: scenario.groups.map((group) => ({
+      ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),
+      ...(losses.length > 0 && { livesLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),
+    })),
     meetingsPlanned: plan.meetingCount,
     meetingsProvisioned: meetingsIn(state).facts.size,
     plannedCurve: curve(scenario, plan.durationMs, curveSamples(plan), scales),
     types: run.types,
     thresholds: scenario.thresholds,
-    nodes: nodeFacts(state, init.lostAtMs),
+    nodes,
     missing: init.missing,
     events: init.notes,
     contractBreaks: contractBreaks(aggregate),

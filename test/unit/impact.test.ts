@@ -240,6 +240,17 @@ describe('the verdict', () => {
     for (const text of [second, markdownText(summary), junitText(summary)]) expect(text).toContain(command);
   });
 
+  it('excuses as many unstarted arrivals as were due on the node that a fault ended, and no more', () => {
+    const plays = [playOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
+    const codesWith = (livesLostOnPurpose: number): string[] => {
+      const groups = [{ group: 'east', type: 'http', livesDue: 100, livesLostOnPurpose, activePeakPlanned: 40 }];
+      return codesOf(summaryOf(planted({}, 10, 22), { nodes: [nodeOf('east', 'lost')], groups, plays }));
+    };
+    // The sample's windows report no starts.
+    expect(codesWith(100)).not.toContain('load-short');
+    expect(codesWith(90)).toContain('load-short');
+  });
+
   it('does not hold a node that a fault ended against the generator, unless its load stays away', () => {
     const facts = {
       nodes: [nodeOf('east', 'lost')],

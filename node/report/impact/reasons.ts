@@ -33,7 +33,7 @@ export interface Loss extends Span {
 }
 
 /** Nodes that faults ended, each with the time in which load may be missing for it. */
-export const lossesOf = ({ plays = [] }: SummaryFacts): Loss[] =>
+export const lossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): Loss[] =>
   plays
     .filter(({ type }) => type === 'lose-node' || type === 'lose-coordinator')
     .flatMap((play) =>

@@ -1,0 +1,35 @@
+// Counts the endpoint sessions that a planned node loss may have kept from starting. A session that is shorter than the
+// takeover never runs, which must not count as a shortfall of the generator. Only the lost node's own shards are counted, and
+// only until the swarm noticed the loss.
+
+import type { NodeState } from '../core/state.ts';
+import { forEachLife } from '../plan/lives.ts';
+import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
+import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
+import type { Loss } from '../report/impact/reasons.ts';
+
+/** The node's last windows are lost with it, and with them the count of the sessions that it started then. */
+const UNREPORTED_MS = 2000;
+
+export interface PlannedLosses {
+  readonly scenario: ValidScenario;
+  readonly plan: Plan;
+  readonly scales: readonly ScaleOrder[];
+  /** The nodes that claimed each shard, by `shard.epoch`. */
+  readonly claims: NodeState['facts']['claims'];
+  /** In milliseconds since T0, each from the fault until the node was declared down. */
+  readonly losses: readonly Pick<Loss, 'node' | 'fromMs' | 'toMs'>[];
+}
+
+export function sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }: PlannedLosses, group: ValidGroup): number {
+  let count = 0;
+  for (const [key, owners] of claims) {
+    const shard = plan.shards[Number.parseInt(key, 10)];
+    const loss = losses.find(({ node }) => owners.has(node));
+    if (loss === undefined || shard?.kind !== 'endpoints' || shard.groupIndex !== group.index) continue;
+    forEachLife(scenario, group, scales, shard, (_slot, _life, startMs) => {
+      if (startMs >= loss.fromMs - UNREPORTED_MS && startMs <= loss.toMs) count += 1;
+    });
+  }
+  return count;
+}
