@@ -55,7 +55,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     judged: null,
     gatheredSinceMs: Number.POSITIVE_INFINITY,
     claimingSinceMs: Number.POSITIVE_INFINITY,
-    probeSentMs: null,
+    probe: null,
     drainSinceMs: Number.POSITIVE_INFINITY,
     sealedMs: Number.POSITIVE_INFINITY,
   };

@@ -216,7 +216,7 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
     if (leadMs !== null) start(state, effects, leader, leadMs, 'all nodes are ready');
     return;
   }
-  leader.probeSentMs = null;
+  leader.probe = null;
   if (obstacle !== 'waiting') return end(state, effects, leader, obstacle.reason, obstacle.message);
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;

@@ -1,5 +1,5 @@
 // Decides how far ahead the coordinator sets T0. Every node must have received the decision and prepared its endpoints by
-// then. The coordinator measures what that takes with one extra heartbeat, which travels the same way as the decision
+// then. The coordinator measures what that takes with extra heartbeats, which travel the same way as the decision
 // will, so a swarm on one machine or one network starts at once and a distant or busy one gets the full lead.
 
 import type { Effects } from './events.ts';
@@ -10,6 +10,11 @@ import type { LeaderState, NodeState } from './state.ts';
 const ROUND_TRIPS = 2;
 /** A worker needs about a third of this to work out the start and stop times of one endpoint session. */
 const PREPARE_MS_PER_SESSION = 0.01;
+/**
+ * Each round also gives every node a reading of swarm time. The first is taken while nodes are still warming up and can be
+ * 20 ms off, and several nodes start only as close together as their clocks agree.
+ */
+const PROBE_ROUNDS = 4;
 /** The measurement is abandoned after this fraction of the full lead, because waiting longer would gain nothing. */
 const PROBE_FRACTION_MAX = 1 / 4;
 
@@ -35,11 +40,14 @@ export function measureStartLeadMs(state: NodeState, effects: Effects, leader: L
   const { startLeadMs, syncMs } = state.config.timing;
   // A fault is dispatched seconds before it is due, and the first one may be due at T0.
   if (state.facts.orders.some(({ signed }) => signed.order.order === 'fault')) return startLeadMs;
-  if (leader.probeSentMs === null) {
-    leader.probeSentMs = state.nowMs;
-    sendBeat(state, effects, leader);
+  const { probe } = leader;
+  if (probe !== null) {
+    const roundTripMs = state.nowMs - probe.sentMs;
+    if (!haveAllEchoed(state, leader, probe.sentMs)) return roundTripMs > startLeadMs * PROBE_FRACTION_MAX ? startLeadMs : null;
+    const isLast = probe.round >= (state.config.expectNodes > 1 ? PROBE_ROUNDS : 1);
+    if (isLast) return Math.min(startLeadMs, syncMs + ROUND_TRIPS * roundTripMs + prepareMs(state));
   }
-  const roundTripMs = state.nowMs - leader.probeSentMs;
-  if (haveAllEchoed(state, leader, leader.probeSentMs)) return Math.min(startLeadMs, syncMs + ROUND_TRIPS * roundTripMs + prepareMs(state));
-  return roundTripMs > startLeadMs * PROBE_FRACTION_MAX ? startLeadMs : null;
+  leader.probe = { sentMs: state.nowMs, round: (probe?.round ?? 0) + 1 };
+  sendBeat(state, effects, leader);
+  return null;
 }

@@ -136,8 +136,8 @@ export interface LeaderState {
   judged: { exit: ExitName; message: string } | null;
   /** When all expected load nodes were there. */
   gatheredSinceMs: number;
-  /** When the heartbeat was sent that measures the lead before T0 (start-lead.ts); null while a node is not ready. */
-  probeSentMs: number | null;
+  /** The latest heartbeat that measures the lead before T0 (start-lead.ts); null while a node is not ready. */
+  probe: { readonly sentMs: number; readonly round: number } | null;
   /** Since when this coordinator has been waiting for everything to be ready, and for the drain. */
   claimingSinceMs: number;
   drainSinceMs: number;

@@ -6,8 +6,8 @@
 /** This many start without delay, so a small step stays exact. */
 const UNDELAYED = 96;
 export const SLICE_SIZE = 16;
-/** 2,000 starts a second, which a worker manages with cold code on a shared core. */
-const SLICE_MS = 8;
+/** About 1,300 starts a second, which a worker manages with cold code on a shared core. */
+const SLICE_MS = 12;
 /** A step takes at most this long. What the worker has not started by then is late, and may taint the run. */
 const SPREAD_MS_MAX = 1000;
 

@@ -42,7 +42,8 @@ const isolated = calmSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healM
 function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
   const leader = node.state?.leader ?? null;
   if (event.type !== 'tick' || leader === null || !isPast(world, 12_000)) return event;
-  const from = world.nodes[world.counts.steps % world.nodes.length]!.id;
+  const others = world.nodes.map(({ id }) => id).filter((id) => id !== node.id);
+  const from = others.sort((one, other) => (leader.echoedMs.get(one) ?? 0) - (leader.echoedMs.get(other) ?? 0))[0]!;
   return {
     type: 'message',
     nowMs: 0,

@@ -33,7 +33,7 @@ describe('the start of a run', () => {
 
   it('has the full lead when a node does not echo the heartbeat', () => {
     const story = submitted();
-    playUntil(story, () => typeof seedOf(story).leader?.probeSentMs === 'number');
+    playUntil(story, () => seedOf(story).leader?.probe?.round === 1);
     story.cut('n1', 'seed', true);
     expect(leadMsOf(story)).toBe(DEFAULT_TIMING.startLeadMs);
   });

@@ -49,7 +49,7 @@ describe('the plan', () => {
   });
 
   it.each([
-    [1000, 448],
+    [1000, 672],
     [5000, 1000],
   ])('schedules a step of %i endpoints in slices over %i ms', async (endpoints, spreadMs) => {
     const worker = await loaded(stepOf(endpoints));
