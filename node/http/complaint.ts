@@ -39,7 +39,7 @@ export function describeResponse(answer: HttpAnswer, otherSecrets: () => readonl
   return `returned ${answer.status}${answer.bodyBytes === 0 ? '' : bodySuffix(answer.content(), answer.headers, secrets)}`;
 }
 
-/** So many responses of one request and status are described each second; a window keeps only one example of them. */
+/** The number of responses per request, status and second that are described; a window keeps only one example. */
 const DESCRIBED_PER_SECOND = 5;
 
 /** Reuses the latest description when a request fails at a high rate, because decoding and masking cost as much as a request. */

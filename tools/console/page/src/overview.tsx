@@ -84,7 +84,7 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
             tone={board.nodesLive < board.nodesExpected && !isOver ? 'warn' : undefined}
           />
           <Figure name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
-          {/* On one machine there is nobody to take over, and nothing is rented. */}
+          {/* A single machine has no other node to take over, and creates no cloud instances. */}
           {!isOneMachine && <Figure name="Coordinator" value={shown(coordinator ?? '–')} of={`term ${term}`} />}
           {(!isOneMachine || board.spending !== null) && (
             <Figure name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
