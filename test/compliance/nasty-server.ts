@@ -27,6 +27,21 @@ export interface NastyServer {
 
 const PLAYLIST = '#EXTM3U\n#EXT-X-TARGETDURATION:60\n#EXTINF:60,\nsegment.ts\n#EXT-X-ENDLIST\n';
 
+/** Returns a UDP socket on the server's port. A port that is free for TCP may be in use for UDP; then another is tried. */
+async function listenOnTcpAndUdp(server: ReturnType<typeof createServer>): Promise<ReturnType<typeof createSocket>> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const datagrams = createSocket('udp4');
+  try {
+    await once(datagrams.bind((server.address() as AddressInfo).port, '127.0.0.1'), 'listening');
+    return datagrams;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+    datagrams.close();
+    await once(server.close(), 'close');
+    return listenOnTcpAndUdp(server);
+  }
+}
+
 export async function startNastyServer(): Promise<NastyServer> {
   const sockets = new Set<Socket>();
   let accepted = 0;
@@ -68,11 +83,7 @@ export async function startNastyServer(): Promise<NastyServer> {
       socket.pipe(socket);
     }
   };
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const datagrams = createSocket('udp4');
-  datagrams.bind((server.address() as AddressInfo).port, '127.0.0.1');
-  await once(datagrams, 'listening');
+  const datagrams = await listenOnTcpAndUdp(server);
   datagrams.on('message', (bytes, from) => {
     accepted++;
     if (self.mood === 'well') datagrams.send(bytes, from.port, from.address);

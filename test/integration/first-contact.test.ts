@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
-import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 let kit: SwarmKit;
