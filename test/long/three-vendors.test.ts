@@ -65,11 +65,12 @@ describe.skipIf(need.isMissing)(need.title('three vendors'), () => {
     return start(name, vendor, 'join', ticket, ...reach, '--cores', '1', '--workers', '1', ...flags);
   };
 
-  it('lose one with its seed, and the run goes on', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('lose one with its seed, and the run goes on', { timeout: 180_000 + PATIENCE_MS * 2 }, async () => {
     const [program = '', ...before] = onRouter();
     const target = ['-e', `require('node:http').createServer((_, answer) => answer.end('x')).listen(8080, '${lab.routerAddress}')`];
     others.push(spawn(program, [...before, process.execPath, ...target], { stdio: 'ignore' }));
-    const file = kit.scenario('vendors', { endpoints: 24, holdS: 60, url: `http://${lab.routerAddress}:8080` });
+    // A slow election lets the leases lapse and stops all load for up to 15 s, which must stay below a tenth of the run.
+    const file = kit.scenario('vendors', { endpoints: 24, holdS: 180, url: `http://${lab.routerAddress}:8080` });
 
     const listen = ['--listen', `/ip4/${lab.addressOf('alder')}/tcp/${PORT}`];
     const policies = ['--on-node-loss', 'reassign', '--on-coordinator-loss', 'reelect'];

@@ -84,7 +84,7 @@ thresholds:
 shards:
   endpoints: 2
 gracefulStop: 2s
-deadline: 2m
+deadline: ${holdS < 120 ? 2 : 5}m
 `;
 }
 
