@@ -44,21 +44,28 @@ function leaveWith(state: NodeState, exit: ExitName, message: string, atMs: numb
   state.exitAtMs = atMs;
 }
 
+/**
+ * A console on another machine polls once a second and must still find the swarm to get its report. The console of a
+ * seed-led run is served from the seed's process or its run folder, so that run need not wait.
+ */
+const WATCHED_LINGER_MS = 1300;
+
 function sealed(state: NodeState, effects: Effects): void {
   const { chain, facts, config, leader, nowMs, coordinator } = state;
   if (state.exitAs !== null) return;
   const exit = chain.exit ?? 'internalFault';
+  const lingerMs = config.isLedBySeed === true ? LINGER_MS : WATCHED_LINGER_MS;
   if (!facts.byes.has(config.self)) {
     append(state, effects, 'bye', { reason: 'sealed' });
   }
-  if (leader === null || coordinator?.node !== config.self) return leaveWith(state, exit, chain.endMessage, nowMs + LINGER_MS);
+  if (leader === null || coordinator?.node !== config.self) return leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
   leader.sealedMs = Math.min(leader.sealedMs, nowMs);
   // The coordinator goes last: it waits for everybody who still answers to have said bye.
   const waiting = [...leader.echoedMs].some(([node, echoedMs]) => !facts.byes.has(node) && echoedMs >= nowMs - config.timing.leaseMs);
   const sealedForMs = nowMs - leader.sealedMs;
   const isLate = sealedForMs > config.timing.graceMs / 2;
   if (sealedForMs <= config.timing.graceMs * 2 && missesWitness(state, leader)) return;
-  if (!waiting || isLate) leaveWith(state, exit, chain.endMessage, nowMs + LINGER_MS);
+  if (!waiting || isLate) leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
 }
 
 function hearsCoordinator(state: NodeState): boolean {

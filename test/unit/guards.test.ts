@@ -107,7 +107,7 @@ describe('a node leaves by itself', () => {
     const draining = phase(world, { phase: 'draining', reason: 'completed' });
     const sealed = world.scribe.phase('a', 1, draining, { phase: 'sealed', exit: 'thresholdFailed', message: 'p95' });
     expect(world.one.learn([sealed]).persist.map(({ kind }) => kind)).toContain('bye');
-    const { atMs, exit } = exitOf(world.one, 0, 1000);
+    const { atMs, exit } = exitOf(world.one, 0, 1500);
     expect(exit).toBe('thresholdFailed');
     expect(atMs).toBeGreaterThan(STEP_MS);
   });
