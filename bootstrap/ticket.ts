@@ -8,8 +8,9 @@
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
+import { COORDINATOR_TIMEOUT_MS } from '../node/core/config.ts';
 import { isSignedWith, PUBLIC_KEY_BYTES, publicKeyObject, SIGNATURE_BYTES } from '../node/wire/ed25519.ts';
-import { bytesOf, integerOf, listOf, type Shape, textOf } from '../node/wire/shape-check.ts';
+import { bytesOf, fields, flagShape, integerOf, listOf, optional, type Shape, textOf } from '../node/wire/shape-check.ts';
 
 export interface Ticket {
   /** Names the swarm in topics, protocols and hashes: 1 to 40 of a-z, 0-9 and '-'. */
@@ -41,14 +42,22 @@ export interface Ticket {
    * before have no such value.
    */
   readonly isLedBySeed?: boolean;
+  /** The run may start with this many load nodes if its plan fits on them. Default: all expected nodes. */
+  readonly minNodes?: number;
+  /** How long the coordinator may be unreachable before it counts as lost. Default: 10 s. */
+  readonly coordinatorTimeoutMs?: number;
+  /** Peer id of the node that leads the first term. Default: the first of `seeds`. */
+  readonly founder?: string;
 }
+
+type TicketOptions = Pick<Ticket, 'minNodes' | 'coordinatorTimeoutMs' | 'founder'>;
 
 const VERSION = 2;
 const PREFIX = `quilt${VERSION}-`;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
 
-/** The last may be left out. */
+/** The last two may be left out. */
 const contentShapes: readonly Shape[] = [
   (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
   bytesOf(32, 32),
@@ -60,7 +69,14 @@ const contentShapes: readonly Shape[] = [
   // The last moment that Date can write.
   integerOf(0, 8.64e15),
   (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
-  (value) => value === undefined || value === true,
+  optional(flagShape),
+  optional(
+    fields<TicketOptions>({
+      minNodes: optional(integerOf(1, 4096)),
+      coordinatorTimeoutMs: optional(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
+      founder: optional(textOf(128)),
+    }),
+  ),
 ];
 
 /**
@@ -78,13 +94,23 @@ export function encodeTicket(ticket: Ticket, sign: (bytes: Uint8Array) => Uint8A
     ticket.joinWithinMs,
     ticket.expiresWallMs,
     ticket.program,
-    ...(ticket.isLedBySeed === true ? [true] : []),
+    ...optionalContent(ticket),
   ];
   if (!contentShapes.every((shape, index) => shape(content[index]))) return fail(CONTENT);
   const signed = encodeCbor(content);
   const body = Buffer.concat([sign(signedBytes(signed)), signed]);
   return ok(PREFIX + Buffer.concat([body, checksum(body)]).toString('base64url'));
 }
+
+/** A ticket without options has the same bytes as those of earlier releases. */
+function optionalContent({ isLedBySeed = false, minNodes, coordinatorTimeoutMs, founder }: Ticket): unknown[] {
+  const options = Object.entries({ minNodes, coordinatorTimeoutMs, founder }).filter(([, value]) => value !== undefined);
+  if (options.length > 0) return [isLedBySeed, Object.fromEntries(options)];
+  return isLedBySeed ? [true] : [];
+}
+
+/** The peer id of the node that leads the first term. */
+export const founderOf = ({ founder, seeds }: Pick<Ticket, 'founder' | 'seeds'>): string => founder ?? seeds[0]?.split('/').at(-1) ?? '';
 
 /** Whether somebody meant a ticket: one may stand anywhere in what was pasted. */
 export const isLikeTicket = (text: string): boolean => /quilt\d+-/.test(text);
@@ -147,6 +173,7 @@ function readContent(bytes: Uint8Array): Ticket | null {
       expiresWallMs,
       program,
       ...(isLedBySeed === true ? { isLedBySeed } : {}),
+      ...(content[10] as TicketOptions | undefined),
     };
   } catch {
     return null;

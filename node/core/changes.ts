@@ -6,8 +6,8 @@
 import type { Effects } from './events.ts';
 import { claimKey, refKey, refOf } from './facts.ts';
 import { GAVE_BACK, type NodeId } from './messages.ts';
-import { pulseNow } from './pulse.ts';
 import { type Handover, type NodeState, swarmNow, type ToldState } from './state.ts';
+import { reportStatusNow } from './status-report.ts';
 
 export const createTold = (): ToldState => ({
   phase: 'forming',
@@ -111,7 +111,7 @@ function reportDown(state: NodeState, effects: Effects): void {
     // Who gave its shards back, or said bye, was told of when it did.
     if (silentMs === GAVE_BACK || facts.leaving.has(node) || facts.byes.has(node)) continue;
     if (chain.decisions.findLast((other) => other.kind === 'down' && other.body.node === node) !== entry) continue;
-    // A successor counts from when it took the lead; whoever missed the lost coordinator's beats knows better.
+    // A successor counts from when it took the lead; whoever missed the lost coordinator's heartbeats knows better.
     const missedMs = Math.round(state.nowMs - (told.silentSinceMs.get(node) ?? state.nowMs));
     effects.report.push({ event: 'down', node, silentMs: Math.max(silentMs, missedMs), shards: ownedBefore(state, node) });
   }
@@ -170,7 +170,7 @@ export function reportChanges(state: NodeState, effects: Effects): void {
   if (isNew) {
     told.coordinator = who;
     told.coordinatorSinceMs = state.nowMs;
-    pulseNow(state);
+    reportStatusNow(state);
     effects.report.push({ event: 'coordinator', node: coordinator.node, term: coordinator.term });
   }
   reportSilence(state, effects, isNew);

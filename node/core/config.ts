@@ -6,19 +6,19 @@ import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedOrder } f
 
 export interface Timing {
   /**
-   * Period of the coordinator's beats and of every node's pulses. Smaller costs N messages more a second at the
+   * Period of the coordinator's heartbeats and of every node's status reports. Smaller costs N messages more a second at the
    * coordinator.
    */
-  readonly beatMs: number;
+  readonly heartbeatMs: number;
   /**
-   * A heard beat keeps a voter from electing anyone else for this long, and lets the coordinator act this long after it
-   * SENT the beat.
+   * A heard heartbeat keeps a voter from electing anyone else for this long, and lets the coordinator act this long after it
+   * SENT the heartbeat.
    */
   readonly leaseMs: number;
-  /** Random extra before a follower canvasses: smaller means more split votes, larger a later successor. */
+  /** Random extra before a follower campaigns: smaller means more split votes, larger a later successor. */
   readonly electionJitterMs: number;
   /**
-   * An owner runs load this long after it SENT the last acknowledged pulse. Longer than an election, so that load
+   * An owner runs load this long after it SENT the last acknowledged status report. Longer than an election, so that load
    * outlives a coordinator.
    */
   readonly ownerLeaseMs: number;
@@ -40,8 +40,11 @@ export interface Timing {
   readonly formMsMax: number;
 }
 
+/** How long a coordinator may be unreachable before it counts as lost. */
+export const COORDINATOR_TIMEOUT_MS = { min: 2000, default: 10_000, max: 300_000 } as const;
+
 export const DEFAULT_TIMING: Timing = {
-  beatMs: 1000,
+  heartbeatMs: 1000,
   leaseMs: 2500,
   electionJitterMs: 800,
   ownerLeaseMs: 5500,
@@ -59,7 +62,7 @@ export interface NodeConfig {
   readonly self: NodeId;
   readonly role: NodeRole;
   readonly voter: boolean;
-  /** 0 = canvasses first, 1 = after them. */
+  /** 0 = campaigns first, 1 = after them. */
   readonly electionRank: number;
   readonly capabilities: Capabilities;
   readonly addresses: readonly string[];
@@ -93,7 +96,7 @@ export const votersExpected = ({ isLedBySeed, expectNodes, expectWitnesses }: No
   isLedBySeed === true ? 1 : expectNodes + expectWitnesses;
 
 /**
- * What a role says of elections unless it is told otherwise. Witnesses canvass first, so that a machine without load
+ * What a role says of elections unless it is told otherwise. Witnesses campaign first, so that a machine without load
  * coordinates whenever it can. A scout's machine is there to be disturbed.
  */
 export const standingOf = (role: NodeRole): Pick<NodeConfig, 'voter' | 'electionRank'> => ({
@@ -110,8 +113,8 @@ export const BOUNDS = {
   pendingEntriesMax: 10_000,
   /** Entries in one direct message. */
   entriesPerMessageMax: 400,
-  /** Windows in one pulse: limits what a returning node sends at once. */
-  windowsPerPulseMax: 30,
+  /** Windows in one status report: limits what a returning node sends at once. */
+  windowsPerReportMax: 30,
   /** Direct neighbours that a node dials for anti-entropy; more only costs messages. */
   neighboursMax: 4,
   termMax: 1_000_000,

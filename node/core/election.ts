@@ -1,5 +1,5 @@
 // Who coordinates: terms, pre-vote and majority votes as in Raft (Ongaro 2014, sections 3.4, 4.2.3, 9.6), for
-// leadership only. A vote is an entry: durable before it is sent, and proof for everybody. Voters that heard a beat
+// leadership only. A vote is an entry: durable before it is sent, and proof for everybody. Voters that heard a heartbeat
 // within the lease refuse (leader stickiness), which is what lets a coordinator rely on its lease; voters also refuse
 // whoever knows a shorter chain of decisions.
 
@@ -10,7 +10,7 @@ import { BOUNDS } from './config.ts';
 import type { Effects } from './events.ts';
 import { actsForMs, becomeLeader, isLeading } from './leader.ts';
 import { entryAt, heldSeq } from './log.ts';
-import type { Canvass, Entry, Message, NodeId } from './messages.ts';
+import type { Entry, Message, NodeId, VoteRequest } from './messages.ts';
 import type { ElectionState, NodeState } from './state.ts';
 
 /**
@@ -27,11 +27,11 @@ export function createElection(nowMs: number, restored: boolean, leaseMs: number
     promisedUntilMs: restored ? nowMs + leaseMs : nowMs,
     promisedTerm: 0,
     heardTerm: 0,
-    heardBeat: 0,
+    heardHeartbeat: 0,
     heardMs: Number.NEGATIVE_INFINITY,
-    canvassAtMs: nowMs,
+    campaignAtMs: nowMs,
     attempts: 0,
-    canvass: null,
+    campaign: null,
     termMax: 0,
     votedTerm: 0,
   };
@@ -47,40 +47,40 @@ export const isUnopposed = (state: NodeState): boolean =>
   state.config.electionRank === 0 && state.config.expectWitnesses === 1 && termKnown(state) === 0 && state.election.attempts === 0;
 
 /**
- * Random delay before the next canvass; witnesses go first. While a lease may be running nobody would answer anyway.
+ * Random delay before the next campaign; witnesses go first. While a lease may be running nobody would answer anyway.
  */
-export function rescheduleCanvass(state: NodeState, afterMs: number): void {
+export function resetElectionTimer(state: NodeState, afterMs: number): void {
   const { electionJitterMs, leaseMs } = state.config.timing;
   // While the swarm gathers there is no hurry and everything is slow (hundreds of handshakes): witnesses get the time
   // to be elected.
   const rank = state.config.electionRank * (state.chain.phase === 'forming' ? leaseMs * 2 : electionJitterMs * 0.5);
   const factor = Math.min(JITTER_FACTOR_MAX, 1 + state.election.attempts);
-  state.election.canvassAtMs = state.nowMs + afterMs + rank + state.rng.float() * electionJitterMs * factor;
+  state.election.campaignAtMs = state.nowMs + afterMs + rank + state.rng.float() * electionJitterMs * factor;
 }
 
 /**
- * A beat (or an acknowledged pulse) of this term was heard. Returns false when it is of an older term than one already
+ * A heartbeat (or an acknowledged status report) of this term was heard. Returns false when it is of an older term than one already
  * heard.
  */
-export function heardBeat(state: NodeState, term: number, beat: number): boolean {
+export function heardHeartbeat(state: NodeState, term: number, heartbeat: number): boolean {
   const { election, config, nowMs } = state;
   if (term < election.heardTerm || term < (state.coordinator?.term ?? 0)) return false;
   // This node's word is given to a later candidate: the coordinator of an earlier term must not count on it too.
   if (term < election.promisedTerm && nowMs < election.promisedUntilMs) return false;
-  if (term > election.heardTerm) [election.heardTerm, election.heardBeat] = [term, 0];
-  if (beat < election.heardBeat) return true;
-  election.heardBeat = beat;
+  if (term > election.heardTerm) [election.heardTerm, election.heardHeartbeat] = [term, 0];
+  if (heartbeat < election.heardHeartbeat) return true;
+  election.heardHeartbeat = heartbeat;
   election.heardMs = nowMs;
   election.promisedUntilMs = Math.max(election.promisedUntilMs, nowMs + config.timing.leaseMs);
   election.promisedTerm = term;
-  election.canvass = null;
+  election.campaign = null;
   election.attempts = 0;
-  rescheduleCanvass(state, config.timing.leaseMs);
+  resetElectionTimer(state, config.timing.leaseMs);
   return true;
 }
 
-function canvassOut(state: NodeState, effects: Effects, term: number, pre: boolean): void {
-  const message: Canvass = { type: 'canvass', term, pre, chainTerm: state.chain.tipTerm, chainLength: state.chain.length };
+function requestVotes(state: NodeState, effects: Effects, term: number, pre: boolean): void {
+  const message: VoteRequest = { type: 'vote-request', term, pre, chainTerm: state.chain.tipTerm, chainLength: state.chain.length };
   effects.publish.push(message);
   // Gossip is lossy while the mesh is young; those already connected are also asked directly.
   let asked = 0;
@@ -91,23 +91,23 @@ function canvassOut(state: NodeState, effects: Effects, term: number, pre: boole
   }
 }
 
-function startCanvass(state: NodeState, effects: Effects, pre: boolean): void {
+function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
   const term = termKnown(state) + 1;
   if (term > BOUNDS.termMax) return;
-  const before = state.election.canvass;
+  const before = state.election.campaign;
   // Asked again before all have answered (a busy machine, hundreds of voters): who said yes to the same question need
   // not say it twice.
   const isSame = pre && before?.pre === true && before.term === term;
-  state.election.canvass = { term, pre, sentMs: state.nowMs, granted: isSame ? before.granted : new Set([state.config.self]) };
+  state.election.campaign = { term, pre, sentMs: state.nowMs, granted: isSame ? before.granted : new Set([state.config.self]) };
   if (!pre) {
     vote(state, effects, term, state.config.self);
     // Whoever votes now promises itself away for a lease: asking for another term before that would throw these votes
     // away for nothing.
-    rescheduleCanvass(state, state.config.timing.leaseMs);
+    resetElectionTimer(state, state.config.timing.leaseMs);
   }
-  canvassOut(state, effects, term, pre);
+  requestVotes(state, effects, term, pre);
   // Who votes alone need not wait for an answer.
-  if (pre && state.electorate.quorum <= 1) startCanvass(state, effects, false);
+  if (pre && state.electorate.quorum <= 1) startCampaign(state, effects, false);
 }
 
 /** Writes the vote; at most one a term, because votedTerm is restored from the own log. */
@@ -116,21 +116,21 @@ function vote(state: NodeState, effects: Effects, term: number, candidate: NodeI
   return append(state, effects, 'vote', { term, candidate });
 }
 
-function wouldVote(state: NodeState, canvass: Canvass, candidate: NodeId): boolean {
-  if (canvass.term <= termKnown(state) || canvass.term > termKnown(state) + TERM_JUMP_MAX) return false;
+function wouldVote(state: NodeState, campaign: VoteRequest, candidate: NodeId): boolean {
+  if (campaign.term <= termKnown(state) || campaign.term > termKnown(state) + TERM_JUMP_MAX) return false;
   if (state.nowMs < state.election.promisedUntilMs || isLeading(state)) return false;
   if (!isElector(state.facts, state.electorate, state.config.self)) return false;
   if (state.electorate.voters !== null && !state.electorate.voters.has(candidate)) return false;
   const { tipTerm, length } = state.chain;
-  return canvass.chainTerm > tipTerm || (canvass.chainTerm === tipTerm && canvass.chainLength >= length);
+  return campaign.chainTerm > tipTerm || (campaign.chainTerm === tipTerm && campaign.chainLength >= length);
 }
 
-export function onCanvass(state: NodeState, effects: Effects, from: NodeId, canvass: Canvass): void {
+export function onVoteRequest(state: NodeState, effects: Effects, from: NodeId, campaign: VoteRequest): void {
   if (from === state.config.self) return;
   const termMax = termKnown(state);
-  const granted = wouldVote(state, canvass, from);
-  if (!canvass.pre && granted) {
-    const entry = vote(state, effects, canvass.term, from);
+  const granted = wouldVote(state, campaign, from);
+  if (!campaign.pre && granted) {
+    const entry = vote(state, effects, campaign.term, from);
     // The candidate's predecessor of this entry may be missing there: send the whole short tail that a young log is.
     const tail: Entry[] = [];
     for (let seq = Math.max(1, entry.seq - 2); seq <= heldSeq(state.log, entry.author); seq++) {
@@ -139,52 +139,57 @@ export function onCanvass(state: NodeState, effects: Effects, from: NodeId, canv
     }
     sendEntries(effects, from, tail);
     state.election.promisedUntilMs = Math.max(state.election.promisedUntilMs, state.nowMs + state.config.timing.leaseMs);
-    state.election.promisedTerm = canvass.term;
-    state.election.canvass = null;
-    rescheduleCanvass(state, state.config.timing.leaseMs);
+    state.election.promisedTerm = campaign.term;
+    state.election.campaign = null;
+    resetElectionTimer(state, state.config.timing.leaseMs);
   }
-  if (canvass.pre && granted && state.election.attempts === 0) {
+  if (campaign.pre && granted && state.election.attempts === 0) {
     // Somebody is about to be elected. It gets a lease's time, once until a coordinator is heard again: with hundreds
-    // of voters that all canvass as soon as they may, nobody would get through.
+    // of voters that all campaign as soon as they may, nobody would get through.
     state.election.attempts = 1;
-    rescheduleCanvass(state, state.config.timing.leaseMs);
+    resetElectionTimer(state, state.config.timing.leaseMs);
   }
-  effects.send.push({ to: from, message: { type: 'ballot', term: canvass.term, pre: canvass.pre, granted, termMax } });
+  effects.send.push({ to: from, message: { type: 'vote-response', term: campaign.term, pre: campaign.pre, granted, termMax } });
 }
 
-export function onBallot(state: NodeState, effects: Effects, from: NodeId, ballot: Extract<Message, { type: 'ballot' }>): void {
-  const { canvass } = state.election;
-  // Only electors' words count, else a stranger could push terms to their bound and nobody could canvass any more.
+export function onVoteResponse(
+  state: NodeState,
+  effects: Effects,
+  from: NodeId,
+  voteResponse: Extract<Message, { type: 'vote-response' }>,
+): void {
+  const { campaign } = state.election;
+  // Only electors' words count, else a stranger could push terms to their bound and nobody could campaign any more.
   if (!isElector(state.facts, state.electorate, from)) return;
-  if (!ballot.granted && ballot.termMax <= termKnown(state) + TERM_JUMP_MAX)
-    state.election.termMax = Math.max(state.election.termMax, ballot.termMax);
-  if (canvass === null || canvass.term !== ballot.term || canvass.pre !== ballot.pre || !ballot.granted) return;
-  canvass.granted.add(from);
-  if (!canvass.pre || canvass.granted.size < state.electorate.quorum) return;
-  if (canvass.term > termKnown(state)) return startCanvass(state, effects, false);
+  if (!voteResponse.granted && voteResponse.termMax <= termKnown(state) + TERM_JUMP_MAX)
+    state.election.termMax = Math.max(state.election.termMax, voteResponse.termMax);
+  if (campaign === null || campaign.term !== voteResponse.term || campaign.pre !== voteResponse.pre || !voteResponse.granted) return;
+  campaign.granted.add(from);
+  if (!campaign.pre || campaign.granted.size < state.electorate.quorum) return;
+  if (campaign.term > termKnown(state)) return startCampaign(state, effects, false);
   // They said yes to a term for which somebody stands by now. To ask for the next one at once would take votes from a
   // coordinator that is just being elected.
-  state.election.canvass = null;
-  rescheduleCanvass(state, state.config.timing.leaseMs);
+  state.election.campaign = null;
+  resetElectionTimer(state, state.config.timing.leaseMs);
 }
 
 /** Counts votes in the log; on a majority takes the lead. */
 function maybeWin(state: NodeState, effects: Effects): void {
-  const { canvass } = state.election;
+  const { campaign } = state.election;
   const self = state.config.self;
-  if (canvass === null || canvass.pre || !state.chainComplete) return;
-  if (votesFor(state.facts, state.electorate, canvass.term, self) < state.electorate.quorum) return;
-  state.election.canvass = null;
+  if (campaign === null || campaign.pre || !state.chainComplete) return;
+  if (votesFor(state.facts, state.electorate, campaign.term, self) < state.electorate.quorum) return;
+  state.election.campaign = null;
   // Promises that are over when the last of them comes let nobody act: it asks again.
-  if (state.electorate.quorum > 1 && state.nowMs >= canvass.sentMs + actsForMs(state)) return rescheduleCanvass(state, 0);
+  if (state.electorate.quorum > 1 && state.nowMs >= campaign.sentMs + actsForMs(state)) return resetElectionTimer(state, 0);
   const proof: Entry[] = [];
-  for (const [voter, { candidate, seq }] of state.facts.votes.get(canvass.term) ?? []) {
+  for (const [voter, { candidate, seq }] of state.facts.votes.get(campaign.term) ?? []) {
     const entry = candidate === self ? entryAt(state.log, voter, seq) : undefined;
     if (entry !== undefined) proof.push(entry);
   }
   effects.publish.push({ type: 'entries', entries: proof });
-  append(state, effects, 'lead', { term: canvass.term, base: state.chain.tip });
-  becomeLeader(state, effects, canvass.term, canvass.sentMs);
+  append(state, effects, 'lead', { term: campaign.term, base: state.chain.tip });
+  becomeLeader(state, effects, campaign.term, campaign.sentMs);
 }
 
 /**
@@ -198,7 +203,7 @@ function mayStand(state: NodeState): boolean {
   return chain.t0SwarmMs === null || knowsSwarmTime(state.clock);
 }
 
-/** Only voters whose hello is here can be counted: with fewer than a majority of them canvassing would be noise. */
+/** Only voters whose hello is here can be counted: with fewer than a majority of them campaigning would be noise. */
 function knowsMajority(state: NodeState): boolean {
   const { electorate, facts } = state;
   if (electorate.voters !== null) return true;
@@ -212,15 +217,15 @@ export function electionTick(state: NodeState, effects: Effects): number {
   const { election, nowMs, config } = state;
   maybeWin(state, effects);
   if (isLeading(state) || state.leave !== 'no' || !mayStand(state)) return Number.POSITIVE_INFINITY;
-  if (nowMs < election.promisedUntilMs) return Math.max(election.promisedUntilMs, election.canvassAtMs);
-  if (nowMs >= election.canvassAtMs && !knowsMajority(state)) {
+  if (nowMs < election.promisedUntilMs) return Math.max(election.promisedUntilMs, election.campaignAtMs);
+  if (nowMs >= election.campaignAtMs && !knowsMajority(state)) {
     // The hello that completes the majority is an event, and this is checked again then.
     if (isUnopposed(state)) return Number.POSITIVE_INFINITY;
-    rescheduleCanvass(state, 0);
-  } else if (nowMs >= election.canvassAtMs) {
+    resetElectionTimer(state, 0);
+  } else if (nowMs >= election.campaignAtMs) {
     election.attempts += 1;
-    rescheduleCanvass(state, config.timing.electionJitterMs);
-    startCanvass(state, effects, true);
+    resetElectionTimer(state, config.timing.electionJitterMs);
+    startCampaign(state, effects, true);
   }
-  return election.canvassAtMs;
+  return election.campaignAtMs;
 }

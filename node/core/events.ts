@@ -86,7 +86,7 @@ export type Start =
   | { readonly what: 'load'; readonly claim: Claim; readonly t0Ms: number; readonly fromMs: number; readonly restartRatePerS: number }
   /**
    * Load may run until this moment of the node's own clock; the workers stop by themselves when it passes. Renewed by
-   * every acknowledged pulse.
+   * every acknowledged status report.
    */
   | { readonly what: 'grant'; readonly untilMs: number }
   /** A scale order became effective: pass it to every running claim. */
@@ -187,9 +187,15 @@ export interface Effects {
   send: { to: NodeId; message: Message }[];
   /**
    * 3b. Read windows [first, last] of `node` (this node's spool, or custody) from the store and send them within a
-   * pulse / as custody.
+   * status report / as custody.
    */
-  sendWindows: { to: NodeId; node: NodeId; first: number; last: number; as: 'custody' | { pulse: Extract<Message, { type: 'pulse' }> } }[];
+  sendWindows: {
+    to: NodeId;
+    node: NodeId;
+    first: number;
+    last: number;
+    as: 'custody' | { statusReport: Extract<Message, { type: 'status-report' }> };
+  }[];
   /** 4. */
   start: Start[];
   /** 5. */

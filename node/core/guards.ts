@@ -75,7 +75,7 @@ function hearsCoordinator(state: NodeState): boolean {
 function localLimits(state: NodeState): void {
   const { chain, config, nowMs } = state;
   const { graceMs, formMsMax } = config.timing;
-  // A swarm that took long to elect must not lose everybody at the moment it succeeds, before the first beat is heard.
+  // A swarm that took long to elect must not lose everybody at the moment it succeeds, before the first heartbeat is heard.
   const led = state.coordinator?.term ?? 0;
   if (led > state.ledTerm || hearsCoordinator(state)) state.orphanSinceMs = nowMs;
   // And who has just been elected collects from the beginning.

@@ -1,5 +1,5 @@
-// What a coordinator does each beat: beats, answers pulses, keeps its own lease, notices silence. It acts only while a
-// majority echoed beats that it sent within the lease (Gray, Cheriton 1989; Raft 6.4.1), and resigns when they stop. It
+// What a coordinator does each heartbeat: heartbeats, answers status reports, keeps its own lease, notices silence. It acts only while a
+// majority echoed heartbeats that it sent within the lease (Gray, Cheriton 1989; Raft 6.4.1), and resigns when they stop. It
 // is the failure detector: a node is down when the last lease granted to it has run out, with its stop time. Decisions
 // about shards wait until the leases of earlier terms have run out ("settled"). What the run needs next (roster,
 // phases, judging) is lifecycle.ts.
@@ -21,26 +21,26 @@ const LEASE_SAFETY = 0.97;
 /** How long after it was asked for, a voter's word lets a coordinator act. */
 export const actsForMs = ({ config }: NodeState): number => config.timing.leaseMs * LEASE_SAFETY;
 
-/** Beats remembered for echoes; at one a second more than any lease. */
-const BEATS_KEPT = 64;
+/** Heartbeats remembered for echoes; at one a second more than any lease. */
+const HEARTBEATS_KEPT = 64;
 
-export function becomeLeader(state: NodeState, effects: Effects, term: number, canvassSentMs: number): void {
+export function becomeLeader(state: NodeState, effects: Effects, term: number, campaignSentMs: number): void {
   const { nowMs, config, chain } = state;
   const { ownerLeaseMs, stopMs, downMarginMs } = config.timing;
   // The first term has no earlier leases. Later ones may, also where this node has heard of no decision: its
   // predecessor's last may have reached others only.
   const settledAtMs = chain.tip === null && term === 1 ? nowMs : nowMs + ownerLeaseMs + stopMs + downMarginMs;
   const echoedMs = new Map<NodeId, number>();
-  // Votes were promises made after the canvass was sent: they are the first acknowledgements.
-  for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) echoedMs.set(voter, canvassSentMs);
+  // Votes were promises made after the campaign was sent: they are the first acknowledgements.
+  for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) echoedMs.set(voter, campaignSentMs);
   state.leader = {
     term,
     sinceMs: nowMs,
     settledAtMs,
     clockTerm: state.clock.term,
-    beat: 0,
-    nextBeatMs: nowMs,
-    beatSentMs: new Map(),
+    heartbeat: 0,
+    nextHeartbeatMs: nowMs,
+    heartbeatSentMs: new Map(),
     echoedMs,
     grantedMs: new Map(),
     custodyMax: new Map(),
@@ -95,21 +95,21 @@ export function isActingLeader(state: NodeState): boolean {
   return state.nowMs < leader.actsUntilMs;
 }
 
-/** Leads no longer: beats stop, the others elect a successor when the lease that they promised has run out. */
+/** Leads no longer: heartbeats stop, the others elect a successor when the lease that they promised has run out. */
 export function resign(state: NodeState, effects: Effects, leader: LeaderState, reason: string): void {
   leader.resigned = true;
   effects.report.push({ event: 'lost-coordination', term: leader.term, reason });
 }
 
-export function sendBeat(state: NodeState, effects: Effects, leader: LeaderState): void {
-  leader.beat += 1;
-  leader.beatSentMs.set(leader.beat, state.nowMs);
-  leader.beatSentMs.delete(leader.beat - BEATS_KEPT);
-  leader.nextBeatMs = state.nowMs + state.config.timing.beatMs;
-  effects.publish.push({ type: 'beat', term: leader.term, beat: leader.beat, swarmMs: swarmNow(state) });
+export function sendHeartbeat(state: NodeState, effects: Effects, leader: LeaderState): void {
+  leader.heartbeat += 1;
+  leader.heartbeatSentMs.set(leader.heartbeat, state.nowMs);
+  leader.heartbeatSentMs.delete(leader.heartbeat - HEARTBEATS_KEPT);
+  leader.nextHeartbeatMs = state.nowMs + state.config.timing.heartbeatMs;
+  effects.publish.push({ type: 'heartbeat', term: leader.term, heartbeat: leader.heartbeat, swarmMs: swarmNow(state) });
 }
 
-/** Whether this pulse's sender may run load for another lease. */
+/** Whether this status report's sender may run load for another lease. */
 function grants(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: number): boolean {
   if (!state.chain.roster.has(from) || state.chain.down.has(from)) return false;
   // Whoever does not hear us gets no lease, so that its silence ends in `down` although we hear it (one-way partition).
@@ -117,7 +117,7 @@ function grants(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: n
 }
 
 /**
- * Windows of `node` arrived: as a pulse, as custody, or as this coordinator's own. Contiguous numbers only; the sender
+ * Windows of `node` arrived: as a status report, as custody, or as this coordinator's own. Contiguous numbers only; the sender
  * repeats the rest. Returns the highest number held.
  */
 export function acceptWindows(
@@ -165,7 +165,7 @@ function answerCustody(
     const held = state.held.get(node) ?? 0;
     const has = custody[node] ?? 0;
     if (has >= held) continue;
-    effects.sendWindows.push({ to: from, node, first: has + 1, last: Math.min(held, has + BOUNDS.windowsPerPulseMax), as: 'custody' });
+    effects.sendWindows.push({ to: from, node, first: has + 1, last: Math.min(held, has + BOUNDS.windowsPerReportMax), as: 'custody' });
   }
   return answer;
 }
@@ -186,28 +186,33 @@ function isCustodian(state: NodeState, node: NodeId): boolean {
   return true;
 }
 
-export function onPulse(state: NodeState, effects: Effects, from: NodeId, pulse: Extract<Message, { type: 'pulse' }>): void {
+export function onStatusReport(
+  state: NodeState,
+  effects: Effects,
+  from: NodeId,
+  statusReport: Extract<Message, { type: 'status-report' }>,
+): void {
   const { leader } = state;
-  if (leader === null || pulse.term !== leader.term || leader.resigned || !state.facts.hellos.has(from)) return;
-  const echoed = leader.beatSentMs.get(pulse.beat) ?? Number.NEGATIVE_INFINITY;
+  if (leader === null || statusReport.term !== leader.term || leader.resigned || !state.facts.hellos.has(from)) return;
+  const echoed = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
   if (echoed > (leader.echoedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.echoedMs.set(from, echoed);
   if (!isActingLeader(state)) return;
   const granted = grants(state, leader, from, echoed);
   if (granted) leader.grantedMs.set(from, state.nowMs);
-  const windowsUpTo = acceptWindows(state, effects, from, pulse.windows);
+  const windowsUpTo = acceptWindows(state, effects, from, statusReport.windows);
   effects.send.push({
     to: from,
     message: {
-      type: 'pulse-ack',
+      type: 'status-ack',
       term: leader.term,
-      beat: leader.beat,
-      pulseSentMs: pulse.sentMs,
+      heartbeat: leader.heartbeat,
+      reportSentMs: statusReport.sentMs,
       swarmMs: swarmNow(state),
       windowsUpTo,
       decision: state.chain.tip,
       granted,
       settled: state.nowMs >= leader.settledAtMs,
-      custody: answerCustody(state, effects, from, pulse.custody),
+      custody: answerCustody(state, effects, from, statusReport.custody),
     },
   });
 }
@@ -260,6 +265,6 @@ export function leaderTick(state: NodeState, effects: Effects): number {
     resign(state, effects, leader, 'no majority answered within the lease');
     return Number.POSITIVE_INFINITY;
   }
-  if (state.nowMs >= leader.nextBeatMs) sendBeat(state, effects, leader);
-  return leader.nextBeatMs;
+  if (state.nowMs >= leader.nextHeartbeatMs) sendHeartbeat(state, effects, leader);
+  return leader.nextHeartbeatMs;
 }

@@ -20,7 +20,7 @@ import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } f
 
 /**
  * The coordinator looks through all nodes this often at most: once an event would be most of its work when 700 of them
- * pulse. Later decisions if longer.
+ * status report. Later decisions if longer.
  */
 const REVIEW_MS = 20;
 
@@ -243,10 +243,10 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
   );
 }
 
-/** A node returns to the roster only while it is heard from: its last pulse answered the last beats. */
+/** A node returns to the roster only while it is heard from: its last status report answered the last heartbeats. */
 function isWorthAdmitting(state: NodeState, leader: LeaderState, node: NodeId): boolean {
   const echoedMs = leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY;
-  return node !== state.config.self && echoedMs >= state.nowMs - state.config.timing.beatMs * 1.5;
+  return node !== state.config.self && echoedMs >= state.nowMs - state.config.timing.heartbeatMs * 1.5;
 }
 
 /**
@@ -289,10 +289,10 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
   }
 }
 
-/** Beats within which everybody has said what it keeps of the lost, and sent the first of it. */
+/** Heartbeats within which everybody has said what it keeps of the lost, and sent the first of it. */
 const CUSTODY_BEATS = 3;
 
-/** Since when nobody more is gone: whoever keeps windows of the last that went says so with its next pulses. */
+/** Since when nobody more is gone: whoever keeps windows of the last that went says so with its next status reports. */
 function noteGone(state: NodeState, leader: LeaderState): void {
   const count = goneNodes(state).size;
   if (count === leader.goneCount) return;
@@ -302,7 +302,7 @@ function noteGone(state: NodeState, leader: LeaderState): void {
 
 /** Windows of a lost node may be in somebody's keeping: its former coordinator's, a custodian's. */
 function mayStillCome(state: NodeState, leader: LeaderState, lost: NodeId, held: number): boolean {
-  return state.nowMs - leader.lostMs < state.config.timing.beatMs * CUSTODY_BEATS || held < (leader.custodyMax.get(lost) ?? 0);
+  return state.nowMs - leader.lostMs < state.config.timing.heartbeatMs * CUSTODY_BEATS || held < (leader.custodyMax.get(lost) ?? 0);
 }
 
 /** Windows that will not come, by node; null while some may still. */

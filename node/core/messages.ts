@@ -6,7 +6,7 @@
 import type { ExitName } from '../base/errors.ts';
 import type { ScaleOrder, ShardId } from '../plan/plan-types.ts';
 
-export const WIRE_VERSION = 1;
+export const WIRE_VERSION = 2;
 
 /** libp2p PeerId in its string form; in the simulator any short string. */
 export type NodeId = string;
@@ -231,15 +231,15 @@ export type VersionVector = Readonly<Record<NodeId, number>>;
 /** By gossip: never bulk. */
 export type Gossip =
   | { readonly type: 'entries'; readonly entries: readonly Entry[] }
-  | { readonly type: 'beat'; readonly term: number; readonly beat: number; readonly swarmMs: number }
-  | Canvass;
+  | { readonly type: 'heartbeat'; readonly term: number; readonly heartbeat: number; readonly swarmMs: number }
+  | VoteRequest;
 
 /**
  * "Would you (pre) / do you vote for me in this term?" Voters refuse whoever knows a shorter chain of decisions than
  * they do.
  */
-export interface Canvass {
-  readonly type: 'canvass';
+export interface VoteRequest {
+  readonly type: 'vote-request';
   readonly term: number;
   readonly pre: boolean;
   readonly chainTerm: number;
@@ -260,28 +260,28 @@ export type Message =
   | { readonly type: 'want'; readonly after: VersionVector; readonly full: boolean }
   | { readonly type: 'entries'; readonly entries: readonly Entry[] }
   /**
-   * Election. `canvass` goes by gossip and directly; the (pre-)vote's answer directly. A granted real vote is an entry,
+   * Election. `campaign` goes by gossip and directly; the (pre-)vote's answer directly. A granted real vote is an entry,
    * sent with `entries`.
    */
-  | Canvass
-  | { readonly type: 'ballot'; readonly term: number; readonly pre: boolean; readonly granted: boolean; readonly termMax: number }
-  /** Every beat, every node to its coordinator: acknowledges the last beat heard and delivers windows. */
+  | VoteRequest
+  | { readonly type: 'vote-response'; readonly term: number; readonly pre: boolean; readonly granted: boolean; readonly termMax: number }
+  /** Every heartbeat, every node to its coordinator: acknowledges the last heartbeat heard and delivers windows. */
   | {
-      readonly type: 'pulse';
+      readonly type: 'status-report';
       readonly term: number;
-      /** Last beat of that term that this node has heard. */
-      readonly beat: number;
+      /** Last heartbeat of that term that this node has heard. */
+      readonly heartbeat: number;
       readonly sentMs: number;
       readonly windows: readonly WindowFrame[];
       /** Windows of lost nodes that this node keeps: highest contiguous number by node. */
       readonly custody: Readonly<Record<NodeId, number>>;
     }
-  /** The answer: renews the owner's lease from the moment the pulse was SENT, acknowledges windows, gives the time. */
+  /** The answer: renews the owner's lease from the moment the status report was SENT, acknowledges windows, gives the time. */
   | {
-      readonly type: 'pulse-ack';
+      readonly type: 'status-ack';
       readonly term: number;
-      readonly beat: number;
-      readonly pulseSentMs: number;
+      readonly heartbeat: number;
+      readonly reportSentMs: number;
       readonly swarmMs: number;
       /** Highest contiguous window number of this node that the coordinator has stored. */
       readonly windowsUpTo: number;
@@ -293,7 +293,7 @@ export type Message =
        * True once every lease of earlier terms has run out: only then may load START; running load may go on before.
        */
       readonly settled: boolean;
-      /** What the coordinator holds of the nodes listed in the pulse's custody. */
+      /** What the coordinator holds of the nodes listed in the status report's custody. */
       readonly custody: Readonly<Record<NodeId, number>>;
     }
   /** Windows of a node that is down, handed to other nodes for safe keeping (P6), and back to a new coordinator. */

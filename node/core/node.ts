@@ -12,18 +12,18 @@ import { createTold, reportChanges } from './changes.ts';
 import { createClock } from './clock.ts';
 import type { NodeConfig } from './config.ts';
 import { leave } from './drain.ts';
-import { createElection, electionTick, heardBeat, isUnopposed, onBallot, onCanvass } from './election.ts';
+import { createElection, electionTick, heardHeartbeat, isUnopposed, onVoteRequest, onVoteResponse } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type Restored, type SignalMode } from './events.ts';
 import { absorb, createFacts } from './facts.ts';
 import { forgive, guardTick } from './guards.ts';
-import { acceptWindows, goneNodes, leaderTick, onPulse } from './leader.ts';
+import { acceptWindows, goneNodes, leaderTick, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
 import { asWord, type Gossip, type Message, type NodeId, type SignedOrder } from './messages.ts';
 import { createOwner, lapseIfDue } from './owned.ts';
 import { onLocal, ownerTick } from './owner.ts';
-import { onPulseAck, pulseNow, pulseTick } from './pulse.ts';
 import { countRefused, firstManifest, type NodeState } from './state.ts';
+import { onStatusAck, reportStatusNow, statusReportTick } from './status-report.ts';
 import { askMore, createSync, onSyncMessage, peerDown, peerUp, syncTick } from './sync.ts';
 
 /** The longest a node sleeps: bounds how late a deadline that nobody announced is noticed. */
@@ -104,7 +104,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
   if (restored !== undefined && firstManifest(state) !== null) state.manifestSeenMs = nowMs - knownForMs(restored);
   const { syncMs, electionJitterMs } = config.timing;
   const delayMs = syncMs + (config.electionRank + state.rng.float()) * electionJitterMs;
-  state.election.canvassAtMs = isUnopposed(state) ? nowMs : nowMs + delayMs;
+  state.election.campaignAtMs = isUnopposed(state) ? nowMs : nowMs + delayMs;
   return state;
 }
 
@@ -141,14 +141,15 @@ function onGossip(state: NodeState, effects: Effects, from: NodeId, gossip: Goss
     case 'entries':
       receive(state, effects, gossip.entries, null);
       return;
-    case 'beat':
-      // Only who was elected, by the votes in the log, is heard: a beat of anybody else, with whatever term, must not
+    case 'heartbeat':
+      // Only who was elected, by the votes in the log, is heard: a heartbeat of anybody else, with whatever term, must not
       // drown the coordinator's.
-      if (state.coordinator?.node !== from || state.coordinator.term !== gossip.term) return countRefused(state, 'beat-of-no-coordinator');
-      if (heardBeat(state, gossip.term, gossip.beat)) pulseNow(state);
+      if (state.coordinator?.node !== from || state.coordinator.term !== gossip.term)
+        return countRefused(state, 'heartbeat-of-no-coordinator');
+      if (heardHeartbeat(state, gossip.term, gossip.heartbeat)) reportStatusNow(state);
       return;
-    case 'canvass':
-      onCanvass(state, effects, from, gossip);
+    case 'vote-request':
+      onVoteRequest(state, effects, from, gossip);
       return;
     default:
       unreachable(gossip);
@@ -162,14 +163,14 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
       return onSyncMessage(state, effects, from, message);
     case 'entries':
       return askMore(state, effects, from, receive(state, effects, message.entries, from));
-    case 'canvass':
-      return onCanvass(state, effects, from, message);
-    case 'ballot':
-      return onBallot(state, effects, from, message);
-    case 'pulse':
-      return onPulse(state, effects, from, message);
-    case 'pulse-ack':
-      return onPulseAck(state, effects, from, message);
+    case 'vote-request':
+      return onVoteRequest(state, effects, from, message);
+    case 'vote-response':
+      return onVoteResponse(state, effects, from, message);
+    case 'status-report':
+      return onStatusReport(state, effects, from, message);
+    case 'status-ack':
+      return onStatusAck(state, effects, from, message);
     case 'custody':
       if (!goneNodes(state).has(message.node) && !(message.node === from && from === state.coordinator?.node))
         return countRefused(state, 'custody-of-a-live-node');
@@ -285,15 +286,18 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   maybeHello(state, effects);
   handle(state, effects, event);
   maybeLoadPlan(state, effects);
-  const canvassMs = electionTick(state, effects);
-  const beatMs = leaderTick(state, effects);
+  const campaignMs = electionTick(state, effects);
+  const heartbeatMs = leaderTick(state, effects);
   const reviewMs = lifecycleTick(state, effects);
   reportChanges(state, effects);
-  const pulseMs = pulseTick(state, effects);
+  const reportMs = statusReportTick(state, effects);
   if (state.config.role !== 'witness') ownerTick(state, effects);
   else if (state.leave === 'wanted' || state.leave === 'released') leave(state, effects);
   const syncMs = syncTick(state, effects);
   const guardMs = guardTick(state, effects);
-  state.wakeAtMs = Math.max(state.nowMs + 1, Math.min(state.nowMs + TICK_MS_MAX, canvassMs, beatMs, reviewMs, pulseMs, syncMs, guardMs));
+  state.wakeAtMs = Math.max(
+    state.nowMs + 1,
+    Math.min(state.nowMs + TICK_MS_MAX, campaignMs, heartbeatMs, reviewMs, reportMs, syncMs, guardMs),
+  );
   return effects;
 }

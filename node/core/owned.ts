@@ -22,7 +22,7 @@ export const createOwner = (windowLast: number): OwnerState => ({
   windowsAcked: 0,
   windowsAckedTerm: 0,
   custodyTakenTerm: 0,
-  nextPulseMs: 0,
+  nextReportMs: 0,
   lastWindowAfter: 0,
   doneWritten: false,
   teardownFailures: 0,

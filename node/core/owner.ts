@@ -1,7 +1,7 @@
 // What a node does for the shards it owns: claims exactly what the assignment gives it, prepares, provisions, starts
 // load when the phase and its lease allow, stops it when the shard moves. Load that runs may go on under a new
 // coordinator; load STARTS only once that coordinator says that all leases of earlier terms have run out (P3). Leases
-// are pulse.ts, ending is drain.ts.
+// are status-report.ts, ending is drain.ts.
 
 import type { Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
@@ -13,8 +13,8 @@ import { acceptWindows, isLeading } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Claim, DecisionRef, MeetingFacts } from './messages.ts';
 import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
-import { pulseNow } from './pulse.ts';
 import { type NodeState, type OwnedShard, ordersOf } from './state.ts';
+import { reportStatusNow } from './status-report.ts';
 
 /**
  * A first start that is later than this is a restart: its endpoints come back through the ramp limiter instead of all
@@ -185,7 +185,7 @@ export function onLocal(state: NodeState, effects: Effects, event: NodeEvent): v
       owner.doneWritten = true;
       append(state, effects, 'done', { windowLast: event.window.number, teardownFailures: owner.teardownFailures });
       // The verdict waits for this window.
-      pulseNow(state);
+      reportStatusNow(state);
       return;
     default:
       return;

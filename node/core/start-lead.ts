@@ -3,7 +3,7 @@
 // will, so a swarm on one machine or one network starts at once and a distant or busy one gets the full lead.
 
 import type { Effects } from './events.ts';
-import { sendBeat } from './leader.ts';
+import { sendHeartbeat } from './leader.ts';
 import type { LeaderState, NodeState } from './state.ts';
 
 /** If gossip loses the decision, anti-entropy delivers it after one sync period and one and a half round trips. */
@@ -48,6 +48,6 @@ export function measureStartLeadMs(state: NodeState, effects: Effects, leader: L
     if (isLast) return Math.min(startLeadMs, syncMs + ROUND_TRIPS * roundTripMs + prepareMs(state));
   }
   leader.probe = { sentMs: state.nowMs, round: (probe?.round ?? 0) + 1 };
-  sendBeat(state, effects, leader);
+  sendHeartbeat(state, effects, leader);
   return null;
 }

@@ -84,17 +84,17 @@ export interface ElectionState {
   promisedUntilMs: number;
   /** Of the coordinator or candidate that has this promise. */
   promisedTerm: number;
-  /** Last beat heard: of which term, its number, when. */
+  /** Last heartbeat heard: of which term, its number, when. */
   heardTerm: number;
-  heardBeat: number;
+  heardHeartbeat: number;
   heardMs: number;
-  /** When to canvass next unless a beat is heard. */
-  canvassAtMs: number;
-  /** Canvasses since a beat was last heard: candidates that keep colliding spread out. */
+  /** When to campaign next unless a heartbeat is heard. */
+  campaignAtMs: number;
+  /** Campaigns since a heartbeat was last heard: candidates that keep colliding spread out. */
   attempts: number;
-  /** A running canvass: pre first, then real. */
-  canvass: { term: number; pre: boolean; sentMs: number; readonly granted: Set<NodeId> } | null;
-  /** Highest term that this node has voted in or seen refused ballots name. */
+  /** A running campaign: pre first, then real. */
+  campaign: { term: number; pre: boolean; sentMs: number; readonly granted: Set<NodeId> } | null;
+  /** Highest term that this node has voted in or seen refused vote responses name. */
   termMax: number;
   votedTerm: number;
 }
@@ -109,13 +109,13 @@ export interface LeaderState {
    * Last term whose coordinator's clock this node had read (or was) when it took the lead: what it knows of swarm time.
    */
   readonly clockTerm: number;
-  beat: number;
-  nextBeatMs: number;
-  /** When the last beats were sent, by number; bounded. */
-  readonly beatSentMs: Map<number, number>;
-  /** By node: when the beat it last echoed was sent. */
+  heartbeat: number;
+  nextHeartbeatMs: number;
+  /** When the last heartbeats were sent, by number; bounded. */
+  readonly heartbeatSentMs: Map<number, number>;
+  /** By node: when the heartbeat it last echoed was sent. */
   readonly echoedMs: Map<NodeId, number>;
-  /** By node: when its last pulse that was granted a lease arrived. */
+  /** By node: when its last status report that was granted a lease arrived. */
   readonly grantedMs: Map<NodeId, number>;
   /** By lost node: the most windows of it that anybody said to hold. */
   readonly custodyMax: Map<NodeId, number>;
@@ -180,7 +180,7 @@ export interface OwnerState {
   windowsAckedTerm: number;
   /** The coordinator of this term has every window that this node keeps of those who are gone; 0 = nobody said so. */
   custodyTakenTerm: number;
-  nextPulseMs: number;
+  nextReportMs: number;
   /** Draining: number of the first window that may be the last one; 0 = load has not stopped. */
   lastWindowAfter: number;
   doneWritten: boolean;

@@ -10,7 +10,7 @@ import { evaluateThresholds } from '../report/threshold-eval.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import { formatDuration, formatMeasured } from '../report/units.ts';
 
-/** From the beginning of a window until the coordinator has it: its second, and the wait for the next pulse. */
+/** From the beginning of a window until the coordinator has it: its second, and the wait for the next status report. */
 export const WINDOW_LAG_MS = 2500;
 
 export interface Judgement {

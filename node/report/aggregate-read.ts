@@ -15,7 +15,7 @@ import type { Tags } from './stats-types.ts';
 import { addTrendCell, rollupKey } from './timeline.ts';
 
 /**
- * A level that a node has not repeated for this long (swarm time) is gone with its node. Longer than a missed pulse,
+ * A level that a node has not repeated for this long (swarm time) is gone with its node. Longer than a missed status report,
  * shorter than `down`.
  */
 export const LEVEL_STALE_MS = 5000;

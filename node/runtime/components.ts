@@ -28,7 +28,7 @@ export interface RuntimeLog {
   readonly tail: () => readonly string[];
 }
 
-export type MeshTopic = 'entries' | 'beats';
+export type MeshTopic = 'entries' | 'heartbeats';
 export type MeshProtocol = 'control' | 'blob';
 
 export interface MeshHandlers {

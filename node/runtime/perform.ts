@@ -26,7 +26,7 @@ export interface PerformInit {
 }
 
 /**
- * One pulse with its windows stays below the mesh's message bound; the coordinator's acknowledgement makes the rest
+ * One status report with its windows stays below the mesh's message bound; the coordinator's acknowledgement makes the rest
  * follow.
  */
 const WINDOW_BYTES_PER_MESSAGE_MAX = 3 * 1024 * 1024;
@@ -51,7 +51,7 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
     const isLog = gossip.type === 'entries';
     const parts = isLog ? codec.encodeEntries(gossip.entries, GOSSIP_BYTES_MAX) : [codec.encodeGossip(gossip)];
     for (const bytes of parts) {
-      mesh.publish(isLog ? 'entries' : 'beats', bytes).then(
+      mesh.publish(isLog ? 'entries' : 'heartbeats', bytes).then(
         (isPublished) => isPublished || init.count('publish-refused'),
         () => init.count('publish-failed'),
       );
@@ -89,7 +89,7 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
       if (sizeBytes > WINDOW_BYTES_PER_MESSAGE_MAX && windows.length > 0) break;
       windows.push(frame);
     }
-    send(to, as === 'custody' ? { type: 'custody', node, windows } : { ...as.pulse, windows });
+    send(to, as === 'custody' ? { type: 'custody', node, windows } : { ...as.statusReport, windows });
   };
 
   return async (effects) => {

@@ -42,23 +42,29 @@ const typed = (type: string, shapes: Readonly<Record<string, Shape>>): Shape => 
 const gossip = <T extends Gossip['type']>(type: T, shapes: FieldsOf<Gossip, T>): Shape => typed(type, shapes);
 const message = <T extends Message['type']>(type: T, shapes: FieldsOf<Message, T>): Shape => typed(type, shapes);
 
-const canvass = gossip('canvass', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape });
+const voteRequest = gossip('vote-request', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape });
 const gossipShapes: { readonly [T in Gossip['type']]: Shape } = {
   entries: gossip('entries', { entries: entriesShape }),
-  beat: gossip('beat', { term: countShape, beat: countShape, swarmMs: numberShape }),
-  canvass,
+  heartbeat: gossip('heartbeat', { term: countShape, heartbeat: countShape, swarmMs: numberShape }),
+  'vote-request': voteRequest,
 };
 const messageShapes: { readonly [T in Message['type']]: Shape } = {
   have: message('have', { have: vectorShape, digest: numberShape, full: flagShape }),
   want: message('want', { after: vectorShape, full: flagShape }),
   entries: gossipShapes.entries,
-  canvass,
-  ballot: message('ballot', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
-  pulse: message('pulse', { term: countShape, beat: countShape, sentMs: numberShape, windows: windowsShape, custody: vectorShape }),
-  'pulse-ack': message('pulse-ack', {
+  'vote-request': voteRequest,
+  'vote-response': message('vote-response', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
+  'status-report': message('status-report', {
     term: countShape,
-    beat: countShape,
-    pulseSentMs: numberShape,
+    heartbeat: countShape,
+    sentMs: numberShape,
+    windows: windowsShape,
+    custody: vectorShape,
+  }),
+  'status-ack': message('status-ack', {
+    term: countShape,
+    heartbeat: countShape,
+    reportSentMs: numberShape,
     swarmMs: numberShape,
     windowsUpTo: countShape,
     decision: nullOr(decisionShape),

@@ -48,7 +48,7 @@ function talkTo(where: number | string, bytes: Uint8Array | string): Socket {
 }
 
 async function insider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresses: readonly string[]): Promise<Host> {
-  const topics = ['entries', 'beats'].map((topic) => `quilt/1/${swarmId}/${topic}`);
+  const topics = ['entries', 'heartbeats'].map((topic) => `quilt/2/${swarmId}/${topic}`);
   const init = { privateKey: seed, swarmKey, swarmId, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, topics, {});
   await host.start();
@@ -123,13 +123,22 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
 function hostileMessages(status: StatusView): Message[] {
   const term = 999_999;
   const windows = [{ number: 1, payload: RUBBISH.subarray(0, 1000) }];
-  const ack = { beat: 9, pulseSentMs: 0, swarmMs: -1e15, windowsUpTo: 1e9, decision: null, granted: true, settled: true, custody: {} };
+  const ack = {
+    heartbeat: 9,
+    reportSentMs: 0,
+    swarmMs: -1e15,
+    windowsUpTo: 1e9,
+    decision: null,
+    granted: true,
+    settled: true,
+    custody: {},
+  };
   return [
-    { type: 'canvass', term, pre: false, chainTerm: term, chainLength: 1e9 },
-    { type: 'ballot', term: status.term, pre: false, granted: true, termMax: term },
-    { type: 'pulse', term: status.term, beat: 1e9, sentMs: 0, windows, custody: {} },
-    { type: 'pulse-ack', term: status.term, ...ack },
-    { type: 'pulse-ack', term, ...ack },
+    { type: 'vote-request', term, pre: false, chainTerm: term, chainLength: 1e9 },
+    { type: 'vote-response', term: status.term, pre: false, granted: true, termMax: term },
+    { type: 'status-report', term: status.term, heartbeat: 1e9, sentMs: 0, windows, custody: {} },
+    { type: 'status-ack', term: status.term, ...ack },
+    { type: 'status-ack', term, ...ack },
     { type: 'custody', node: status.nodes[1]?.node ?? '', windows },
     { type: 'have', have: Object.fromEntries(Array.from({ length: 5000 }, (_, index) => [`nobody-${index}`, 1e6])), digest: 1, full: true },
     { type: 'want', after: {}, full: true },
@@ -143,17 +152,18 @@ async function attackLog(host: Host, ticket: Ticket, status: StatusView): Promis
   const { entries, forged, foreign } = hostileEntries(ticket, status);
   const parcels = [
     ...codec.encodeEntries([...entries, forged], 1e6),
-    encode({ v: 1, type: 'entries', entries: [createEntryCodec('another-swarm').encode(foreign)] }),
+    encode({ v: 2, type: 'entries', entries: [createEntryCodec('another-swarm').encode(foreign)] }),
   ];
-  const beat = encode({ v: 1, type: 'beat', term: 999_999, beat: 1e9, swarmMs: 0 });
+  const heartbeat = encode({ v: 2, type: 'heartbeat', term: 999_999, heartbeat: 1e9, swarmMs: 0 });
   const rubbish = RUBBISH.subarray(0, 1000);
   await say(
     host,
-    `/quilt/1/${swarmId}/direct`,
-    [...parcels, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), beat, rubbish].map(framed),
+    `/quilt/2/${swarmId}/direct`,
+    [...parcels, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), heartbeat, rubbish].map(framed),
   );
-  for (const bytes of [...parcels, rubbish]) await host.services.gossip.publish(`quilt/1/${swarmId}/entries`, bytes);
-  for (const bytes of [beat, parcels[0] ?? rubbish, rubbish]) await host.services.gossip.publish(`quilt/1/${swarmId}/beats`, bytes);
+  for (const bytes of [...parcels, rubbish]) await host.services.gossip.publish(`quilt/2/${swarmId}/entries`, bytes);
+  for (const bytes of [heartbeat, parcels[0] ?? rubbish, rubbish])
+    await host.services.gossip.publish(`quilt/2/${swarmId}/heartbeats`, bytes);
 }
 
 async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
@@ -166,9 +176,9 @@ async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
     `{"ask":"order","order":"${Buffer.from(encode(stop)).toString('base64')}"}`,
     '{"ask":"order","order":"9g=="}',
   ];
-  for (const ask of asks) await say(host, `/quilt/1/${swarmId}/control`, [framed(Buffer.from(ask))]);
-  await say(host, `/quilt/1/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
-  const ours = ['direct', 'control', 'blob'].map((name) => `/quilt/1/${swarmId}/${name}`);
+  for (const ask of asks) await say(host, `/quilt/2/${swarmId}/control`, [framed(Buffer.from(ask))]);
+  await say(host, `/quilt/2/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
+  const ours = ['direct', 'control', 'blob'].map((name) => `/quilt/2/${swarmId}/${name}`);
   const libraries = ['/meshsub/1.2.0', '/ipfs/id/1.0.0', '/libp2p/circuit/relay/0.2.0/hop'];
   await Promise.all([...ours, ...libraries].map((protocol) => say(host, protocol, [RUBBISH])));
 }

@@ -12,9 +12,9 @@ import { fromText, type Recorded, SWARM_ID, SWARM_KEY, startMesh, text } from '.
 import { until } from '../support/until.ts';
 
 const RUBBISH = randomBytes(10 * 1024 * 1024);
-const DIRECT = `/quilt/1/${SWARM_ID}/direct`;
-const CONTROL = `/quilt/1/${SWARM_ID}/control`;
-const ENTRIES = `quilt/1/${SWARM_ID}/entries`;
+const DIRECT = `/quilt/2/${SWARM_ID}/direct`;
+const CONTROL = `/quilt/2/${SWARM_ID}/control`;
+const ENTRIES = `quilt/2/${SWARM_ID}/entries`;
 
 const cleanups: (() => unknown)[] = [];
 afterEach(async () => {

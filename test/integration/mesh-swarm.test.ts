@@ -31,7 +31,7 @@ describe('20 nodes on one IP', () => {
     const heard = (node: (typeof all)[number], word: string) =>
       new Set(node.gossip.filter((item) => item.text.startsWith(word)).map((item) => item.from));
     await until('probes of all nodes reach all nodes', async () => {
-      if (round++ % 100 === 0) await Promise.all(all.map((node) => node.mesh.publish('beats', text(`probe ${round}`))));
+      if (round++ % 100 === 0) await Promise.all(all.map((node) => node.mesh.publish('heartbeats', text(`probe ${round}`))));
       return all.every((node) => heard(node, 'probe').size === NODES - 1);
     });
 

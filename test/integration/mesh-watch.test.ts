@@ -45,7 +45,7 @@ describe('a connection', () => {
     a.mesh.learn(b.mesh.self, [`/ip4/127.0.0.1/tcp/${proxy.port}`]);
     expect(await a.mesh.send(b.mesh.self, text('before'))).toBe(true);
     await until('gossip flows', async () => {
-      await Promise.all([a.mesh.publish('beats', text('beat')), b.mesh.publish('beats', text('beat'))]);
+      await Promise.all([a.mesh.publish('heartbeats', text('heartbeat')), b.mesh.publish('heartbeats', text('heartbeat'))]);
       return a.gossip.length > 0 && b.gossip.length > 0;
     });
 

@@ -38,7 +38,7 @@ const cutOffAndCrashed = calmSpec({ faults: [fault('isolate', 9_000, 3, 10_000),
 const stopped = calmSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], healMs: 34_000 });
 const isolated = calmSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
 
-/** A coordinator that takes silence for consent: on every tick somebody seems to have answered its last beat. */
+/** A coordinator that takes silence for consent: on every tick somebody seems to have answered its last heartbeat. */
 function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
   const leader = node.state?.leader ?? null;
   if (event.type !== 'tick' || leader === null || !isPast(world, 12_000)) return event;
@@ -48,7 +48,7 @@ function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
     type: 'message',
     nowMs: 0,
     from,
-    message: { type: 'pulse', term: leader.term, beat: leader.beat, sentMs: 0, windows: [], custody: {} },
+    message: { type: 'status-report', term: leader.term, heartbeat: leader.heartbeat, sentMs: 0, windows: [], custody: {} },
   };
 }
 

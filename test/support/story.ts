@@ -163,7 +163,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     for (const { to, message } of effects.send) wire(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
     for (const { to, node, first, last, as } of effects.sendWindows) {
       const frames = Array.from({ length: last - first + 1 }, (_, index) => ({ number: first + index, payload: new Uint8Array() }));
-      const message = as === 'custody' ? { type: 'custody' as const, node, windows: frames } : { ...as.pulse, windows: frames };
+      const message = as === 'custody' ? { type: 'custody' as const, node, windows: frames } : { ...as.statusReport, windows: frames };
       wire(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
     }
     for (const start of effects.start) {

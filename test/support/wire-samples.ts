@@ -111,13 +111,13 @@ export function sampleEntries(): Entry[] {
 
 const windows = [{ number: 8, payload: new Uint8Array([1, 2, 3]) }];
 const custody = { [author.nodeId]: 12 };
-const canvass = { type: 'canvass', term: 4, pre: true, chainTerm: 3, chainLength: 9 } as const;
+const campaign = { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 } as const;
 
 export function sampleGossip(): { readonly [T in Gossip['type']]: Extract<Gossip, { type: T }> } {
   return {
     entries: { type: 'entries', entries: sampleEntries().slice(0, 2) },
-    beat: { type: 'beat', term: 3, beat: 77, swarmMs: 1000.25 },
-    canvass,
+    heartbeat: { type: 'heartbeat', term: 3, heartbeat: 77, swarmMs: 1000.25 },
+    'vote-request': campaign,
   };
 }
 
@@ -126,14 +126,14 @@ export function sampleMessages(): { readonly [T in Message['type']]: Extract<Mes
     have: { type: 'have', have: { [author.nodeId]: 16 }, digest: 123_456, full: true },
     want: { type: 'want', after: { [author.nodeId]: 3 }, full: false },
     entries: { type: 'entries', entries: sampleEntries().slice(1, 3) },
-    canvass,
-    ballot: { type: 'ballot', term: 4, pre: false, granted: true, termMax: 4 },
-    pulse: { type: 'pulse', term: 3, beat: 77, sentMs: 5000.5, windows, custody },
-    'pulse-ack': {
-      type: 'pulse-ack',
+    'vote-request': campaign,
+    'vote-response': { type: 'vote-response', term: 4, pre: false, granted: true, termMax: 4 },
+    'status-report': { type: 'status-report', term: 3, heartbeat: 77, sentMs: 5000.5, windows, custody },
+    'status-ack': {
+      type: 'status-ack',
       term: 3,
-      beat: 78,
-      pulseSentMs: 5000.5,
+      heartbeat: 78,
+      reportSentMs: 5000.5,
       swarmMs: 6000,
       windowsUpTo: 8,
       decision,

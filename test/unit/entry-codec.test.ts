@@ -127,7 +127,7 @@ describe('messages', () => {
 
   it('leave a bad entry out and count it', () => {
     const bytes = encodeCbor({
-      v: 1,
+      v: 2,
       type: 'entries',
       entries: [entryCodec.encode(first), forged((parts) => parts.with(4, 'coup')), entryCodec.encode(second)],
     });
@@ -136,11 +136,11 @@ describe('messages', () => {
   });
 
   it.each([
-    ['another version', { v: 2, type: 'have', have: {}, digest: 1, full: true }, 'QUILT_WIRE_VERSION'],
-    ['an unknown type', { v: 1, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a missing field', { v: 1, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['an extra field', { v: 1, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a gossip type on a direct stream', { v: 1, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['another version', { v: 3, type: 'have', have: {}, digest: 1, full: true }, 'QUILT_WIRE_VERSION'],
+    ['an unknown type', { v: 2, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
+    ['a missing field', { v: 2, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['an extra field', { v: 2, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['a gossip type on a direct stream', { v: 2, type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['a list', [1], 'QUILT_MESSAGE_MALFORMED'],
     ['nothing', null, 'QUILT_MESSAGE_MALFORMED'],
   ])('of %s are refused', (_what, message, code) => {

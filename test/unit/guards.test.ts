@@ -18,7 +18,7 @@ interface World {
   readonly roster: Entry;
 }
 
-/** b in a swarm of five that has sealed a roster; a coordinates, and beats as long as the test says. */
+/** b in a swarm of five that has sealed a roster; a coordinates, and heartbeats as long as the test says. */
 function member(over: Partial<Manifest> = {}): World {
   const scribe = createScribe();
   const one = createOne('b');
@@ -33,12 +33,12 @@ function member(over: Partial<Manifest> = {}): World {
   return { scribe, one, roster };
 }
 
-/** Runs until the node leaves; beats of its coordinator arrive until `beatsUntilMs`. */
-function exitOf(one: OneNode, beatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
+/** Runs until the node leaves; heartbeats of its coordinator arrive until `heartbeatsUntilMs`. */
+function exitOf(one: OneNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
   for (let ms = STEP_MS; ms <= untilMs; ms += STEP_MS) {
     one.at(ms);
-    const beat = { type: 'beat', term: 1, beat: ms, swarmMs: ms } as const;
-    const heard = ms <= beatsUntilMs && ms % 1000 === 0 ? one.give({ type: 'gossip', from: 'a', gossip: beat }).exit : null;
+    const heartbeat = { type: 'heartbeat', term: 1, heartbeat: ms, swarmMs: ms } as const;
+    const heard = ms <= heartbeatsUntilMs && ms % 1000 === 0 ? one.give({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
     const exit = heard ?? one.tick(ms).exit;
     if (exit !== null) return { atMs: ms, ...exit };
   }

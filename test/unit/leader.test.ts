@@ -10,7 +10,7 @@ import { createOne, type OneNode, sentTo, VOTERS, written } from '../support/one
 import { createScribe, type Scribe } from '../support/scribe.ts';
 import { STORY_PLAN } from '../support/story.ts';
 
-const { leaseMs, ownerLeaseMs, stopMs, downMarginMs, beatMs } = DEFAULT_TIMING;
+const { leaseMs, ownerLeaseMs, stopMs, downMarginMs, heartbeatMs } = DEFAULT_TIMING;
 /** Clocks may differ by a little: the coordinator trusts this share of what voters promise. */
 const actsMs = leaseMs * 0.97;
 const overdueMs = ownerLeaseMs + stopMs + downMarginMs;
@@ -23,19 +23,19 @@ function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Sc
   one.learn([...scribe.entries, ...(hasManifest ? [scribe.manifest('b')] : [])]);
   if (hasManifest) one.give({ type: 'plan-loaded', plan: STORY_PLAN });
   one.state.election.termMax = term - 1;
-  one.state.election.canvassAtMs = atMs;
+  one.state.election.campaignAtMs = atMs;
   one.tick(atMs);
-  for (const from of ['c', 'd']) one.hear(from, { type: 'ballot', term, pre: true, granted: true, termMax: 0 });
+  for (const from of ['c', 'd']) one.hear(from, { type: 'vote-response', term, pre: true, granted: true, termMax: 0 });
   one.learn(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term, candidate: 'a' })));
   if (one.state.leader === null) throw new Error('a was not elected');
   return { scribe, one };
 }
 
-const pulse = (term: number, beat: number, over: Partial<Extract<Message, { type: 'pulse' }>> = {}) =>
-  ({ type: 'pulse', term, beat, sentMs: 0, windows: [], custody: {}, ...over }) as const;
-/** The beat that the leader sent last, echoed by this node; what the leader answers. */
-const echo = (one: OneNode, from: NodeId, over: Parameters<typeof pulse>[2] = {}, beat = one.state.leader?.beat ?? 0) =>
-  sentTo(one.hear(from, pulse(one.state.leader?.term ?? 0, beat, over)), from, 'pulse-ack')[0];
+const statusReport = (term: number, heartbeat: number, over: Partial<Extract<Message, { type: 'status-report' }>> = {}) =>
+  ({ type: 'status-report', term, heartbeat, sentMs: 0, windows: [], custody: {}, ...over }) as const;
+/** The heartbeat that the leader sent last, echoed by this node; what the leader answers. */
+const echo = (one: OneNode, from: NodeId, over: Parameters<typeof statusReport>[2] = {}, heartbeat = one.state.leader?.heartbeat ?? 0) =>
+  sentTo(one.hear(from, statusReport(one.state.leader?.term ?? 0, heartbeat, over)), from, 'status-ack')[0];
 
 describe('a coordinator acts', () => {
   it('for a lease after it asked for the votes that made it one', () => {
@@ -48,10 +48,10 @@ describe('a coordinator acts', () => {
     ['one other', { b: 5000 }, Number.NEGATIVE_INFINITY],
     ['two others', { b: 5000, c: 3000 }, 3000 + actsMs],
     ['three others', { b: 5000, c: 3000, d: 4000 }, 4000 + actsMs],
-    ['all others, most of them only an old beat', { b: 5000, c: 1000, d: 1000, e: 1000 }, 1000 + actsMs],
+    ['all others, most of them only an old heartbeat', { b: 5000, c: 1000, d: 1000, e: 1000 }, 1000 + actsMs],
     ['itself and one other', { a: 5000, b: 5000 }, Number.NEGATIVE_INFINITY],
     ['two others of whom one may not vote', { b: 5000, x: 5000, c: 2000 }, 2000 + actsMs],
-  ])('for a lease after it sent the latest beat that a majority has echoed: %s', (_, echoes, untilMs) => {
+  ])('for a lease after it sent the latest heartbeat that a majority has echoed: %s', (_, echoes, untilMs) => {
     const { one } = leaderA(1, 1000, true);
     const { leader } = one.state;
     if (leader === null) throw new Error('a leads');
@@ -60,7 +60,7 @@ describe('a coordinator acts', () => {
     expect(actingUntilMs(one.state, leader)).toBe(untilMs);
   });
 
-  it('until then and no longer: it resigns, says why, and answers no pulse', () => {
+  it('until then and no longer: it resigns, says why, and answers no status report', () => {
     const { one } = leaderA(1, 1000, false);
     expect(one.tick(1000 + actsMs - 1).report).toEqual([]);
     const effects = one.tick(1000 + actsMs);
@@ -88,14 +88,14 @@ describe('a coordinator acts', () => {
 });
 
 describe('a lease for load', () => {
-  it('is given to members that echo a beat of the last lease', () => {
+  it('is given to members that echo a heartbeat of the last lease', () => {
     const { one } = leaderA(1, 1000, true);
     expect(one.state.chain.phase).toBe('claiming');
     one.tick(2000);
-    expect(echo(one, 'b', { sentMs: 77 })).toMatchObject({ granted: true, settled: true, pulseSentMs: 77, decision: one.state.chain.tip });
+    expect(echo(one, 'b', { sentMs: 77 })).toMatchObject({ granted: true, settled: true, reportSentMs: 77, decision: one.state.chain.tip });
   });
 
-  it('is not given to strangers, nor to who echoes a beat older than a lease, although it is heard', () => {
+  it('is not given to strangers, nor to who echoes a heartbeat older than a lease, although it is heard', () => {
     const { scribe, one } = leaderA(1, 1000, true);
     one.learn([scribe.hello('stranger')]);
     for (let ms = 2000; ms <= 5000; ms += 500) {
@@ -103,7 +103,7 @@ describe('a lease for load', () => {
       for (const node of ['c', 'd']) echo(one, node);
     }
     expect(echo(one, 'stranger')?.granted).toBe(false);
-    expect(echo(one, 'b', {}, 1)?.granted, 'beat 1 went out at 1000').toBe(false);
+    expect(echo(one, 'b', {}, 1)?.granted, 'heartbeat 1 went out at 1000').toBe(false);
     expect(echo(one, 'b')?.granted).toBe(true);
   });
 
@@ -115,10 +115,10 @@ describe('a lease for load', () => {
       downs.push(...written(effects, 'down').map(({ body }) => `${body.node} at ${ms}`));
       for (const node of ['c', 'd', 'e']) echo(one, node);
       const isDown = one.state.chain.down.has('b');
-      const answer = echo(one, 'b', {}, Math.min(4, one.state.leader?.beat ?? 0));
+      const answer = echo(one, 'b', {}, Math.min(4, one.state.leader?.heartbeat ?? 0));
       if (isDown) expect(answer?.granted).toBe(false);
     }
-    // Beat 4 went out at 4 s: its echo earns a lease until 6.5 s, and nothing after.
+    // Heartbeat 4 went out at 4 s: its echo earns a lease until 6.5 s, and nothing after.
     expect(downs).toEqual([`b at ${Math.ceil((4000 + leaseMs + overdueMs) / 100) * 100}`]);
   });
 
@@ -147,12 +147,12 @@ describe('windows', () => {
 
   it('are taken without gaps, each once, and acknowledged as far as they go', () => {
     const { one } = leaderA(1, 1000, true);
-    one.tick(1000 + beatMs);
+    one.tick(1000 + heartbeatMs);
     const stored: number[] = [];
     const send = (...numbers: number[]): number => {
-      const effects = one.hear('b', pulse(1, one.state.leader?.beat ?? 0, { windows: numbers.map(window) }));
+      const effects = one.hear('b', statusReport(1, one.state.leader?.heartbeat ?? 0, { windows: numbers.map(window) }));
       for (const { node, windows } of effects.store) if (node === 'b') stored.push(...windows.map(({ number }) => number));
-      return sentTo(effects, 'b', 'pulse-ack')[0]?.windowsUpTo ?? -1;
+      return sentTo(effects, 'b', 'status-ack')[0]?.windowsUpTo ?? -1;
     };
     expect([send(1, 2), send(2, 3), send(5), send(4, 5), send()]).toEqual([2, 3, 3, 5, 5]);
     expect(stored).toEqual([1, 2, 3, 4, 5]);
@@ -160,11 +160,11 @@ describe('windows', () => {
 
   it('of a coordinator that carries load go to two others, who may have to report without it', () => {
     const { one } = leaderA(1, 1000, true);
-    one.tick(1000 + beatMs);
+    one.tick(1000 + heartbeatMs);
     for (const number of [1, 2, 3]) one.give({ type: 'window-closed', window: window(number) });
     const handed = ['b', 'c', 'd'].map((from) =>
       one
-        .hear(from, pulse(1, one.state.leader?.beat ?? 0, { custody: { a: 1 } }))
+        .hear(from, statusReport(1, one.state.leader?.heartbeat ?? 0, { custody: { a: 1 } }))
         .sendWindows.map(({ to, node, first, last }) => [to, node, first, last]),
     );
     expect(handed).toEqual([[['b', 'a', 2, 3]], [['c', 'a', 2, 3]], []]);

@@ -8,7 +8,7 @@ import { createLoop, type EventDraft } from '../../node/runtime/loop.ts';
 import { createPerformer, type PerformInit } from '../../node/runtime/perform.ts';
 import { createHandClock } from '../support/hand-clock.ts';
 
-const beat: EventDraft = { type: 'gossip', from: 'a', gossip: { type: 'beat', term: 1, beat: 1, swarmMs: 0 } };
+const heartbeat: EventDraft = { type: 'gossip', from: 'a', gossip: { type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 0 } };
 
 function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step?: (event: NodeEvent) => Effects) {
   const clock = createHandClock();
@@ -39,7 +39,7 @@ describe('the loop', () => {
   it('takes the next event only when the effects of the last are handed over', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { clock, loop, typesSeen } = lab(() => promise);
-    loop.push(beat);
+    loop.push(heartbeat);
     loop.push({ type: 'peer-up', peer: 'b' });
     await clock.advance(40);
     expect(typesSeen()).toEqual(['gossip']);
@@ -52,9 +52,9 @@ describe('the loop', () => {
     const { clock, loop, typesSeen } = lab(() => new Promise(() => {}));
     loop.push({ type: 'peer-up', peer: 'first' });
     await clock.advance(0);
-    for (let count = 0; count < 9000; count++) loop.push(beat);
+    for (let count = 0; count < 9000; count++) loop.push(heartbeat);
     expect(loop.dropped()).toBe(1000);
-    expect(loop.push(beat)).toBe(false);
+    expect(loop.push(heartbeat)).toBe(false);
     expect(loop.push({ type: 'signal', mode: 'now' })).toBe(true);
     expect(typesSeen()).toEqual(['peer-up']);
   });
@@ -62,7 +62,7 @@ describe('the loop', () => {
   it('stamps events when they are stepped and ticks in between when that takes long', async () => {
     const parts = lab(async () => parts.clock.jump(30));
     const { clock, loop, events } = parts;
-    for (let count = 0; count < 6; count++) loop.push(beat);
+    for (let count = 0; count < 6; count++) loop.push(heartbeat);
     await clock.advance(0);
     const times = events.map(({ nowMs }) => nowMs);
     expect(times).toEqual([...times].sort((a, b) => a - b));
@@ -93,10 +93,10 @@ describe('the loop', () => {
     const { clock, loop, faults } = lab(undefined, () => {
       throw new Error('broken invariant');
     });
-    loop.push(beat);
+    loop.push(heartbeat);
     await clock.advance(500);
     expect(faults).toMatchObject([{ message: 'broken invariant' }]);
-    expect(loop.push(beat)).toBe(false);
+    expect(loop.push(heartbeat)).toBe(false);
   });
 });
 
@@ -140,9 +140,9 @@ function everything(): Effects {
     ...noEffects(),
     persist: [entry(1)],
     store: [{ node: 'b', windows: [{ number: 1, payload: bytes }], merge: true }],
-    publish: [{ type: 'beat', term: 1, beat: 1, swarmMs: 0 }],
+    publish: [{ type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 0 }],
     dial: [{ peer: 'b', addresses: [], connect: false }],
-    send: [{ to: 'b', message: { type: 'ballot', term: 1, pre: true, granted: true, termMax: 1 } }],
+    send: [{ to: 'b', message: { type: 'vote-response', term: 1, pre: true, granted: true, termMax: 1 } }],
     start: [{ what: 'grant', untilMs: 1 }],
     stop: [{ what: 'load', claims: [], graceMs: 0, reason: '' }],
     report: [{ event: 'problem', message: '' }],

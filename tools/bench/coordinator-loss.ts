@@ -1,6 +1,6 @@
 // coordinator-loss: kill -9 of the coordinator while load runs. With `terminate`, how long until every process of the
 // swarm, workers included, is gone: for `run` (its nodes are its children and see it go), and for `seed` and `join`,
-// where nothing but the protocol tells them. With `reelect`, how long until a survivor has heard a successor's beat;
+// where nothing but the protocol tells them. With `reelect`, how long until a survivor has heard a successor's heartbeat;
 // then the successor is killed too, and the rest, without a majority, has to go as well. The final line is about
 // whichever of the two policies came closest to its limit; its baseline is the protocol's own part of it, the lease
 // that voters owe the old coordinator before they elect another. The end without a majority has a bound of its own:
@@ -48,7 +48,7 @@ interface Swarm {
 const NODE_NAMES = Array.from({ length: NODES }, (_, index) => `node-${index + 1}`);
 
 /**
- * The swarm once load has run for a moment. Any node may coordinate: usually the seed does, because witnesses canvass
+ * The swarm once load has run for a moment. Any node may coordinate: usually the seed does, because witnesses campaign
  * first.
  */
 async function untilLoaded(folder: string, started: readonly Started[]): Promise<Swarm> {
@@ -108,7 +108,7 @@ async function measureGone(kit: SwarmKit, { coordinator, coordinatorPid, started
   return goneMs;
 }
 
-/** From the kill to the first survivor that heard another one beat in a later term. */
+/** From the kill to the first survivor that heard another one heartbeat in a later term. */
 async function untilReelected({ coordinator, coordinatorPid, survivors, started }: Swarm): Promise<{ reelect: number; next: Swarm }> {
   const atMs = monotonicNowMs();
   kill(coordinatorPid);
@@ -128,7 +128,7 @@ async function untilReelected({ coordinator, coordinatorPid, survivors, started 
   const elapsedMs = monotonicNowMs() - atMs;
   const successor = heard.nodes.find(({ node }) => node === heard.coordinator)?.name ?? heard.coordinator;
   const killed = `kill -9 ${coordinatorName(coordinator)}, term ${coordinator.term}`;
-  out(`  ${killed}: ${successor} beats in term ${heard.term} after ${(elapsedMs / 1000).toFixed(2)} s`);
+  out(`  ${killed}: ${successor} heartbeats in term ${heard.term} after ${(elapsedMs / 1000).toFixed(2)} s`);
   const home = await until('the successor answers', async () => homeOf(survivors, heard.coordinator), [], GONE_MS_MAX, POLL_MS);
   const next = { coordinator: { ...heard, node: heard.coordinator as NodeId }, coordinatorPid: pidOf(home), survivors: [], started };
   return { reelect: elapsedMs, next };

@@ -47,16 +47,16 @@ function messageText(message: Message | Gossip): string {
   switch (message.type) {
     case 'entries':
       return `entries[${entriesText(message.entries)}]`;
-    case 'beat':
-      return `beat t${message.term} b${message.beat}`;
-    case 'canvass':
-      return `${message.pre ? 'pre-' : ''}canvass t${message.term}`;
-    case 'ballot':
-      return `${message.pre ? 'pre-' : ''}ballot t${message.term} ${message.granted ? 'yes' : 'no'}`;
-    case 'pulse':
-      return `pulse t${message.term} b${message.beat} windows[${message.windows.map((window) => window.number).join(',')}]`;
-    case 'pulse-ack':
-      return `pulse-ack t${message.term} b${message.beat} windows<=${message.windowsUpTo}`;
+    case 'heartbeat':
+      return `heartbeat t${message.term} b${message.heartbeat}`;
+    case 'vote-request':
+      return `${message.pre ? 'pre-' : ''}campaign t${message.term}`;
+    case 'vote-response':
+      return `${message.pre ? 'pre-' : ''}voteResponse t${message.term} ${message.granted ? 'yes' : 'no'}`;
+    case 'status-report':
+      return `statusReport t${message.term} b${message.heartbeat} windows[${message.windows.map((window) => window.number).join(',')}]`;
+    case 'status-ack':
+      return `status-ack t${message.term} b${message.heartbeat} windows<=${message.windowsUpTo}`;
     case 'custody':
       return `custody ${message.node}[${message.windows.map((window) => window.number).join(',')}]`;
     default:
@@ -136,7 +136,7 @@ export function describeEffects(effects: Effects): string {
     ...listed(
       'sendWindows',
       effects.sendWindows.map(
-        (send) => `${send.to}: ${send.node} ${send.first}-${send.last} ${send.as === 'custody' ? 'custody' : 'pulse'}`,
+        (send) => `${send.to}: ${send.node} ${send.first}-${send.last} ${send.as === 'custody' ? 'custody' : 'status-report'}`,
       ),
     ),
     ...listed('start', effects.start.map(startText)),

@@ -87,8 +87,8 @@ export function intrude(world: World, strength: number): void {
   const entries = sealAll(world, name, drafts(world, name, strength > 0.5), strength % 0.5 > 0.25 ? FAR_LAMPORT : 1_000_000);
   const gossips: Gossip[] = [
     { type: 'entries', entries },
-    { type: 'beat', term: FAR_TERM, beat: 1, swarmMs: 0 },
-    { type: 'canvass', term: FAR_TERM, pre: false, chainTerm: FAR_TERM, chainLength: 1000 } as Gossip,
+    { type: 'heartbeat', term: FAR_TERM, heartbeat: 1, swarmMs: 0 },
+    { type: 'vote-request', term: FAR_TERM, pre: false, chainTerm: FAR_TERM, chainLength: 1000 } as Gossip,
   ];
   for (const node of world.nodes) {
     if (!isUp(node)) continue;
@@ -97,13 +97,13 @@ export function intrude(world: World, strength: number): void {
       type: 'message',
       nowMs: 0,
       from: name,
-      message: { type: 'pulse', term: 1, beat: 1, sentMs: 0, windows: [], custody: {} } as never,
+      message: { type: 'status-report', term: 1, heartbeat: 1, sentMs: 0, windows: [], custody: {} } as never,
     });
     world.deliver(node, {
       type: 'message',
       nowMs: 0,
       from: name,
-      message: { type: 'ballot', term: FAR_TERM, pre: false, granted: true, termMax: FAR_TERM } as never,
+      message: { type: 'vote-response', term: FAR_TERM, pre: false, granted: true, termMax: FAR_TERM } as never,
     });
   }
   world.counts.intruders += 1;

@@ -50,7 +50,7 @@ export function performEffects(world: World, node: SimNode, effects: Effects): v
     if (dial.connect && peer !== undefined) connect(world, node, peer);
   }
   for (const { to, message } of effects.send) {
-    if (message.type === 'pulse-ack') world.checkers.acknowledges(node, to, message.windowsUpTo);
+    if (message.type === 'status-ack') world.checkers.acknowledges(node, to, message.windowsUpTo);
     sendMessage(world, node, to, message);
   }
   for (const order of effects.sendWindows) sendWindows(world, node, order);
@@ -63,7 +63,7 @@ function sendWindows(world: World, node: SimNode, order: Effects['sendWindows'][
   const windows: WindowFrame[] = [];
   const isOwn = order.node === node.id;
   const stored = isOwn ? null : heldWindowsOf(node.disk, order.node).stored;
-  for (let number = order.first; number <= order.last && windows.length < BOUNDS.windowsPerPulseMax; number++) {
+  for (let number = order.first; number <= order.last && windows.length < BOUNDS.windowsPerReportMax; number++) {
     if (stored === null ? number <= node.disk.windowLast : stored.has(number)) windows.push({ number, payload: PAYLOAD });
   }
   if (order.as === 'custody') {
@@ -71,7 +71,7 @@ function sendWindows(world: World, node: SimNode, order: Effects['sendWindows'][
     sendMessage(world, node, order.to, { type: 'custody', node: order.node, windows });
     return;
   }
-  sendMessage(world, node, order.to, { ...order.as.pulse, windows });
+  sendMessage(world, node, order.to, { ...order.as.statusReport, windows });
 }
 
 function exitNode(world: World, node: SimNode, exit: ExitName): void {

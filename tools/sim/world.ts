@@ -76,11 +76,11 @@ export interface NodeGhost {
   /** True time at which it learned (or wrote) `phase sealed`. */
   sealedMs: number;
   sealedExit: ExitName | null;
-  /** True time at which it last heard a beat or an answer of a coordinator, or acted itself. */
+  /** True time at which it last heard a heartbeat or an answer of a coordinator, or acted itself. */
   contactMs: number;
   /** Highest term whose coordinator it knows. */
   ledTerm: number;
-  /** True time at which the newest pulse that was answered had been sent. */
+  /** True time at which the newest status report that was answered had been sent. */
   grantBaseMs: number;
   /** True time at which its last load stopped. */
   loadEndedMs: number;

@@ -15,7 +15,7 @@ export const DEFAULT_MESH_LIMITS: MeshLimits = {
   // The scenario bundle with its data files.
   responseBytesMax: 64 * MIB,
   requestsPerPeerMax: 16,
-  // About a minute of pulses and anti-entropy for a peer that is away.
+  // About a minute of status reports and anti-entropy for a peer that is away.
   queueMessagesMax: 512,
   queueBytesMax: 16 * MIB,
   connectionsMax: 4096,

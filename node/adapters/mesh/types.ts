@@ -6,7 +6,7 @@
 import type { Problem, Result } from '../../base/errors.ts';
 import type { NodeId } from '../../core/messages.ts';
 
-export const GOSSIP_TOPICS = ['entries', 'beats'] as const;
+export const GOSSIP_TOPICS = ['entries', 'heartbeats'] as const;
 export type GossipTopic = (typeof GOSSIP_TOPICS)[number];
 
 /** control: small questions of an operator's command. blob: content-addressed bulk (the scenario bundle). */
@@ -45,7 +45,7 @@ export interface MeshLimits {
   readonly queueMessagesMax: number;
   readonly queueBytesMax: number;
   /**
-   * Open connections. Every node sends its pulses to the coordinator on a connection of its own, so this bounds the
+   * Open connections. Every node sends its status reports to the coordinator on a connection of its own, so this bounds the
    * size of a swarm.
    */
   readonly connectionsMax: number;

@@ -51,6 +51,10 @@ export interface ComposeInit {
   readonly witnesses: number;
   /** See the ticket. */
   readonly isLedBySeed?: boolean | undefined;
+  readonly minNodes?: number | undefined;
+  readonly coordinatorTimeoutMs?: number | undefined;
+  /** Peer id of the node that leads the first term. Default: this node. */
+  readonly founder?: string | undefined;
   /** Multiaddrs of the nodes to dial first; none for the first seed. */
   readonly seeds: readonly string[];
   readonly dataFolder: string;

@@ -11,9 +11,9 @@ import { makeSwarm, makeTicket, type SwarmSecrets, saveOperatorKey } from './ope
 import { programVersion } from './program-version.ts';
 
 type Places = Pick<ComposeInit, 'dataFolder' | 'runFolder' | 'listen' | 'announce'>;
-type Extent = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isLedBySeed'>;
+type Extent = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs'>;
 
-export interface SeedInit extends Places, Extent, Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'isPatient'> {
+export interface SeedInit extends Places, Extent, Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'isPatient' | 'isVoter'> {
   readonly swarm: SwarmSecrets;
   /** The operator's key is put there, where `stop`, `scale` and the console look for it. */
   readonly folder: string;
@@ -44,9 +44,10 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
     role: 'witness',
   });
   if (!composed.ok) return composed;
-  const { expectNodes, witnesses, formMsMax: joinWithinMs, isLedBySeed = false } = node;
+  const { expectNodes, witnesses, formMsMax: joinWithinMs, isLedBySeed = false, minNodes, coordinatorTimeoutMs } = node;
   const seeds = composed.value.addresses();
-  const ticket = makeTicket(swarm, { seeds, expectNodes, witnesses, isLedBySeed, joinWithinMs, validMs: ticketMs, program: version });
+  const extent = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
+  const ticket = makeTicket(swarm, { seeds, ...extent, joinWithinMs, validMs: ticketMs, program: version });
   if (!ticket.ok) {
     composed.value.node.signal('now');
     await composed.value.exited;

@@ -1,7 +1,7 @@
 // What the verbs share that come to a swarm with a ticket, `join` and `scout`: where the ticket is taken from, whether
 // this program may follow it, and what a person reads while the node looks for its seeds and when it has left.
 
-import type { Ticket } from '../../../bootstrap/ticket.ts';
+import { founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable, forgetVariable } from '../../adapters/environment.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -15,9 +15,14 @@ import { ticketIn } from './ticket-in.ts';
 /** What a ticket decides of every node that follows it. */
 export function settingsOf(
   ticket: Ticket,
-): Pick<ComposeInit, 'swarm' | 'expectNodes' | 'witnesses' | 'isLedBySeed' | 'seeds' | 'formMsMax'> {
-  const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, joinWithinMs, seeds } = ticket;
-  return { swarm: { swarmId, swarmKey, operatorKey }, expectNodes, witnesses, isLedBySeed, seeds, formMsMax: joinWithinMs };
+): Pick<
+  ComposeInit,
+  'swarm' | 'expectNodes' | 'witnesses' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs' | 'founder' | 'seeds' | 'formMsMax'
+> {
+  const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs, joinWithinMs, seeds } =
+    ticket;
+  const extent = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
+  return { swarm: { swarmId, swarmKey, operatorKey }, ...extent, founder: founderOf(ticket), seeds, formMsMax: joinWithinMs };
 }
 
 export function readTicket(argument: string | undefined, verb: 'join' | 'scout'): Result<Ticket> {

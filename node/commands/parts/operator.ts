@@ -46,6 +46,9 @@ export interface TicketInit {
   readonly validMs: number;
   readonly program: string;
   readonly isLedBySeed?: boolean;
+  readonly minNodes?: number;
+  readonly coordinatorTimeoutMs?: number;
+  readonly founder?: string;
 }
 
 export function makeTicket(swarm: SwarmSecrets, { validMs, ...rest }: TicketInit): Result<string> {

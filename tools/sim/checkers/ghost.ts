@@ -57,10 +57,10 @@ function relearn(world: World, node: SimNode): void {
 function hear(world: World, node: SimNode, event: NodeEvent): void {
   const { ghost } = node;
   const nowMs = world.agenda.nowMs;
-  if (event.type === 'gossip' && event.gossip.type === 'beat') ghost.contactMs = nowMs;
-  if (event.type !== 'message' || event.message.type !== 'pulse-ack') return;
+  if (event.type === 'gossip' && event.gossip.type === 'heartbeat') ghost.contactMs = nowMs;
+  if (event.type !== 'message' || event.message.type !== 'status-ack') return;
   ghost.contactMs = nowMs;
-  const sentTrueMs = (event.message.pulseSentMs - node.clock.offsetMs) / node.clock.rate;
+  const sentTrueMs = (event.message.reportSentMs - node.clock.offsetMs) / node.clock.rate;
   if (sentTrueMs <= nowMs + 1) ghost.grantBaseMs = Math.max(ghost.grantBaseMs, sentTrueMs);
 }
 

@@ -1,6 +1,6 @@
 // P1, one coordinator: at most one node per term acts, no two act at the same true time, and nobody acts or decides
-// without a majority that acknowledged it within the lease. The acknowledgements are counted here from beats and
-// canvasses as they were sent and from pulses, ballots and votes as they arrived, all in true time; what the node
+// without a majority that acknowledged it within the lease. The acknowledgements are counted here from heartbeats and
+// campaigns as they were sent and from status reports, vote responses and votes as they arrived, all in true time; what the node
 // computed is not asked.
 
 import type { Effects, NodeEvent } from '../../../node/core/events.ts';
@@ -13,10 +13,10 @@ import { alarm, type Checker } from './checker.ts';
 /** What one node did in its newest term. */
 interface Term {
   term: number;
-  /** True time at which the canvass for this term was first sent. */
-  canvassMs: number;
-  /** True time by beat number. */
-  readonly beatMs: Map<number, number>;
+  /** True time at which the campaign for this term was first sent. */
+  campaignMs: number;
+  /** True time by heartbeat number. */
+  readonly heartbeatMs: Map<number, number>;
   /** By node index: true time of the newest own message that this node is known to have heard. */
   readonly heardMs: Float64Array;
 }
@@ -24,7 +24,12 @@ interface Term {
 const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'phase']);
 
 function newTerm(size: number, term: number): Term {
-  return { term, canvassMs: Number.NEGATIVE_INFINITY, beatMs: new Map(), heardMs: new Float64Array(size).fill(Number.NEGATIVE_INFINITY) };
+  return {
+    term,
+    campaignMs: Number.NEGATIVE_INFINITY,
+    heartbeatMs: new Map(),
+    heardMs: new Float64Array(size).fill(Number.NEGATIVE_INFINITY),
+  };
 }
 
 export function checkOneCoordinator(world: World): Checker {
@@ -50,25 +55,26 @@ export function checkOneCoordinator(world: World): Checker {
   };
   const sent = (node: SimNode, effects: Effects): void => {
     for (const gossip of effects.publish) {
-      if (gossip.type === 'beat') termOf(node, gossip.term).beatMs.set(gossip.beat, agenda.nowMs);
-      if (gossip.type === 'canvass' && !gossip.pre) canvassed(node, gossip.term);
+      if (gossip.type === 'heartbeat') termOf(node, gossip.term).heartbeatMs.set(gossip.heartbeat, agenda.nowMs);
+      if (gossip.type === 'vote-request' && !gossip.pre) campaigned(node, gossip.term);
     }
-    for (const { message } of effects.send) if (message.type === 'canvass' && !message.pre) canvassed(node, message.term);
+    for (const { message } of effects.send) if (message.type === 'vote-request' && !message.pre) campaigned(node, message.term);
   };
-  const canvassed = (node: SimNode, term: number): void => {
+  const campaigned = (node: SimNode, term: number): void => {
     const mine = termOf(node, term);
-    if (mine.canvassMs === Number.NEGATIVE_INFINITY) mine.canvassMs = agenda.nowMs;
+    if (mine.campaignMs === Number.NEGATIVE_INFINITY) mine.campaignMs = agenda.nowMs;
   };
   const acknowledged = (node: SimNode, event: NodeEvent, effects: Effects): void => {
     const mine = terms[node.index]!;
     if (event.type === 'message') {
       const { message, from } = event;
-      if (message.type === 'pulse' && message.term === mine.term) heard(node, from, mine.beatMs.get(message.beat));
-      if (message.type === 'ballot' && message.granted && !message.pre && message.term === mine.term) heard(node, from, mine.canvassMs);
+      if (message.type === 'status-report' && message.term === mine.term) heard(node, from, mine.heartbeatMs.get(message.heartbeat));
+      if (message.type === 'vote-response' && message.granted && !message.pre && message.term === mine.term)
+        heard(node, from, mine.campaignMs);
     }
     for (const entry of effects.keep) {
       if (entry.kind === 'vote' && entry.body.candidate === node.id && entry.body.term === mine.term)
-        heard(node, entry.author, mine.canvassMs);
+        heard(node, entry.author, mine.campaignMs);
     }
   };
   const majority = (node: SimNode): number => {

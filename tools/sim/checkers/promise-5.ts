@@ -1,4 +1,4 @@
-// P5, nothing left behind: load stops within an owner's lease and stop time of the last acknowledged pulse; a node
+// P5, nothing left behind: load stops within an owner's lease and stop time of the last acknowledged status report; a node
 // without a coordinator leaves within the grace period; a sealed run, the wall limit and the end of everything have
 // bounds; and workers do not outlive their node. All bounds are computed from Timing, in true time, plus drift and the
 // runtime's own delays.
@@ -93,7 +93,7 @@ export function checkNothingLeft(world: World): Checker {
       return;
     }
     if (nowMs - node.ghost.grantBaseMs > bounds.loadMs)
-      alarm('P5', `load of ${node.id} runs ${ago(nowMs - node.ghost.grantBaseMs)} after its last acknowledged pulse`);
+      alarm('P5', `load of ${node.id} runs ${ago(nowMs - node.ghost.grantBaseMs)} after its last acknowledged statusReport`);
   };
   /** With a majority in touch again, nothing may keep the run from its verdict. */
   const needed = quorumOf(world.spec);

@@ -1,4 +1,4 @@
-// The bytes of wire version 1, kept. When this fails, nodes of the previous build no longer understand this one: bump
+// The bytes of wire version 2, kept. When this fails, nodes of the previous build no longer understand this one: bump
 // WIRE_VERSION, keep the old fixture with a test that old bytes are refused as another version, and say so in
 // CHANGELOG.md. `vitest -u` rewrites the fixture.
 
@@ -7,11 +7,11 @@ import { describe, expect, it } from 'vitest';
 import { createMessageCodec } from '../../node/wire/message-codec.ts';
 import { entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/wire-samples.ts';
 
-const FIXTURE = new URL('wire-v1.txt', import.meta.url);
+const FIXTURE = new URL('wire-v2.txt', import.meta.url);
 const messageCodec = createMessageCodec(entryCodec);
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-describe('wire version 1', () => {
+describe('wire version 2', () => {
   it('encodes every entry and message to the same bytes as ever', async () => {
     const lines = [
       ...sampleEntries().map((entry) => `entry ${entry.kind} ${entry.hash} ${hex(entryCodec.encode(entry))}`),
@@ -40,5 +40,16 @@ describe('wire version 1', () => {
         expect(decoded, line).toEqual({ ok: true, value: { message: said, refusedEntries: 0 } });
       }
     }
+  });
+});
+
+describe('wire version 1', () => {
+  it('is refused as another version', () => {
+    const lines = readFileSync(new URL('wire-v1.txt', import.meta.url), 'utf8')
+      .trim()
+      .split('\n');
+    const messages = lines.filter((line) => !line.startsWith('entry ')).map((line) => Buffer.from(line.split(' ')[3] ?? '', 'hex'));
+    expect(messages).toHaveLength(11);
+    for (const bytes of messages) expect(messageCodec.decodeMessage(bytes)).toMatchObject({ problems: [{ code: 'QUILT_WIRE_VERSION' }] });
   });
 });

@@ -1,18 +1,18 @@
-// Pulses and leases from a node's side. The lease runs from the moment the acknowledged pulse was SENT, so it always
+// Status reports and leases from a node's side. The lease runs from the moment the acknowledged status report was SENT, so it always
 // ends before the coordinator may give a shard away (P3); workers get the same deadline and keep it also while this
 // process is paused. It is renewed only for a node that knows the coordinator's last decision. Windows travel with
-// pulses and are repeated until they are acknowledged (P6).
+// status reports and are repeated until they are acknowledged (P6).
 
 import { observe } from './clock.ts';
 import { BOUNDS } from './config.ts';
-import { heardBeat } from './election.ts';
+import { heardHeartbeat } from './election.ts';
 import type { Effects } from './events.ts';
 import { goneNodes, isActingLeader, isLeading } from './leader.ts';
 import type { DecisionRef, Message, NodeId } from './messages.ts';
 import type { NodeState } from './state.ts';
 import { askAuthor } from './sync.ts';
 
-/** A grant is handed to the workers only when it moved by this much: once a beat, not once an event. */
+/** A grant is handed to the workers only when it moved by this much: once a heartbeat, not once an event. */
 const GRANT_STEP_MS = 400;
 
 /** Good enough to start by: timers are no better. */
@@ -31,25 +31,26 @@ function isSettingClock({ chain, clock, nowMs }: NodeState): boolean {
 }
 
 /**
- * 100 to 200 ms, another period for each node: pulses that answer the same beat wait for each other, and that wait is
+ * 100 to 200 ms, another period for each node: status reports that answer the same heartbeat wait for each other, and that wait is
  * what makes a round trip inexact.
  */
-const clockPulseMs = ({ config }: NodeState): number => config.timing.syncMs * (1 + (config.randomSeed % 97) / 97);
+const clockReportMs = ({ config }: NodeState): number => config.timing.syncMs * (1 + (config.randomSeed % 97) / 97);
 
-function sendPulse(state: NodeState, effects: Effects, to: NodeId, term: number): void {
+function sendStatusReport(state: NodeState, effects: Effects, to: NodeId, term: number): void {
   const { owner, election, config, nowMs } = state;
-  owner.nextPulseMs = nowMs + (isSettingClock(state) ? clockPulseMs(state) : config.timing.beatMs * 1.2);
+  owner.nextReportMs = nowMs + (isSettingClock(state) ? clockReportMs(state) : config.timing.heartbeatMs * 1.2);
   const custody: Record<NodeId, number> = {};
   for (const node of [...goneNodes(state), to]) {
     const held = state.held.get(node);
     if (held !== undefined) custody[node] = held;
   }
-  const beat = election.heardTerm === term ? election.heardBeat : 0;
-  const pulse = { type: 'pulse' as const, term, beat, sentMs: nowMs, windows: [], custody };
+  const heartbeat = election.heardTerm === term ? election.heardHeartbeat : 0;
+  const statusReport = { type: 'status-report' as const, term, heartbeat, sentMs: nowMs, windows: [], custody };
   const first = owner.windowsAcked + 1;
-  const last = Math.min(owner.windowLast, owner.windowsAcked + BOUNDS.windowsPerPulseMax);
-  if (owner.windowsAckedTerm === term && first <= last) effects.sendWindows.push({ to, node: config.self, first, last, as: { pulse } });
-  else effects.send.push({ to, message: pulse });
+  const last = Math.min(owner.windowLast, owner.windowsAcked + BOUNDS.windowsPerReportMax);
+  if (owner.windowsAckedTerm === term && first <= last)
+    effects.sendWindows.push({ to, node: config.self, first, last, as: { statusReport } });
+  else effects.send.push({ to, message: statusReport });
 }
 
 function extendGrant(state: NodeState, effects: Effects, untilMs: number): void {
@@ -60,33 +61,33 @@ function extendGrant(state: NodeState, effects: Effects, untilMs: number): void 
   if (state.config.role === 'load') effects.start.push({ what: 'grant', untilMs });
 }
 
-export function onPulseAck(state: NodeState, effects: Effects, from: NodeId, ack: Extract<Message, { type: 'pulse-ack' }>): void {
+export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ack: Extract<Message, { type: 'status-ack' }>): void {
   const { owner, coordinator, nowMs, config } = state;
-  if (coordinator === null || coordinator.node !== from || coordinator.term !== ack.term || ack.pulseSentMs > nowMs) return;
-  const isNews = ack.term > state.election.heardTerm || ack.beat > state.election.heardBeat;
-  if (!heardBeat(state, ack.term, ack.beat)) return;
-  observe(state.clock, ack.term, ack.pulseSentMs, nowMs, ack.swarmMs);
+  if (coordinator === null || coordinator.node !== from || coordinator.term !== ack.term || ack.reportSentMs > nowMs) return;
+  const isNews = ack.term > state.election.heardTerm || ack.heartbeat > state.election.heardHeartbeat;
+  if (!heardHeartbeat(state, ack.term, ack.heartbeat)) return;
+  observe(state.clock, ack.term, ack.reportSentMs, nowMs, ack.swarmMs);
   const acked = owner.windowsAckedTerm === ack.term ? Math.max(owner.windowsAcked, ack.windowsUpTo) : ack.windowsUpTo;
   const progressed = owner.windowsAckedTerm !== ack.term || acked > owner.windowsAcked;
   owner.windowsAcked = acked;
   owner.windowsAckedTerm = ack.term;
   const upToDate = state.chainComplete && sameRef(ack.decision, state.chain.tip);
   if (ack.granted && upToDate) {
-    extendGrant(state, effects, ack.pulseSentMs + config.timing.ownerLeaseMs);
+    extendGrant(state, effects, ack.reportSentMs + config.timing.ownerLeaseMs);
     if (ack.settled) owner.settledTerm = ack.term;
   }
   if (!upToDate) askAuthor(state, effects, from);
   const member = state.chain.roster.has(config.self) && !state.chain.down.has(config.self);
-  // Gossip lost the beat that this answer names: echoing it at once keeps the coordinator's lease, which two lost beats
+  // Gossip lost the heartbeat that this answer names: echoing it at once keeps the coordinator's lease, which two lost heartbeats
   // would end.
-  if (isNews || (progressed && acked < owner.windowLast)) owner.nextPulseMs = nowMs;
-  else if (member && (!ack.granted || !upToDate)) owner.nextPulseMs = Math.min(owner.nextPulseMs, nowMs + config.timing.syncMs);
+  if (isNews || (progressed && acked < owner.windowLast)) owner.nextReportMs = nowMs;
+  else if (member && (!ack.granted || !upToDate)) owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + config.timing.syncMs);
   const isTaken = [...goneNodes(state)].every((node) => (ack.custody[node] ?? 0) >= (state.held.get(node) ?? 0));
   owner.custodyTakenTerm = isTaken ? ack.term : 0;
   for (const [node, held] of Object.entries(ack.custody)) {
     const has = state.held.get(node) ?? 0;
     if (has <= held) continue;
-    effects.sendWindows.push({ to: from, node, first: held + 1, last: Math.min(has, held + BOUNDS.windowsPerPulseMax), as: 'custody' });
+    effects.sendWindows.push({ to: from, node, first: held + 1, last: Math.min(has, held + BOUNDS.windowsPerReportMax), as: 'custody' });
   }
 }
 
@@ -99,16 +100,16 @@ function grantSelf(state: NodeState, effects: Effects): void {
   if (state.nowMs >= leader.settledAtMs) state.owner.settledTerm = leader.term;
 }
 
-/** Sends the next pulse in this step: to echo a heartbeat, which renews the coordinator's lease, or with the last window. */
-export function pulseNow(state: NodeState): void {
-  state.owner.nextPulseMs = state.nowMs;
+/** Sends the next status report in this step: to echo a heartbeat, which renews the coordinator's lease, or with the last window. */
+export function reportStatusNow(state: NodeState): void {
+  state.owner.nextReportMs = state.nowMs;
 }
 
 /**
- * Sends a pulse when it is due, or renews the own lease of an acting coordinator. Returns when it wants to be called
+ * Sends a status report when it is due, or renews the own lease of an acting coordinator. Returns when it wants to be called
  * next.
  */
-export function pulseTick(state: NodeState, effects: Effects): number {
+export function statusReportTick(state: NodeState, effects: Effects): number {
   const { owner, coordinator, config } = state;
   const lapseMs = owner.lapsed ? Number.POSITIVE_INFINITY : owner.grantUntilMs;
   if (isLeading(state)) {
@@ -116,6 +117,6 @@ export function pulseTick(state: NodeState, effects: Effects): number {
     return lapseMs;
   }
   if (coordinator === null || coordinator.node === config.self) return lapseMs;
-  if (state.nowMs >= owner.nextPulseMs) sendPulse(state, effects, coordinator.node, coordinator.term);
-  return Math.min(owner.nextPulseMs, lapseMs);
+  if (state.nowMs >= owner.nextReportMs) sendStatusReport(state, effects, coordinator.node, coordinator.term);
+  return Math.min(owner.nextReportMs, lapseMs);
 }

@@ -30,13 +30,13 @@ function ownerB(t0SwarmMs = 1000): { scribe: Scribe; one: OneNode; last: Entry }
   return { scribe, one, last };
 }
 
-const ack = (last: Entry | null, pulseSentMs: number, over: Partial<Extract<Message, { type: 'pulse-ack' }>> = {}) =>
+const ack = (last: Entry | null, reportSentMs: number, over: Partial<Extract<Message, { type: 'status-ack' }>> = {}) =>
   ({
-    type: 'pulse-ack',
+    type: 'status-ack',
     term: 1,
-    beat: 1,
-    pulseSentMs,
-    swarmMs: pulseSentMs,
+    heartbeat: 1,
+    reportSentMs,
+    swarmMs: reportSentMs,
     windowsUpTo: 0,
     decision: last === null ? null : refOf(last),
     granted: true,
@@ -62,7 +62,7 @@ describe('load starts', () => {
     ['a lease while leases of earlier terms may run', { settled: false }, false],
     ['a lease by another decision than the last it knows', { decision: { author: 'a', seq: 99 } }, false],
     ['an answer of another term', { term: 2 }, false],
-    ['an answer to a pulse of the future', { pulseSentMs: 5000 }, false],
+    ['an answer to a statusReport of the future', { reportSentMs: 5000 }, false],
   ])('with %s: %s', (_, over, does) => {
     const { scribe, one, last } = ownerB();
     one.learn(scribe.entries);
@@ -96,7 +96,7 @@ describe('load starts', () => {
 });
 
 describe('a lease', () => {
-  it('runs from when the answered pulse was sent, however late the answer comes', () => {
+  it('runs from when the answered status report was sent, however late the answer comes', () => {
     const { one, last } = running();
     one.at(4000);
     one.hear('a', ack(last, 2000));
@@ -125,7 +125,7 @@ describe('a lease', () => {
     expect(one.state.owner.lapsed).toBe(true);
   });
 
-  it('is handed to the workers, once a beat and not once an event', () => {
+  it('is handed to the workers, once a heartbeat and not once an event', () => {
     const { one, last } = running();
     const grants: number[] = [];
     for (let ms = 1000; ms <= 3000; ms += 100) {
