@@ -56,11 +56,25 @@ export interface LaunchOrder {
    * that whitelist.
    */
   readonly address: 'ephemeral' | 'reserved' | 'none';
-  /** The only port that peers may reach from outside; TCP. */
+  /** The TCP port that peers may reach from outside. */
   readonly meshPort: number;
+  /**
+   * Only for the committee: a second open TCP port, on which an instance receives the program and then serves it. Such
+   * instances have a firewall of their own, so that the port stays closed on all others.
+   */
+  readonly bundlePort?: number;
+  /** Disk space that the run's data needs on each instance (disk-size.ts). Left out: any disk suffices. */
+  readonly dataGB?: number;
   /** The vendor's own limit where there is one (max run duration): ends the machine without any help of ours. */
   readonly wallMsMax: number;
 }
+
+/** The TCP ports that the firewall of an order's instances opens. */
+export const openPortsOf = ({ meshPort, bundlePort = 0 }: LaunchOrder): number[] => [meshPort, bundlePort].filter((port) => port > 0);
+
+/** A run has at most two firewalls in a region, whose names end in these: the load instances' and the committee's. */
+export const FIREWALL_SUFFIXES = ['', '-committee'] as const;
+export const firewallSuffixOf = ({ bundlePort }: LaunchOrder): string => FIREWALL_SUFFIXES[bundlePort === undefined ? 0 : 1];
 
 export type InstanceState = 'pending' | 'running' | 'stopping' | 'gone';
 

@@ -11,6 +11,7 @@ import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
 import { BILLED_S_MIN, GB_BYTES } from '../node/report/spending.ts';
 import { formatUsd, plural } from '../node/report/units.ts';
 import type { LaunchOrder, Market } from './cloud.ts';
+import { bootDiskGB } from './disk-size.ts';
 import type { MachinePrice, PriceTable, RegionPrice } from './prices/table.ts';
 
 const HOUR_S = 3600;
@@ -20,13 +21,15 @@ const MONTH_MS = 30.44 * 86_400_000;
 /** One order, and for how long and how busily its machines run. */
 export interface CostQuestion {
   readonly cloud: string;
-  readonly order: Pick<LaunchOrder, 'region' | 'machineTypes' | 'count' | 'markets' | 'address'>;
+  readonly order: Pick<LaunchOrder, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'>;
   /** Seconds from start to end of each machine, as expected. */
   readonly runS: number;
   /** The same when the run begins as late as it may. Default: `runS`. */
   readonly lateS?: number;
   /** The longest that a machine can be there, whatever fails. Default: `lateS`. */
   readonly lifeS?: number;
+  /** Added to `lateS` and `lifeS` for instances that start before the others or stay after them. */
+  readonly extraS?: number;
   /** Over all machines of the order: each sends `egressBps` for `sendS`. */
   readonly endpoints: number;
   readonly egressBps?: number;
@@ -78,8 +81,8 @@ export const egressBytes = (endpoints: number, sendS: number, egressBps = UPLINK
 
 const billedS = (runS: number): number => Math.max(BILLED_S_MIN, Math.ceil(runS));
 
-export const diskUsdPerHour = ({ diskGB = 0 }: PriceTable, { diskUsdPerGBMonth = 0 }: RegionPrice): number =>
-  (diskGB * diskUsdPerGBMonth) / HOURS_A_MONTH;
+export const diskUsdPerHour = ({ diskGB = 0 }: PriceTable, { diskUsdPerGBMonth = 0 }: RegionPrice, dataGB?: number): number =>
+  (bootDiskGB(dataGB, diskGB) * diskUsdPerGBMonth) / HOURS_A_MONTH;
 
 /** Of one machine for so long. */
 export const addressUsd = ({ addressUsdPerHour }: RegionPrice, runS: number): number =>
@@ -123,7 +126,7 @@ interface Priced {
 const UNPRICED: Priced = { line: null, lateUsd: 0, missing: [], excluded: [], unpriced: [], notes: [] };
 
 function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowMs: number | null): Priced {
-  const { cloud, order, runS, lateS = runS, lifeS = lateS, endpoints, egressBps, sendS = runS } = question;
+  const { cloud, order, runS, lateS = runS, lifeS = lateS, extraS = 0, endpoints, egressBps, sendS = runS } = question;
   const { region, machineTypes, count, markets, address } = order;
   if (table === undefined) return { ...UNPRICED, missing: [`no price table for ${cloud}`] };
   const common = { cloud, region, count };
@@ -147,7 +150,7 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
   const machinesUsd = count * hoursUsd(hourlyUsd(dearest, markets), runS);
   const ceilingUsd = Math.max(...prices.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour));
   const machinesUsdMax = (forS: number): number => count * hoursUsd(ceilingUsd, forS);
-  const disksUsd = (forS: number): number => count * hoursUsd(diskUsdPerHour(table, place), forS);
+  const disksUsd = (forS: number): number => count * hoursUsd(diskUsdPerHour(table, place, order.dataGB), forS);
   const addressesUsd = (forS: number): number => (address === 'none' ? 0 : count * addressUsd(place, forS));
   const egressUsd = (egressBytes(endpoints, sendS, egressBps) / GB_BYTES) * place.egressUsdPerGB;
   const allUsd = (forS: number): number => roundUsd(machinesUsdMax(forS) + disksUsd(forS) + addressesUsd(forS) + egressUsd);
@@ -159,7 +162,7 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
     disksUsd: roundUsd(disksUsd(runS)),
     addressesUsd: roundUsd(addressesUsd(runS)),
     egressUsd: roundUsd(egressUsd),
-    worstUsd: allUsd(lifeS),
+    worstUsd: allUsd(lifeS + extraS),
     asOf,
   };
   const notes = [ageNote(table, region, asOf, wallNowMs)];
@@ -176,7 +179,7 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
   const unpriced = (table.diskGB ?? 0) > 0 ? excluded : [];
   if (unpriced.length > 0 && table.hasPublicList)
     notes.push(`${unpriced.join()}: quilt-swarm prices --refresh ${cloud}:${region} reads the price`);
-  return { line, lateUsd: allUsd(lateS), missing, excluded, unpriced, notes };
+  return { line, lateUsd: allUsd(lateS + extraS), missing, excluded, unpriced, notes };
 }
 
 /** Whole months since a day; 0 in the first. */
@@ -233,7 +236,7 @@ export function machineRate(
   const prices = order.machineTypes.map((type) => machineIn(table, order.region, type));
   const known = prices.filter((price) => price !== undefined);
   if (known.length === 0 || known.length < prices.length) return null;
-  const besideUsd = diskUsdPerHour(table, place) + (order.address === 'none' ? 0 : place.addressUsdPerHour);
+  const besideUsd = diskUsdPerHour(table, place, order.dataGB) + (order.address === 'none' ? 0 : place.addressUsdPerHour);
   const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, order.markets))) + besideUsd;
   const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + besideUsd;
   return { usdPerHour, usdPerHourMax, usdPerGB: place.egressUsdPerGB, vcpus: Math.min(...known.map(({ vcpus }) => vcpus)) };

@@ -69,7 +69,7 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
     named(
       'CreateSecurityGroup',
       call('CreateSecurityGroup', {
-        GroupName: groupNameOf(order.runId),
+        GroupName: groupNameOf(order),
         Description: 'a dry run',
         ...(vpcId === null ? {} : { VpcId: vpcId }),
         DryRun: true,

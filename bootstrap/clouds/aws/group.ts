@@ -1,22 +1,22 @@
-// The security group of a run in a region: made once, marked like everything, and open to one TCP port from anywhere,
+// A security group of a run in a region: made once, marked like everything, and open to the order's ports from anywhere,
 // because peers at other vendors have no addresses that are known before. Several orders of a run may ask for it at the
 // same time; a group of the same name without our marks is somebody else's and is not touched.
 
-import { type CloudComponents, type LaunchOrder, MARKS } from '../../cloud.ts';
+import { type CloudComponents, firewallSuffixOf, type LaunchOrder, MARKS, openPortsOf } from '../../cloud.ts';
 import { type Answer, type CallEc2, isRefusedFor } from './calls.ts';
 import { filtersOf, marksOf } from './listing.ts';
 import type { Network } from './network.ts';
 import { NO_GROUP } from './refusals.ts';
 import { type IpPermission, type SecurityGroup, tagOf } from './shapes.ts';
 
-/** The smallest of the vendor that is a page; a run has one group in a region. */
+/** The smallest of the vendor that is a page; a run has at most two groups in a region. */
 const PAGE = 100;
 const PAGES_MAX = 100;
 /** Seconds until EC2 shows a new group. */
 const LOOKS_MAX = 20;
 const LOOK_MS = 1_000;
 
-export const groupNameOf = (runId: string): string => `quilt-${runId}`;
+export const groupNameOf = (order: LaunchOrder): string => `quilt-${order.runId}${firewallSuffixOf(order)}`;
 
 export async function groupsOf(call: CallEc2, runId: string | null, signal?: AbortSignal): Promise<Answer<readonly SecurityGroup[]>> {
   const groups: SecurityGroup[] = [];
@@ -44,7 +44,7 @@ export async function ensureGroup(init: GroupInit): Promise<Answer<string>> {
   const { call, order, signal } = init;
   const found = await groupsOf(call, order.runId, signal);
   if (!found.ok) return found;
-  let id = found.value[0]?.GroupId;
+  let id = found.value.find(({ GroupName }) => GroupName === groupNameOf(order))?.GroupId;
   if (id === undefined) {
     const made = await makeGroup(init);
     if (!made.ok) return made;
@@ -52,7 +52,7 @@ export async function ensureGroup(init: GroupInit): Promise<Answer<string>> {
   }
   const opened = await call(
     'AuthorizeSecurityGroupIngress',
-    { GroupId: id, IpPermissions: [allowTcp(order.meshPort, '0.0.0.0/0', '::/0')] },
+    { GroupId: id, IpPermissions: openPortsOf(order).map((port) => allowTcp(port, '0.0.0.0/0', '::/0')) },
     { signal, notYet: NO_GROUP },
   );
   return opened.ok || isRefusedFor(opened, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : opened;
@@ -72,7 +72,7 @@ async function makeGroup({ call, order, network: { vpcId }, signal, sleep }: Gro
   const made = await call(
     'CreateSecurityGroup',
     {
-      GroupName: groupNameOf(runId),
+      GroupName: groupNameOf(order),
       Description: `quilt-swarm run ${runId}`,
       ...(vpcId === null ? {} : { VpcId: vpcId }),
       TagSpecifications: [{ ResourceType: 'security-group', Tags: marksOf(order) }],
@@ -83,7 +83,7 @@ async function makeGroup({ call, order, network: { vpcId }, signal, sleep }: Gro
   if (!isRefusedFor(made, ['InvalidGroup.Duplicate'])) return made;
   // Another order of the run was faster, or a launcher that died since, or a try of ours whose answer was lost. EC2 may
   // not show it at once. By its name as a filter: the parameter for names knows only groups of the default network.
-  const named = [{ Name: 'group-name', Values: [groupNameOf(runId)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
+  const named = [{ Name: 'group-name', Values: [groupNameOf(order)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
   for (let look = 1; look <= LOOKS_MAX && !signal.aborted; look++) {
     const found = await call('DescribeSecurityGroups', { Filters: named }, { signal });
     if (!found.ok) return found;
@@ -93,6 +93,6 @@ async function makeGroup({ call, order, network: { vpcId }, signal, sleep }: Gro
     if (groups.length > 0) break;
     await sleep(LOOK_MS);
   }
-  const hint = `delete the security group ${groupNameOf(runId)} when it is nobody's, or take another run id`;
+  const hint = `delete the security group ${groupNameOf(order)} when it is nobody's, or take another run id`;
   return { ok: false, refusal: { ...made.refusal, hint } };
 }

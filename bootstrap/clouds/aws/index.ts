@@ -4,7 +4,7 @@
 // and refusals.ts are how the vendor's moods become values; permissions.ts is the least policy; sdk.ts is the vendor's library.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import type { Cloud, CloudComponents, CloudType, LaunchOrder, LaunchPlan } from '../../cloud.ts';
+import { type Cloud, type CloudComponents, type CloudType, type LaunchOrder, type LaunchPlan, openPortsOf } from '../../cloud.ts';
 import { type CallEc2, createCalls } from './calls.ts';
 import { checkRegion } from './doctor.ts';
 import { endReasons } from './end-reasons.ts';
@@ -21,6 +21,7 @@ import { architectureOf, batchesOf, placesOf } from './order-shape.ts';
 import { renderPolicy } from './permissions.ts';
 import { readPriceList } from './price-list.ts';
 import { refusalOf } from './refusals.ts';
+import { rootVolumeFor } from './root-volume.ts';
 import { loadLibrary, openClient, openLogin } from './sdk.ts';
 import type { OnVendorTime, SendToEc2 } from './shapes.ts';
 import { spotPricesOf } from './spot-prices.ts';
@@ -52,14 +53,19 @@ export function createAwsCloud({ sendTo, accountIn, extras = {}, subnetIds = [],
       const template = await templateRefusals(call, extras);
       if (template.length > 0) return template;
       const network = await findNetwork(call, order.region, subnetIds);
-      return network.ok ? validateOrder(call, order, network.value) : [network.refusal];
+      const refusals = network.ok ? await validateOrder(call, order, network.value) : [network.refusal];
+      if (refusals.length > 0) return refusals;
+      const volume = await rootVolumeFor(call, order, extras);
+      return volume.ok ? [] : [volume.refusal];
     },
     plan: (order) => planOf(order, extras, subnetIds),
     async launch(order, signal) {
       const call = callsOf(order.region);
       const network = await findNetwork(call, order.region, subnetIds);
       if (!network.ok) return { instances: [], refusals: [network.refusal] };
-      return launchOrder({ call, order, network: network.value, signal, ...components });
+      const volume = await rootVolumeFor(call, order, extras);
+      if (!volume.ok) return { instances: [], refusals: [volume.refusal] };
+      return launchOrder({ call, order, network: network.value, rootVolume: volume.value, signal, ...components });
     },
     async list({ region, runId }) {
       const listed = await listInstances(callsOf(region), region, filtersOf(runId));
@@ -84,12 +90,12 @@ export function createAwsCloud({ sendTo, accountIn, extras = {}, subnetIds = [],
 }
 
 function planOf(order: LaunchOrder, extras: OperatorExtras, subnetIds: readonly string[]): LaunchPlan {
-  const { count, region, runId, meshPort, address } = order;
+  const { count, region, address } = order;
   const places = placesOf(order).map(({ market, machineType, zone }) => `${machineType} ${market}${zone === null ? '' : ` in ${zone}`}`);
   return {
     batches: batchesOf(count),
     notes: [
-      `security group ${groupNameOf(runId)} in ${region}, open to TCP ${meshPort} from anywhere`,
+      `security group ${groupNameOf(order)} in ${region}, open to TCP ${openPortsOf(order).join(' and ')} from anywhere`,
       ...(address === 'reserved' ? [`${count} elastic addresses, given back at the end`] : []),
       ...extrasNotes(extras),
       ...(subnetIds.length === 0 ? [] : [`those of ${subnetIds.join(', ')} that ${region} has, in this order`]),

@@ -13,12 +13,14 @@ import { describeNew, filtersOf, instanceOf, isAlive, listInstances } from './li
 import type { Network } from './network.ts';
 import { batchesOf, clientTokenOf, type Place, placesOf, requestOf } from './order-shape.ts';
 import { NO_GROUP, nameOfReason, refusalOf } from './refusals.ts';
-import type { Ec2Instance } from './shapes.ts';
+import type { BlockDevice, Ec2Instance } from './shapes.ts';
 
 export interface LaunchInit extends Pick<CloudComponents, 'wallNowMs' | 'sleep'> {
   readonly call: CallEc2;
   readonly order: LaunchOrder;
   readonly network: Network;
+  /** Null: the root volume is as the image or the launch template has it. */
+  readonly rootVolume: BlockDevice | null;
   readonly signal: AbortSignal;
 }
 
@@ -80,7 +82,7 @@ interface BatchInit {
 }
 
 async function launchBatch(
-  { call, order, signal }: LaunchInit,
+  { call, order, rootVolume, signal }: LaunchInit,
   { places, groupId, progress, index, size }: BatchInit,
 ): Promise<readonly Ec2Instance[]> {
   const made: Ec2Instance[] = [];
@@ -89,7 +91,8 @@ async function launchBatch(
     if (left === 0 || signal.aborted || progress.isStopped) break;
     if (progress.exhausted.has(place)) continue;
     const request = requestOf(order, place, groupId, clientTokenOf(order, index, place, left), left);
-    const answer = await call('RunInstances', request, { signal, notYet: NO_GROUP });
+    const sized = rootVolume === null ? request : { ...request, BlockDeviceMappings: [rootVolume] };
+    const answer = await call('RunInstances', sized, { signal, notYet: NO_GROUP });
     if (answer.ok) {
       const alive = (answer.value.Instances ?? []).filter(({ State }) => State?.Name === 'pending' || State?.Name === 'running');
       made.push(...alive);

@@ -131,7 +131,7 @@ const NO_ROLE: Refusal = {
   cause: 'invalid',
 };
 
-async function dataOf(call: CallEc2, { Version, ...which }: LaunchTemplate): Promise<Answer<TemplateData>> {
+export async function templateDataOf(call: CallEc2, { Version, ...which }: LaunchTemplate): Promise<Answer<TemplateData>> {
   const found = await call('DescribeLaunchTemplateVersions', { ...which, Versions: [Version] });
   return found.ok ? { ok: true, value: found.value.LaunchTemplateVersions?.[0]?.LaunchTemplateData ?? {} } : found;
 }
@@ -148,7 +148,7 @@ const REFUSED: readonly (readonly [keyof TemplateData, string])[] = [
 
 export async function templateRefusals(call: CallEc2, { LaunchTemplate }: OperatorExtras): Promise<readonly Refusal[]> {
   if (LaunchTemplate === undefined) return [];
-  const found = await dataOf(call, LaunchTemplate);
+  const found = await templateDataOf(call, LaunchTemplate);
   if (!found.ok) return [found.refusal];
   return REFUSED.filter(([field]) => !['undefined', 'false'].includes(String(found.value[field]))).map(([field, why]) => ({
     code: 'QUILT_AWS_ORDER',
@@ -162,7 +162,7 @@ export async function templateRefusals(call: CallEc2, { LaunchTemplate }: Operat
 export async function roleRefusal(call: CallEc2, { IamInstanceProfile, LaunchTemplate }: OperatorExtras): Promise<Refusal | null> {
   if (IamInstanceProfile !== undefined) return null;
   if (LaunchTemplate === undefined) return NO_ROLE;
-  const found = await dataOf(call, LaunchTemplate);
+  const found = await templateDataOf(call, LaunchTemplate);
   // Who may not look may still launch with it, and knows what is in it.
   if (!found.ok) return found.refusal.cause === 'permission' ? null : found.refusal;
   return found.value.IamInstanceProfile !== undefined

@@ -33,9 +33,13 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ssm:GetParameters', scope: 'public-parameters', why: 'finds the current image' },
   { action: 'ec2:DescribeInstances', scope: 'any', why: 'finds what a run has' },
   { action: 'ec2:TerminateInstances', scope: 'marked', why: 'ends machines' },
-  { action: 'ec2:CreateSecurityGroup', scope: 'any', why: 'one group for each run' },
+  { action: 'ec2:CreateSecurityGroup', scope: 'any', why: 'one group for the load instances of a run, and one for its committee' },
   { action: 'ec2:DescribeSecurityGroups', scope: 'any', why: 'finds the group of a run' },
-  { action: 'ec2:AuthorizeSecurityGroupIngress', scope: 'marked', why: 'opens the one port of the mesh' },
+  {
+    action: 'ec2:AuthorizeSecurityGroupIngress',
+    scope: 'marked',
+    why: 'opens the mesh port, and on the committee the port for the program',
+  },
   { action: 'ec2:DeleteSecurityGroup', scope: 'marked', why: 'gives the group back' },
   { action: 'ec2:AllocateAddress', scope: 'any', why: 'an address of its own for each machine, when the order says so' },
   { action: 'ec2:DescribeAddresses', scope: 'any', why: 'finds the addresses of a run' },
@@ -50,7 +54,7 @@ export const permissionRows: readonly PermissionRow[] = [
   { action: 'ec2:DescribeAvailabilityZones', scope: 'any', why: 'checks the zones of an order' },
   { action: 'ec2:DescribeInstanceTypeOfferings', scope: 'any', why: 'checks the machine types of an order' },
   { action: 'ec2:DescribeSpotPriceHistory', scope: 'any', why: 'reads what spot machines cost lately' },
-  { action: 'ec2:DescribeImages', scope: 'any', why: 'checks the image of an order' },
+  { action: 'ec2:DescribeImages', scope: 'any', why: 'checks the image of an order and the size of its root volume' },
   { action: 'ec2:DescribeAccountAttributes', scope: 'any', why: 'checks the limit of addresses and the default network' },
 ];
 

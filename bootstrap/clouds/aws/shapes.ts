@@ -29,6 +29,7 @@ export interface Ec2Instance {
 }
 export interface SecurityGroup {
   readonly GroupId?: string | undefined;
+  readonly GroupName?: string | undefined;
   readonly Tags?: readonly Tag[] | undefined;
 }
 export interface Subnet {
@@ -62,8 +63,27 @@ export interface LaunchTemplate {
   readonly Version: string;
 }
 
-/** Of what is in a template, that which decides how machines end and what they are paid as. */
+export interface BlockDevice {
+  readonly DeviceName?: string | undefined;
+  /** `VolumeSize` is in GiB. */
+  readonly Ebs?:
+    | {
+        readonly VolumeSize?: number | undefined;
+        readonly VolumeType?: string | undefined;
+        readonly DeleteOnTermination?: boolean | undefined;
+      }
+    | undefined;
+}
+
+export interface Image {
+  readonly ImageId?: string | undefined;
+  readonly RootDeviceName?: string | undefined;
+  readonly BlockDeviceMappings?: readonly BlockDevice[] | undefined;
+}
+
+/** The parts of a launch template that decide how instances end, how they are billed, and how large their disks are. */
 export interface TemplateData {
+  readonly BlockDeviceMappings?: readonly BlockDevice[] | undefined;
   readonly IamInstanceProfile?: InstanceProfile | undefined;
   readonly InstanceMarketOptions?: { readonly MarketType?: string | undefined } | undefined;
   readonly DisableApiTermination?: boolean | undefined;
@@ -90,6 +110,7 @@ export interface RunInstancesInput extends DryRun {
   /** Base64. */
   readonly UserData: string;
   readonly KeyName?: string;
+  readonly BlockDeviceMappings?: readonly BlockDevice[];
   readonly LaunchTemplate?: LaunchTemplate;
   readonly IamInstanceProfile?: InstanceProfile;
   readonly InstanceInitiatedShutdownBehavior: 'terminate';
@@ -194,7 +215,7 @@ export interface Ec2Actions {
   };
   DescribeImages: {
     input: { readonly ImageIds: readonly string[] };
-    output: { readonly Images?: readonly { readonly ImageId?: string | undefined }[] | undefined };
+    output: { readonly Images?: readonly Image[] | undefined };
   };
   DescribeAccountAttributes: {
     input: { readonly AttributeNames: readonly string[] };

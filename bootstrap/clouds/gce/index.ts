@@ -5,7 +5,17 @@
 // (token.ts), QUILT_GCE_PROJECT, QUILT_GCE_NETWORK, QUILT_GCE_SUBNETWORK, QUILT_GCE_SERVICE_ACCOUNT, QUILT_GCE_ENDPOINT.
 
 import { fail, ok } from '../../../node/base/errors.ts';
-import type { Cloud, CloudType, InstanceFilter, LaunchOrder, LaunchPlan, Refusal, TerminateOutcome } from '../../cloud.ts';
+import {
+  type Cloud,
+  type CloudType,
+  firewallSuffixOf,
+  type InstanceFilter,
+  type LaunchOrder,
+  type LaunchPlan,
+  openPortsOf,
+  type Refusal,
+  type TerminateOutcome,
+} from '../../cloud.ts';
 import { isAlive, launchOrder } from './launch.ts';
 import { architectureOf, ruleName } from './machine.ts';
 import { renderRole } from './permissions.ts';
@@ -42,15 +52,14 @@ function createGceCloud(place: Place): Cloud {
   };
 }
 
-function planOf(
-  { project, network, subnetwork, serviceAccount }: Place,
-  { count, runId, region, meshPort, address, wallMsMax, markets }: LaunchOrder,
-): LaunchPlan {
+function planOf({ project, network, subnetwork, serviceAccount }: Place, order: LaunchOrder): LaunchPlan {
+  const { count, runId, region, meshPort, address, wallMsMax, markets } = order;
+  const rule = ruleName(runId, region, firewallSuffixOf(order));
   const notes = [
     `${count} machines in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
     `labels quilt-run, quilt-order and quilt-expires on each machine, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
   ];
-  if (meshPort > 0) notes.push(`firewall rule ${ruleName(runId, region)}: TCP port ${meshPort} of these machines from everywhere`);
+  if (meshPort > 0) notes.push(`firewall rule ${rule}: TCP port ${openPortsOf(order).join(' and ')} of these machines from everywhere`);
   else notes.push('no firewall rule: without a mesh port nodes only dial out');
   if (address === 'reserved') notes.push(`${count} static addresses, given back at the end`);
   if (markets.includes('spot')) notes.push('spot machines may be reclaimed with 30 seconds of notice');

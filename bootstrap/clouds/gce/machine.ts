@@ -5,7 +5,8 @@
 // the operator names one: there is no credential on a machine.
 
 import { createHash } from 'node:crypto';
-import { type Instance, type InstanceState, type LaunchOrder, MARKS, type Market } from '../../cloud.ts';
+import { firewallSuffixOf, type Instance, type InstanceState, type LaunchOrder, MARKS, type Market } from '../../cloud.ts';
+import { bootDiskGB } from '../../disk-size.ts';
 
 /** What is read of Google's answer; everything may be missing. */
 export interface GoogleInstance {
@@ -60,6 +61,9 @@ const diskTypeOf = (machineType: string): string => (/^[a-z]+[4-9][a-z]*-/.test(
 /** For the system, the program and its evidence; a disk that is smaller than its image is refused. */
 const DISK_GB_MIN = 20;
 
+/** The boot disk that is ordered for each instance. `imageGb`: 0 for the default image. */
+export const diskGbOf = ({ dataGB }: LaunchOrder, imageGb: number): number => bootDiskGB(dataGB, Math.max(DISK_GB_MIN, imageGb));
+
 /**
  * GPUs, TPUs, bare metal and families for HPC cannot move to another host, and are refused with MIGRATE. Of the families
  * for storage the large ones cannot, and the small ones must (cloud.google.com, "About host events"), by sizes that
@@ -76,10 +80,10 @@ export function machineName({ runId, orderId }: Pick<LaunchOrder, 'runId' | 'ord
   return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, orderId).slice(0, 24)}-${index}`;
 }
 
-/** Firewall rule and network tag: one for a run in a region, so that a region's end gives back what is its own. */
-export const ruleName = (runId: string, region: string): string => {
-  const name = `quilt-${runId}-${region}`;
-  return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, region).slice(0, 24)}`;
+/** Firewall rule and network tag: a run has its own in each region, so that a region's end gives back what is its own. */
+export const ruleName = (runId: string, region: string, suffix = ''): string => {
+  const name = `quilt-${runId}-${region}${suffix}`;
+  return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, region).slice(0, 24)}${suffix}`;
 };
 
 /** UUID (RFC 9562, version 8: made by our own rule) that is the same for the same words. */
@@ -114,14 +118,14 @@ export function insertBody(
     name: machineName(order, index),
     machineType: `zones/${zone}/machineTypes/${machineType}`,
     labels: { [MARKS.run]: order.runId, [MARKS.order]: order.orderId, [MARKS.expires]: String(order.expiresWallMs) },
-    tags: { items: [ruleName(order.runId, order.region)] },
+    tags: { items: [ruleName(order.runId, order.region, firewallSuffixOf(order))] },
     disks: [
       {
         boot: true,
         autoDelete: true,
         initializeParams: {
           sourceImage: imageOf(order.image, machineType),
-          diskSizeGb: String(Math.max(DISK_GB_MIN, imageGb)),
+          diskSizeGb: String(diskGbOf(order, imageGb)),
           diskType: `zones/${zone}/diskTypes/${diskTypeOf(machineType)}`,
         },
       },

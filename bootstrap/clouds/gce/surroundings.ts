@@ -1,10 +1,19 @@
-// What is made around the machines of a run in a region: one firewall rule that admits the mesh port to them, and the
+// What is made around the machines of a run in a region: the firewall rules that admit their open ports, and the
 // addresses that are reserved for them. Both have names that follow from the order, so making them again makes nothing,
 // and carry the run's marks as their description (rules have no labels, and addresses get theirs only later), so that
 // `giveBack` takes away what is the run's and nothing else.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { type LaunchOrder, marksIn, marksText, type Refusal, type Surrounding } from '../../cloud.ts';
+import {
+  FIREWALL_SUFFIXES,
+  firewallSuffixOf,
+  type LaunchOrder,
+  marksIn,
+  marksText,
+  openPortsOf,
+  type Refusal,
+  type Surrounding,
+} from '../../cloud.ts';
 import type { Answer, Operation } from './compute-api.ts';
 import { machineName, requestIdOf, ruleName } from './machine.ts';
 import { findNetwork, type Place } from './place.ts';
@@ -17,7 +26,7 @@ export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Re
   const found = place.network === null ? await findNetwork(place, region) : null;
   if (found?.ok === false) return found.refusal;
   const network = found?.value ?? place.network;
-  const name = ruleName(runId, region);
+  const name = ruleName(runId, region, firewallSuffixOf(order));
   const doing = `make the firewall rule ${name}`;
   const body = {
     name,
@@ -26,7 +35,7 @@ export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Re
     direction: 'INGRESS',
     sourceRanges: ['0.0.0.0/0'],
     targetTags: [name],
-    allowed: [{ IPProtocol: 'tcp', ports: [String(meshPort)] }],
+    allowed: [{ IPProtocol: 'tcp', ports: openPortsOf(order).map(String) }],
   };
   // Without a request id: Google would answer with the operation of a rule that has been taken away since. The name
   // makes it safe to repeat.
@@ -61,18 +70,22 @@ export async function releaseAddress({ api, projectPath }: Place, region: string
 
 /** Everything of the run in this region that is no machine. */
 export async function giveBack(place: Place, region: string, runId: string): Promise<readonly Refusal[]> {
-  const { api, networkProjectPath } = place;
   const addresses = await markedIn(place, `regions/${region}/addresses`);
   if (!addresses.ok) return [addresses.refusal];
   const ours = addresses.value.filter((address) => isOf(runId, address));
   const released = await Promise.all(ours.map(({ name }) => releaseAddress(place, region, name ?? '')));
-  const name = ruleName(runId, region);
+  const closed = await Promise.all(ruleNamesOf(runId, region).map((name) => deleteRule(place, runId, name)));
+  return [...released, ...closed].filter((refusal) => refusal !== null);
+}
+
+const ruleNamesOf = (runId: string, region: string): string[] => FIREWALL_SUFFIXES.map((suffix) => ruleName(runId, region, suffix));
+
+/** A rule of that name without the run's marks is left alone. */
+async function deleteRule({ api, networkProjectPath }: Place, runId: string, name: string): Promise<Refusal | null> {
   const doing = `take away the firewall rule ${name}`;
   const rule = await api.call<Marked>({ path: `${networkProjectPath}/global/firewalls/${name}`, doing });
-  const isOurs = rule.ok && isOf(runId, rule.value);
-  const closed = isOurs ? await deleted(api, networkProjectPath, 'global', `firewalls/${name}`, doing) : null;
-  const unseen = rule.ok || rule.refusal.cause === 'not-found' ? null : rule.refusal;
-  return [...released, closed, unseen].filter((refusal) => refusal !== null);
+  if (!rule.ok) return rule.refusal.cause === 'not-found' ? null : rule.refusal;
+  return isOf(runId, rule.value) ? deleted(api, networkProjectPath, 'global', `firewalls/${name}`, doing) : null;
 }
 
 /** Of all runs. A firewall rule is the project's; its name says for which region it was made. */
@@ -87,7 +100,7 @@ export async function listSurroundings(place: Place, region: string): Promise<Re
   };
   return ok([
     ...addresses.value.flatMap((address) => surrounding('address', address)),
-    ...rules.value.flatMap((rule) => surrounding('group', rule)).filter(({ id, runId }) => id === ruleName(runId, region)),
+    ...rules.value.flatMap((rule) => surrounding('group', rule)).filter(({ id, runId }) => ruleNamesOf(runId, region).includes(id)),
   ]);
 }
 

@@ -4,7 +4,8 @@
 // labels; a machine type c1, c2, ... is that many cores. What is known of machines lies in a folder, one file each, so
 // that another process finds them.
 
-import { resolve } from 'node:path';
+import { existsSync, statfsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type { Cloud, CloudComponents, CloudType, Instance, LaunchOrder, Refusal } from '../../cloud.ts';
 import { dropProgram, endMachine, type Machine, readMachines, startMachine } from './machine.ts';
@@ -26,7 +27,7 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
   return {
     listsAtOnce: true,
     async validate(order) {
-      return wrongIn(order);
+      return [...wrongIn(order), ...smallDisk(order, folder)];
     },
     plan: ({ count }) => ({ batches: [count], notes: [`${count} process groups on this computer, listed in ${folder}`] }),
     async launch(order, signal) {
@@ -85,6 +86,25 @@ function wrongIn({ machineTypes, markets, address, count, zones, userData }: Lau
   if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
     refusals.push(wrong('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
   return refusals;
+}
+
+/** The instances of an order share the file system of `folder`, which may not exist yet. */
+function smallDisk({ count, dataGB }: LaunchOrder, folder: string): Refusal[] {
+  if (dataGB === undefined) return [];
+  let existing = resolve(folder);
+  while (!existsSync(existing)) existing = dirname(existing);
+  const { bavail, bsize } = statfsSync(existing);
+  const freeGB = Math.floor((bavail * bsize) / 1e9);
+  if (freeGB >= count * dataGB) return [];
+  const message = `${folder} has ${freeGB} GB free, and this run needs ${count} x ${dataGB} GB`;
+  return [
+    {
+      code: 'QUILT_LOCAL_ORDER',
+      message,
+      hint: `free some space, set ${FOLDER_VARIABLE} to another disk, or shorten the run`,
+      cause: 'invalid',
+    },
+  ];
 }
 
 const instanceOf = (machine: Machine): Instance => {

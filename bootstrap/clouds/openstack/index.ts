@@ -5,7 +5,15 @@
 // which service is in the other files of this folder.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import type { Cloud, CloudComponents, CloudType, LaunchOrder, LaunchPlan, Refusal } from '../../cloud.ts';
+import {
+  type Cloud,
+  type CloudComponents,
+  type CloudType,
+  type LaunchOrder,
+  type LaunchPlan,
+  openPortsOf,
+  type Refusal,
+} from '../../cloud.ts';
 import { createApi } from './api.ts';
 import { checkPlace } from './doctor.ts';
 import { endRun } from './ending.ts';
@@ -70,7 +78,8 @@ function createCloud(vendor: string, openPlace: OpenPlace): Cloud {
   };
 }
 
-function planOf({ count, runId, meshPort, address }: LaunchOrder, isClassic: boolean, canDelegate: boolean): LaunchPlan {
+function planOf(order: LaunchOrder, isClassic: boolean, canDelegate: boolean): LaunchPlan {
+  const { count, meshPort, address } = order;
   const notes = [`${count} machines, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
   if (canDelegate)
     notes.push(
@@ -79,8 +88,8 @@ function planOf({ count, runId, meshPort, address }: LaunchOrder, isClassic: boo
   else notes.push('a machine that has powered itself off is still billed: it is deleted when the launch ends, or by quilt-swarm reap');
   if (isClassic)
     notes.push("no firewall: Rackspace's classic cloud has none for public addresses, so the image must keep its ports closed");
-  else if (meshPort > 0) notes.push(`security group ${groupName(runId)}: TCP port ${meshPort} from everywhere`);
-  else notes.push(`security group ${groupName(runId)}: nothing comes in; without a mesh port nodes only dial out`);
+  else if (meshPort > 0) notes.push(`security group ${groupName(order)}: TCP port ${openPortsOf(order).join(' and ')} from everywhere`);
+  else notes.push(`security group ${groupName(order)}: nothing comes in; without a mesh port nodes only dial out`);
   if (address === 'reserved' && isClassic) notes.push('each machine has a public address of its own as long as it lives');
   else if (address === 'reserved') notes.push(`${count} floating addresses, given back at the end`);
   else if (!isClassic)

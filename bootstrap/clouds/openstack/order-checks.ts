@@ -3,6 +3,7 @@
 // nobody has is a typing error; the quota is compared for the first type, which is what is wanted.
 
 import type { LaunchOrder, Refusal } from '../../cloud.ts';
+import { bootDiskGB } from '../../disk-size.ts';
 import { type Flavor, findFacts, findFlavors, noType, type Place } from './place.ts';
 import { codeOf, refusal } from './refusals.ts';
 import { userDataFor } from './self-end.ts';
@@ -48,7 +49,16 @@ export async function wrongForVendor(place: Place, order: LaunchOrder): Promise<
   const quotas = first === null ? [] : await overQuota(place, order, first);
   const sent = await userDataFor(place, order);
   const tooLong = sent.ok && Buffer.byteLength(sent.value) > SENT_BYTES_MAX ? [longUserData(place, order)] : [];
-  return [...missing, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.refusal]), ...zones, ...quotas];
+  const small = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : smallDisk(place, order, type, flavor)));
+  return [...missing, ...small, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.refusal]), ...zones, ...quotas];
+}
+
+/** A flavor with a disk has exactly that disk. One without boots from a volume, which is ordered in the size needed. */
+function smallDisk({ vendor }: Place, { dataGB }: LaunchOrder, type: string, { diskGb }: Flavor): Refusal[] {
+  const neededGB = bootDiskGB(dataGB, diskGb);
+  if (diskGb === 0 || neededGB === diskGb) return [];
+  const message = `the flavor ${type} has a disk of ${diskGb} GB, and this run needs ${neededGB} GB`;
+  return [refusal(vendor, 'invalid', message, 'choose a flavor with a larger disk or one that boots from a volume, or shorten the run')];
 }
 
 /** Text that is not ASCII grows by a third beside the script that ends the machine. */

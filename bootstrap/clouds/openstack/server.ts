@@ -5,6 +5,7 @@
 // until they are deleted.
 
 import { type Instance, type InstanceState, type LaunchOrder, MARKS } from '../../cloud.ts';
+import { bootDiskGB } from '../../disk-size.ts';
 
 interface Address {
   readonly addr?: string;
@@ -66,7 +67,7 @@ export function serverBody(order: LaunchOrder, index: number, { zone, machineTyp
     destination_type: 'volume',
     boot_index: 0,
     delete_on_termination: true,
-    volume_size: Math.max(VOLUME_GB_MIN, facts.image.minDiskGb),
+    volume_size: bootDiskGB(order.dataGB, Math.max(VOLUME_GB_MIN, facts.image.minDiskGb)),
   };
   return {
     server: {

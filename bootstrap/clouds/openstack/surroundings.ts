@@ -1,14 +1,14 @@
-// What Neutron has around the machines of a run in a region: one security group that admits the mesh port and all that
+// What Neutron has around the machines of a run in a region: security groups that admit their open ports and all that
 // goes out, and floating addresses, one for each machine. Names are not unique in Neutron, so what is the run's carries
 // the run's marks as its description, is looked for before it is made, and `giveBack` takes away everything that has it,
 // also what was made twice because an answer was lost. Rackspace's classic cloud has none of this.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { type LaunchOrder, MARKS, marksIn, marksText, type Refusal, type Surrounding } from '../../cloud.ts';
+import { firewallSuffixOf, type LaunchOrder, MARKS, marksIn, marksText, openPortsOf, type Refusal, type Surrounding } from '../../cloud.ts';
 import type { Answer } from './identity.ts';
 import type { Place } from './place.ts';
 
-export const groupName = (runId: string): string => `quilt-${runId}`;
+export const groupName = (order: LaunchOrder): string => `quilt-${order.runId}${firewallSuffixOf(order)}`;
 const addressText = (order: LaunchOrder, index: number): string => `${marksText(order)} ${MARKS.order}=${order.orderId} ${index}`;
 
 interface Group {
@@ -16,9 +16,9 @@ interface Group {
   readonly description?: string;
 }
 
-/** Null = of all runs. */
-async function groupsOf({ api }: Place, runId: string | null): Promise<Answer<readonly Group[]>> {
-  const query: Record<string, string> = runId === null ? {} : { name: groupName(runId) };
+/** A `runId` of null means all runs. */
+async function groupsOf({ api }: Place, runId: string | null, name?: string): Promise<Answer<readonly Group[]>> {
+  const query: Record<string, string> = name === undefined ? {} : { name };
   const doing = `look for the group ${query.name ?? 'of each run'}`;
   const rows = await api.list<Group>({ service: 'network', path: '/security-groups', query, doing }, 'security_groups');
   return rows.ok ? { ok: true, value: rows.value.filter((group) => isOf(runId, group)) } : rows;
@@ -32,13 +32,12 @@ function isOf(runId: string | null, { description }: { readonly description?: st
 /** The group's id. A new group lets everything out and nothing in; without a mesh port it stays so. */
 export async function ensureGroup(place: Place, order: LaunchOrder, signal: AbortSignal): Promise<Answer<string>> {
   const { api } = place;
-  const { runId, meshPort } = order;
-  const name = groupName(runId);
+  const name = groupName(order);
   const doing = `make the security group ${name}`;
   const group = await api.lookOrMake({
     signal,
     async look() {
-      const groups = await groupsOf(place, runId);
+      const groups = await groupsOf(place, order.runId, name);
       return groups.ok ? { ok: true, value: groups.value[0] ?? null } : groups;
     },
     async make() {
@@ -49,9 +48,11 @@ export async function ensureGroup(place: Place, order: LaunchOrder, signal: Abor
   });
   if (!group.ok) return group;
   const id = group.value.id ?? '';
-  for (const ethertype of meshPort === 0 ? [] : ['IPv4', 'IPv6']) {
-    const opened = await openPort(place, id, ethertype, meshPort, signal);
-    if (!opened.ok) return opened;
+  for (const port of openPortsOf(order)) {
+    for (const ethertype of ['IPv4', 'IPv6']) {
+      const opened = await openPort(place, id, ethertype, port, signal);
+      if (!opened.ok) return opened;
+    }
   }
   return { ok: true, value: id };
 }

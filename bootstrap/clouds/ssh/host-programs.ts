@@ -161,5 +161,13 @@ export const lookProgram = (folder: string): string => `main() {
 main
 `;
 
+/** Prints the free space, in KiB, of the file system that holds the machines' folder. */
+export const freeSpaceProgram = (folder: string): string => `main() {
+  ${openFolder(folder)}
+  df -Pk . | { read -r header; read -r name size used free rest; echo "${ANSWER_MARK}$free"; }
+}
+main
+`;
+
 /** Answers the host's system and architecture, such as `Linux x86_64`. */
 export const PLATFORM_PROGRAM = `echo "${ANSWER_MARK}$(uname -s) $(uname -m)"\n`;

@@ -8,6 +8,7 @@ import { ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { Cloud, CloudFinding, CloudType, Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
 import { callHost, type HostAnswer } from './host-call.ts';
+import { checkDisk } from './host-disk.ts';
 import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
 import { endProgram, listProgram, lookProgram, markOf, startProgram } from './host-programs.ts';
 import { type Host, type Inventory, readInventory } from './inventory.ts';
@@ -23,10 +24,13 @@ type Call = (host: Host, program: string) => Promise<HostAnswer>;
 export function createSshCloud(inventory: Inventory, call: Call): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const checkPlatform = createPlatformCheck(call);
-  /** The hosts that fit an order and can run the program, and a refusal for each one that fits but cannot. */
+  /** The hosts that fit an order and can run the program and hold its data, and a refusal for each one that fits but cannot. */
   const usableFor = async (order: LaunchOrder): Promise<{ candidates: Map<Host, string>; mismatches: Refusal[] }> => {
     const candidates = candidatesFor(order, hostsOf(order.region));
-    const checked = await pooled([...candidates.keys()], async (host) => ({ host, mismatch: await checkPlatform(host) }));
+    const checked = await pooled([...candidates.keys()], async (host) => ({
+      host,
+      mismatch: (await checkPlatform(host)) ?? (await checkDisk(host, order, call)),
+    }));
     for (const { host, mismatch } of checked) if (mismatch !== null) candidates.delete(host);
     return { candidates, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
   };

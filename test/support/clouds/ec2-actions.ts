@@ -206,7 +206,8 @@ function describeImages(_region: Region, input: Input): Input {
     if (!/^ami-([0-9a-f]{8}|[0-9a-f]{17})$/.test(id)) throw new Ec2Error('InvalidAMIID.Malformed', `Invalid id: "${id}"`);
     if (IMAGES[id] === undefined) throw new Ec2Error('InvalidAMIID.NotFound', `The image id '[${id}]' does not exist`);
   }
-  return { imagesSet: ids.map((imageId) => ({ imageId })) };
+  const root = { rootDeviceName: '/dev/sda1', blockDeviceMapping: [{ deviceName: '/dev/sda1', ebs: { volumeSize: '30' } }] };
+  return { imagesSet: ids.map((imageId) => ({ imageId, ...root })) };
 }
 
 function describeAttributes(region: Region, input: Input): Input {
@@ -244,7 +245,7 @@ export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; r
     parameters: [
       ...['ClientToken', 'ImageId', 'InstanceType', 'MinCount', 'MaxCount', 'UserData', 'InstanceInitiatedShutdownBehavior'],
       ...['MetadataOptions', 'NetworkInterface', 'TagSpecification', 'Placement', 'InstanceMarketOptions'],
-      ...['KeyName', 'LaunchTemplate', 'IamInstanceProfile', 'CreditSpecification'],
+      ...['KeyName', 'LaunchTemplate', 'IamInstanceProfile', 'CreditSpecification', 'BlockDeviceMapping'],
     ],
     run: (region, input) => ({ instancesSet: launch(region, input, IMAGES).map((each) => wireInstance(region, each)) }),
     isMaking: true,

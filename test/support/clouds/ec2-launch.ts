@@ -20,6 +20,7 @@ const TEMPLATES: Readonly<Record<string, Input>> = {
   'lt-0123456789abcdef0': {},
   'with-role': { iamInstanceProfile: { name: 'quilt-evidence' } },
   'with-disk': { blockDeviceMappingSet: KEPT },
+  'small-root': { blockDeviceMappingSet: [{ deviceName: '/dev/xvda', ebs: { volumeSize: '16', encrypted: 'true' } }] },
   persistent: { instanceMarketOptions: { marketType: 'spot', spotOptions: { spotInstanceType: 'persistent' } } },
   protected: { disableApiTermination: 'true', disableApiStop: 'true' },
 };

@@ -1,0 +1,54 @@
+// The root volume of an order's instances. It stays as the image has it unless the run's data needs more. A launch
+// template that describes the root volume decides alone, because a mapping in the request would replace its settings,
+// such as encryption.
+
+import type { LaunchOrder } from '../../cloud.ts';
+import { bootDiskGB } from '../../disk-size.ts';
+import type { Answer, CallEc2 } from './calls.ts';
+import { type OperatorExtras, templateDataOf } from './operator-extras.ts';
+import type { BlockDevice } from './shapes.ts';
+
+interface RootDevice {
+  readonly name: string;
+  readonly sizeGB: number;
+}
+
+/** Of Debian's images. */
+const DEFAULT_ROOT: RootDevice = { name: '/dev/xvda', sizeGB: 8 };
+
+const refused = (message: string, hint: string): Answer<never> => ({
+  ok: false,
+  refusal: { code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid', vendorCode: '', isPassing: false },
+});
+
+/** The mapping to send with RunInstances, or null if none is needed. */
+export async function rootVolumeFor(call: CallEc2, order: LaunchOrder, extras: OperatorExtras): Promise<Answer<BlockDevice | null>> {
+  const neededGB = bootDiskGB(order.dataGB, 0);
+  if (neededGB <= DEFAULT_ROOT.sizeGB) return { ok: true, value: null };
+  const root = await rootDeviceOf(call, order.image, neededGB);
+  if (!root.ok) return root;
+  const template = extras.LaunchTemplate === undefined ? null : await templateDataOf(call, extras.LaunchTemplate);
+  if (template?.ok === false) return template;
+  const fixed = template?.value.BlockDeviceMappings?.find(({ DeviceName }) => DeviceName === root.value.name);
+  const sizeGB = fixed?.Ebs?.VolumeSize ?? root.value.sizeGB;
+  if (sizeGB >= neededGB) return { ok: true, value: null };
+  if (fixed !== undefined) {
+    return refused(
+      `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, and this run needs ${neededGB} GB`,
+      'make a version with a larger root volume, and name it: QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
+    );
+  }
+  return { ok: true, value: { DeviceName: root.value.name, Ebs: { VolumeSize: neededGB, VolumeType: 'gp3', DeleteOnTermination: true } } };
+}
+
+async function rootDeviceOf(call: CallEc2, image: string | null, neededGB: number): Promise<Answer<RootDevice>> {
+  if (image === null) return { ok: true, value: DEFAULT_ROOT };
+  const found = image.startsWith('ami-') ? await call('DescribeImages', { ImageIds: [image] }) : null;
+  if (found?.ok === false) return found;
+  const { RootDeviceName: name, BlockDeviceMappings = [] } = found?.value.Images?.[0] ?? {};
+  if (name === undefined) {
+    const message = `this run needs a root volume of ${neededGB} GB, and the root device of the image ${image} is not known`;
+    return refused(message, 'name the image by its id: --image ami-...');
+  }
+  return { ok: true, value: { name, sizeGB: BlockDeviceMappings.find(({ DeviceName }) => DeviceName === name)?.Ebs?.VolumeSize ?? 0 } };
+}

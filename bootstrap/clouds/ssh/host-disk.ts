@@ -1,0 +1,24 @@
+// Checks that an ssh host has enough free disk space for the data of a run.
+
+import type { LaunchOrder, Refusal } from '../../cloud.ts';
+import type { HostAnswer } from './host-call.ts';
+import { freeSpaceProgram } from './host-programs.ts';
+import type { Host } from './inventory.ts';
+
+/** Resolves to null if the space suffices. An unreachable host also gives null: the next call to it reports that failure. */
+export async function checkDisk(
+  host: Host,
+  { dataGB }: LaunchOrder,
+  call: (host: Host, program: string) => Promise<HostAnswer>,
+): Promise<Refusal | null> {
+  if (dataGB === undefined) return null;
+  const [freeKiB = ''] = (await call(host, freeSpaceProgram(host.folder))).lines;
+  const freeGB = Math.floor((Number(freeKiB) * 1024) / 1e9);
+  if (!/^\d+$/.test(freeKiB) || freeGB >= dataGB) return null;
+  return {
+    code: 'QUILT_SSH_ORDER',
+    message: `${host.name} has ${freeGB} GB free in ${host.folder}, and this run needs ${dataGB} GB`,
+    hint: 'free some space, give the host another folder in QUILT_SSH_HOSTS, or shorten the run',
+    cause: 'invalid',
+  };
+}
