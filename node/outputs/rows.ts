@@ -5,6 +5,7 @@
 import { isLoadLevel, METRIC } from '../report/builtin-metrics.ts';
 import { createHistogram, mergeEncoded, valueAtPercentile } from '../report/histogram.ts';
 import { isMachineRow } from '../report/machine-rows.ts';
+import { isAdditive, isMerged, isMergeMarker } from '../report/merged-rows.ts';
 import { isPair } from '../report/pairs.ts';
 import { isSessionRow } from '../report/session-rows.ts';
 import type { Series, SeriesData, Window } from '../report/stats-types.ts';
@@ -62,14 +63,20 @@ function derived({ load, errors }: Window): Series[] {
   return [...ofLoad, ...ofErrors];
 }
 
+const isMetric = (series: Series): boolean =>
+  !isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series) && !isMergeMarker(series);
+
+/** The sums that a merged window carries for several nodes get their place, but no node. */
 export function rowsOf({ source, window }: MergedWindow): Row[] {
   const { name: node, vendor, region } = source;
-  const place = { node, ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };
-  return [
-    ...derived(window),
-    ...window.series.filter((series) => !isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series)),
-  ].map(({ metric, tags, data }) => {
+  const place = { ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };
+  const rowOf = ({ metric, tags, data }: Series, isOfNode: boolean): Row => {
     const figures = figuresOf(data);
-    return { metric, kind: data.kind, tags: { ...tags, ...place }, value: figures.value, figures };
-  });
+    return { metric, kind: data.kind, tags: { ...tags, ...(isOfNode && { node }), ...place }, value: figures.value, figures };
+  };
+  const isRaw = !isMerged(window);
+  return [
+    ...derived(window).map((series) => rowOf(series, true)),
+    ...window.series.filter(isMetric).map((series) => rowOf(series, isRaw || !isAdditive(series))),
+  ];
 }

@@ -12,6 +12,7 @@ import { createHistogram, type Histogram, mergeEncoded } from './histogram.ts';
 import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
 import { traceRegion, traceSession } from './impact/traces.ts';
 import { isMachineRow } from './machine-rows.ts';
+import { isMerged, isMergeMarker } from './merged-rows.ts';
 import { type Mishap, noteMishaps, STILL_MS_MIN } from './mishaps.ts';
 import { absorbPair, isPair, type PairSummary } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
@@ -123,7 +124,8 @@ export interface Aggregate {
   readonly mishaps: Mishap[];
   /** Verdicts given on claims, by `claimId node`. */
   readonly claimsJudged: Map<string, { readonly claimId: string; readonly node: NodeId; readonly isWinner: boolean }>;
-  readonly discarded: { windows: number; started: number };
+  /** `merged`: windows among these whose samples were already summed with those of other nodes. Left out while 0. */
+  readonly discarded: { windows: number; started: number; merged?: number };
   duplicates: number;
   /** Series of windows that went to {overflow:true}. */
   seriesOverflowed: number;
@@ -234,7 +236,7 @@ function createFold(metric: string, tags: Tags, kind: Series['data']['kind']): S
 }
 
 function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
-  if (isMachineRow(series)) return;
+  if (isMachineRow(series) || isMergeMarker(series)) return;
   if (isPair(series)) return absorbPair(aggregate.worstPairs, series);
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))
@@ -372,6 +374,7 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
     aggregate.discarded.started += load.started;
   }
   if (losers.size > 0) aggregate.discarded.windows += 1;
+  if (losers.size > 0 && isMerged(window)) aggregate.discarded.merged = (aggregate.discarded.merged ?? 0) + 1;
 
   const counts = (group: string | undefined): boolean => group === undefined || !losers.has(group);
   for (const series of window.series) {

@@ -47,6 +47,7 @@ export const joinMeetings = (left: MeetingBits | undefined, right: MeetingBits):
 
 /** Meetings of a row: as hexadecimal digits they must fit a tag. */
 const BLOCK = 1024;
+const HEX_BLOCK = /^[0-9a-f]{1,256}$/;
 /** Later meetings are not followed: a point of the timeline takes 12 kB with so many. */
 const BLOCKS_MAX = 32;
 /** Of a row. They must fit a tag; further poor meetings have their bit alone. */
@@ -95,4 +96,16 @@ export function scoresOfRow({ tags: { scores = '' } }: Series): MeetingScore[] {
   return [...scores.matchAll(/(\d+):(audio|video):(\d\.\d+)/g)]
     .map(([, meeting, media, score]) => ({ meeting: Number(meeting), media: media as ScoredMedia, score: Number(score) }))
     .filter(({ meeting }) => meeting < BLOCK * BLOCKS_MAX);
+}
+
+/** A row of meetings without errors or poor media. No analysis asks which node it came from. */
+export const isQuietMeetingRow = ({ metric, tags }: Series): boolean =>
+  metric === SESSION_ROW.meetings && tags.hit === '0' && tags.poor === undefined && HEX_BLOCK.test(tags.held ?? '');
+
+/** One row for each group and block, with the meetings of all `rows`, which must be quiet. */
+export function joinQuietMeetingRows(rows: readonly Series[]): Series[] {
+  return [...Map.groupBy(rows, ({ tags }) => `${tags.block} ${tags.group}`).values()].map((same) => {
+    const held = same.reduce((bits, { tags }) => bits | BigInt(`0x${tags.held}`), 0n);
+    return { ...same[0]!, tags: { ...same[0]!.tags, held: held.toString(16) } };
+  });
 }

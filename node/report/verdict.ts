@@ -71,6 +71,8 @@ export interface VerdictFacts {
   readonly taintCause?: TaintCause | undefined;
   /** Windows that will not come from nodes that survived, and seconds of dead nodes that are gone (null = unknown). */
   readonly windowsMissing: number;
+  /** Windows whose claim lost after their samples had been summed with those of other nodes. */
+  readonly windowsMergedInDispute?: number;
   readonly lostSeconds: number | null;
   /** Load that no window shows may have run all the same. */
   readonly isLoadUnknown?: boolean;
@@ -351,6 +353,15 @@ export const VERDICT_TABLE: readonly Row[] = [
     level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) => `${plural(facts.windowsMissing, 'window')} from surviving nodes never arrived, so the results are incomplete`,
+  },
+  {
+    code: 'merged-claim-lost',
+    when: (facts) => (facts.windowsMergedInDispute ?? 0) > 0,
+    level: 'taint',
+    exit: 'generatorOverloaded',
+    message: (facts) =>
+      `two nodes claimed the same shard after ${plural(facts.windowsMergedInDispute ?? 0, 'window')} of it had been merged with others, ` +
+      'so some samples are missing or counted although they should not be',
   },
   {
     code: 'load-short',

@@ -156,6 +156,14 @@ describe('the verdict', () => {
     ]);
   });
 
+  it('is tainted when a claim lost after its windows were merged', () => {
+    const judged = judge({ ...CLEAN, windowsMergedInDispute: 2 });
+    expect(judged).toMatchObject({
+      verdict: 'tainted',
+      reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('2 windows') }],
+    });
+  });
+
   it('names the measured cause of a taint, and a lost node as the cause of missing load', () => {
     expect(judge({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
       { code: 'tainted', cause: 'other-programs', message: expect.stringMatching(/20.* of the seconds with load: other programs used/) },

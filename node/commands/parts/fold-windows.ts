@@ -6,9 +6,8 @@ import { absorb, hasWindow } from '../../report/aggregate.ts';
 import { createFlaws, type Flaws } from '../../report/analysis/missing.ts';
 import { boundsText, type FoldTerms } from '../../report/fold-premises.ts';
 import { gather, hasLoad, isUntimely, type OnWindow, type RunFold, withoutLosers } from '../../report/run-fold.ts';
-import type { Window } from '../../report/stats-types.ts';
 import { packTimeline } from '../../report/timeline.ts';
-import { decodeWindow } from '../../report/window-codec.ts';
+import { completeGroups, type DecodedWindow } from '../../report/window-groups.ts';
 import { type ReadOptions, readWindowFile } from '../../runtime/window-file.ts';
 
 export interface FoldInit extends Omit<ReadOptions, 'onDamage'> {
@@ -22,25 +21,31 @@ export interface FoldInit extends Omit<ReadOptions, 'onDamage'> {
 /** Seconds written to before the timeline is packed: a file in another order than that of time would open all of it. */
 const OPEN_SECONDS_MAX = 64;
 
-function* decoded(init: FoldInit, flaws: Flaws, isWanted: (node: string, number: number) => boolean): Generator<[string, Window]> {
+function groupsIn(init: FoldInit, flaws: Flaws, isWanted: (node: string, number: number) => boolean): Iterable<DecodedWindow[]> {
   const onDamage = (bytes: number): void => {
     flaws.damagedBytes = bytes + (init.isCopy ? flaws.damagedBytes : 0);
   };
-  for (const { node, frame } of readWindowFile(init.path, { ...init, onDamage })) {
-    if (!isWanted(node, frame.number)) continue;
-    const window = decodeWindow(frame.payload);
-    if (window.ok) yield [node, { ...window.value, number: frame.number }];
-    else flaws.unreadable += 1;
-  }
+  const onUnreadable = (): void => {
+    flaws.unreadable += 1;
+  };
+  return completeGroups(readWindowFile(init.path, { ...init, onDamage }), { isWanted, onUnreadable });
 }
 
-function taker(fold: RunFold, { terms, onWindow }: FoldInit): OnWindow {
+function taker(fold: RunFold, { terms, onWindow }: FoldInit): (group: readonly DecodedWindow[]) => void {
+  const { aggregate } = fold;
   const openSeconds = new Set<number>();
-  return (node, window) => {
-    if (absorb(fold.aggregate, node, window) === 'duplicate') return;
-    onWindow(node, gather(fold, node, window, terms.possible));
-    if (openSeconds.add(Math.floor(window.startMs / 1000)).size > OPEN_SECONDS_MAX) {
-      packTimeline(fold.aggregate.timeline);
+  return (group) => {
+    if (group.some(({ node, window }) => hasWindow(aggregate, node, window.number))) {
+      aggregate.duplicates += group.length;
+      return;
+    }
+    for (const { node, window } of group) {
+      absorb(aggregate, node, window);
+      onWindow(node, gather(fold, node, window, terms.possible));
+      openSeconds.add(Math.floor(window.startMs / 1000));
+    }
+    if (openSeconds.size > OPEN_SECONDS_MAX) {
+      packTimeline(aggregate.timeline);
       openSeconds.clear();
     }
   };
@@ -51,25 +56,27 @@ export function foldWindows(fold: RunFold, init: FoldInit): void {
   const { members, possible } = init.terms;
   const take = taker(fold, init);
   const isStranger = (node: string): boolean => members.size > 0 && !members.has(node);
-  const isDoubtful = (node: string, window: Window): boolean => isStranger(node) || isUntimely(window, possible);
+  const isDoubtful = ({ node, window }: DecodedWindow): boolean => isStranger(node) || isUntimely(window, possible);
   const isNew = (node: string, number: number): boolean => !init.isCopy || !hasWindow(aggregate, node, number);
 
   const waiting = new Set<string>();
   // A node that came too late for the roster is a stranger too, but it never has load that counts.
   let hasOtherRun = false;
-  for (const [node, window] of decoded(init, flaws, isNew)) {
-    if (isDoubtful(node, window)) waiting.add(node);
-    else take(node, window);
-    hasOtherRun ||= isStranger(node) && hasLoad(withoutLosers(aggregate, node, window));
+  for (const group of groupsIn(init, flaws, isNew)) {
+    if (group.some(isDoubtful)) for (const { node } of group) waiting.add(node);
+    else take(group);
+    hasOtherRun ||= group.some(({ node, window }) => isStranger(node) && hasLoad(withoutLosers(aggregate, node, window)));
   }
   if (waiting.size > 0 || flaws.damagedBytes > 0) premises.settledFor = boundsText(init.terms);
   if (waiting.size === 0) return;
 
   const isWaiting = (node: string, number: number): boolean => waiting.has(node) && isNew(node, number);
-  for (const [node, window] of decoded({ ...init, onProgress: () => {} }, createFlaws(), isWaiting)) {
-    if (!isDoubtful(node, window)) continue;
-    const isSpare = hasWindow(aggregate, node, window.number) || window.number > (members.get(node) || Number.POSITIVE_INFINITY);
-    if (isStranger(node) ? hasOtherRun : isSpare) flaws.foreign += 1;
-    else take(node, window);
+  const isSpare = (node: string, number: number): boolean =>
+    hasWindow(aggregate, node, number) || number > (members.get(node) || Number.POSITIVE_INFINITY);
+  const isForeign = ({ node, window }: DecodedWindow): boolean => (isStranger(node) ? hasOtherRun : isSpare(node, window.number));
+  for (const group of groupsIn({ ...init, onProgress: () => {} }, createFlaws(), isWaiting)) {
+    if (!group.some(isDoubtful)) continue;
+    if (group.some(isForeign)) flaws.foreign += group.length;
+    else take(group);
   }
 }

@@ -11,10 +11,12 @@ import { artifactsSummary } from '../../artifacts/manifest.ts';
 import { surveyRun } from '../../artifacts/manifest-writer.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { addNumber, createNumberSet, holesUpTo, type NumberSet } from '../../base/number-set.ts';
+import { addNumber, createNumberSet, hasNumber, holesUpTo, type NumberSet } from '../../base/number-set.ts';
 import { type Aggregate, hasWindow } from '../../report/aggregate.ts';
+import type { NodeWindow } from '../../report/merge-windows.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts } from '../../report/summary-facts.ts';
+import { completeGroups } from '../../report/window-groups.ts';
 import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
 import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { readWindowFile } from '../../runtime/window-file.ts';
@@ -124,19 +126,27 @@ function windowsBeyond(folded: Aggregate, author: string, nodes: readonly NodeFa
   return (source, node) => (isOwnWindows(source) ? !complete.has(node) : isWindows(source) && lacksSome && node !== author);
 }
 
-/** Each window once, but for those that are folded already. */
+/**
+ * Each window once, except those that are folded already. The voters' files come first: a group of merged windows counts
+ * only completely, so the nodes' raw windows can fill what the groups leave, but not the other way round.
+ */
 function assembleWindows(folder: string, files: readonly FetchedFile[], folded: Aggregate | undefined): void {
   const run = openRunFolder(folder);
   const known = new Map<string, NumberSet>();
-  const windows = files.map(({ path }) => path).filter(existsSync);
-  // The largest is the coordinator's, in the order of time, which is the cheapest to fold.
-  for (const path of windows.sort(largestFirst)) {
-    for (const { node, frame } of readWindowFile(path)) {
-      if (folded !== undefined && hasWindow(folded, node, frame.number)) continue;
-      const numbers = known.get(node) ?? createNumberSet();
-      known.set(node, numbers);
-      if (addNumber(numbers, frame.number)) run.appendWindows(node, [frame]);
-    }
+  const numbersOf = (node: string): NumberSet => known.get(node) ?? known.set(node, createNumberSet()).get(node)!;
+  const isWanted = (node: string, number: number): boolean =>
+    !hasNumber(numbersOf(node), number) && (folded === undefined || !hasWindow(folded, node, number));
+  const append = ({ node, frame }: NodeWindow): void => {
+    addNumber(numbersOf(node), frame.number);
+    run.appendWindows(node, [frame]);
+  };
+  // The largest file is the coordinator's, in the order of time, which is the cheapest to fold.
+  const ordered = files
+    .filter(({ path }) => existsSync(path))
+    .sort((left, right) => Number(isOwnWindows(left.source)) - Number(isOwnWindows(right.source)) || largestFirst(left.path, right.path));
+  for (const { path } of ordered) {
+    // An unreadable window is passed on, so that the report counts it.
+    for (const group of completeGroups(readWindowFile(path), { isWanted, onUnreadable: append })) group.forEach(append);
   }
   run.close();
 }

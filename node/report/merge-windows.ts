@@ -1,0 +1,146 @@
+// Merges the windows of a large swarm on their way to the voters. Windows of the same place and second form a group. The
+// first window of a group, its carrier, holds the sums of all additive series. Every window keeps what belongs to its
+// node: times, health, taint, load, errors, gauges and machine rows. Each result is a valid window, and folding a whole
+// group gives the same statistics as folding its raw windows. A group therefore counts completely or not at all.
+
+import type { NodeId, WindowFrame } from '../core/messages.ts';
+import { createHistogram, encode, extremesOf, type Histogram, mergeEncoded } from './histogram.ts';
+import { isAdditive, isMerged, mergeMarker } from './merged-rows.ts';
+import { absorbPair, isPair, type PairSummary, seriesOfPair } from './pairs.ts';
+import { rememberedKeys, seriesKey } from './series.ts';
+import { isQuietMeetingRow, joinQuietMeetingRows } from './session-rows.ts';
+import type { Series, SeriesData, Tags, Window } from './stats-types.ts';
+import { decodeWindow, encodeWindow } from './window-codec.ts';
+
+export interface NodeWindow {
+  readonly node: NodeId;
+  readonly frame: WindowFrame;
+}
+
+/** Counts completely or not at all, and must keep its order. A group of one is an unchanged window. */
+export type WindowGroup = readonly NodeWindow[];
+
+export interface MergeRules {
+  /** Equal for nodes with the same place labels. Null for nodes whose windows are never merged: scouts and strangers. */
+  readonly placeOf: (node: NodeId) => string | null;
+  /** Whether this claim of the node is expected to win (P3). Samples cannot be taken out of a sum. */
+  readonly isSettled: (claimId: string, node: NodeId) => boolean;
+  /** Before the start, a node may still be on its own clock. Null while no start is decided. */
+  readonly t0SwarmMs: number | null;
+}
+
+export const MERGE_BOUNDS = {
+  /** A larger group saves little more, and more windows are sent again when it is refused. */
+  windowsMax: 256,
+  /** A group must fit one message. */
+  bytesMax: 2 * 1024 * 1024,
+  /** The sums get the carrier's time span, so only windows of about one second are merged. */
+  durationMsMin: 750,
+  durationMsMax: 1250,
+} as const;
+
+interface Candidate extends NodeWindow {
+  readonly window: Window;
+}
+
+type Sum = { readonly metric: string; readonly tags: Tags } & (
+  | { readonly kind: 'trend'; readonly histogram: Histogram }
+  | { readonly kind: 'counter'; sum: number }
+  | { readonly kind: 'rate'; pass: number; total: number }
+);
+
+const knownSeriesKey = rememberedKeys((tags: Tags, metric) => seriesKey(metric, tags));
+const kindKey = rememberedKeys((kind: string, key) => `${kind}:${key}`);
+
+function addToSums(sums: Map<string, Sum>, { metric, tags, data }: Series): void {
+  const key = kindKey(data.kind, knownSeriesKey(tags, metric));
+  const sum = sums.get(key);
+  if (data.kind === 'trend') {
+    const histogram = sum?.kind === 'trend' ? sum.histogram : createHistogram();
+    mergeEncoded(histogram, data.histogram, data);
+    if (sum === undefined) sums.set(key, { metric, tags, kind: 'trend', histogram });
+  } else if (data.kind === 'counter' && sum?.kind === 'counter') sum.sum += data.sum;
+  else if (data.kind === 'rate' && sum?.kind === 'rate') {
+    sum.pass += data.pass;
+    sum.total += data.total;
+  } else if (data.kind !== 'gauge') sums.set(key, { metric, tags, ...data });
+}
+
+function seriesOfSum({ metric, tags, ...sum }: Sum): Series {
+  const data: SeriesData = sum.kind === 'trend' ? { kind: 'trend', histogram: encode(sum.histogram), ...extremesOf(sum.histogram) } : sum;
+  return { metric, tags, data };
+}
+
+/** Splits the series of the windows into those that each window keeps and those that the carrier holds for all. */
+function splitSeries(candidates: readonly Candidate[]): { kept: Series[][]; shared: Series[] } {
+  const sums = new Map<string, Sum>();
+  const worstPairs: PairSummary[] = [];
+  const quietMeetings: Series[] = [];
+  const kept = candidates.map(({ window }) => {
+    const own: Series[] = [];
+    for (const series of window.series) {
+      if (isPair(series)) absorbPair(worstPairs, series);
+      else if (isQuietMeetingRow(series)) quietMeetings.push(series);
+      else if (isAdditive(series)) addToSums(sums, series);
+      else own.push(series);
+    }
+    return own;
+  });
+  return { kept, shared: [...sums.values().map(seriesOfSum), ...worstPairs.map(seriesOfPair), ...joinQuietMeetingRows(quietMeetings)] };
+}
+
+function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
+  const size = candidates.length;
+  if (size === 1) return [candidates.map(({ node, frame }) => ({ node, frame }))];
+  if (size <= MERGE_BOUNDS.windowsMax) {
+    const { kept, shared } = splitSeries(candidates);
+    const group = candidates.map(({ node, frame, window }, position): NodeWindow => {
+      const series = [mergeMarker({ position, size }), ...kept[position]!, ...(position === 0 ? shared : [])];
+      return { node, frame: { number: frame.number, payload: encodeWindow({ ...window, series }) } };
+    });
+    const bytes = group.reduce((sum, { frame }) => sum + frame.payload.length, 0);
+    if (bytes <= MERGE_BOUNDS.bytesMax && decodeWindow(group[0]!.frame.payload).ok) return [group];
+  }
+  const half = Math.ceil(size / 2);
+  return [...mergeCandidates(candidates.slice(0, half)), ...mergeCandidates(candidates.slice(half))];
+}
+
+function isMergeable(node: NodeId, window: Window, { isSettled, t0SwarmMs }: MergeRules): boolean {
+  const { startMs, durationMs, load, series } = window;
+  if (t0SwarmMs === null || startMs < t0SwarmMs) return false;
+  if (durationMs < MERGE_BOUNDS.durationMsMin || durationMs > MERGE_BOUNDS.durationMsMax) return false;
+  if (load.length === 0 || isMerged(window)) return false;
+  return load.every(({ claims }) => claims.every((claimId) => isSettled(claimId, node))) && series.every(isSummable);
+}
+
+/** No node reaches this in a second. Sums of larger values could overflow, which would spoil the whole group. */
+const VALUE_MAX = Number.MAX_SAFE_INTEGER / MERGE_BOUNDS.windowsMax;
+
+function isSummable({ data }: Series): boolean {
+  if (data.kind === 'gauge') return true;
+  if (data.kind === 'rate') return data.total <= VALUE_MAX;
+  return Math.abs(data.sum) <= VALUE_MAX && (data.kind === 'counter' || (data.count <= VALUE_MAX && data.max <= VALUE_MAX));
+}
+
+const byNodeAndNumber = (left: NodeWindow, right: NodeWindow): number =>
+  left.node === right.node ? left.frame.number - right.frame.number : left.node < right.node ? -1 : 1;
+
+/** Every window is in exactly one group. The windows must be distinct. Unreadable ones come back unchanged. */
+export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules): WindowGroup[] {
+  const unchanged: WindowGroup[] = [];
+  const candidates = new Map<string, Candidate[]>();
+  for (const { node, frame } of windows) {
+    const place = rules.placeOf(node);
+    const decoded = place === null ? null : decodeWindow(frame.payload);
+    if (!decoded?.ok || !isMergeable(node, decoded.value, rules)) {
+      unchanged.push([{ node, frame }]);
+      continue;
+    }
+    const key = `${Math.floor(decoded.value.startMs / 1000)} ${place}`;
+    const same = candidates.get(key) ?? [];
+    same.push({ node, frame, window: decoded.value });
+    candidates.set(key, same);
+  }
+  // Sorted, so that the same node carries the sums in each second and their time spans follow one another.
+  return [...unchanged, ...candidates.values().flatMap((same) => mergeCandidates(same.sort(byNodeAndNumber)))];
+}

@@ -1,0 +1,40 @@
+// Finds the groups of merged windows (merge-windows.ts) again in a sequence of stored windows. A file may be cut off or
+// damaged within a group, and a part of a group must not count: its sums would be missing, or belong to other windows.
+
+import type { NodeWindow } from './merge-windows.ts';
+import { groupPositionOf } from './merged-rows.ts';
+import type { Window } from './stats-types.ts';
+import { decodeWindow } from './window-codec.ts';
+
+export interface DecodedWindow extends NodeWindow {
+  readonly window: Window;
+}
+
+export interface GroupReading {
+  /** Asked before a window is decoded. A group with an unwanted window is left out completely. */
+  readonly isWanted?: (node: string, number: number) => boolean;
+  readonly onUnreadable?: (window: NodeWindow) => void;
+}
+
+/** The complete groups, in order. A raw window is a group of one. */
+export function* completeGroups(stored: Iterable<NodeWindow>, { isWanted, onUnreadable }: GroupReading = {}): Generator<DecodedWindow[]> {
+  let open: DecodedWindow[] = [];
+  let openSize = 0;
+  for (const { node, frame } of stored) {
+    const decoded = isWanted?.(node, frame.number) === false ? null : decodeWindow(frame.payload);
+    if (!decoded?.ok) {
+      if (decoded !== null) onUnreadable?.({ node, frame });
+      open = [];
+      continue;
+    }
+    const { position, size } = groupPositionOf(decoded.value) ?? { position: 0, size: 1 };
+    if (position === 0) [open, openSize] = [[], size];
+    if (position !== open.length || size !== openSize) {
+      open = [];
+      continue;
+    }
+    // The number that was acknowledged is the frame's. A node that misnumbers its own windows harms only these.
+    open.push({ node, frame, window: { ...decoded.value, number: frame.number } });
+    if (open.length === size) yield open.splice(0);
+  }
+}

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { estimateDiskBytes } from '../../node/report/disk-estimate.ts';
+
+const SECONDS = 3 * 3600;
+const plan = { durationMs: SECONDS * 1000, groups: 3, hasArtifactStore: true };
+
+it('has room for both copies of the measured windows of a mixed scenario', () => {
+  const [rawBytes, mergedBytesPerS] = [11_200, 1_020_000];
+  expect(estimateDiskBytes({ ...plan, nodes: 1000 }).loadNodeBytes).toBeGreaterThan(2 * rawBytes * SECONDS);
+  expect(estimateDiskBytes({ ...plan, nodes: 50 }).voterBytes).toBeGreaterThan(2 * 50 * rawBytes * SECONDS);
+  expect(estimateDiskBytes({ ...plan, nodes: 1000 }).voterBytes).toBeGreaterThan(2 * mergedBytesPerS * SECONDS);
+});
+
+it('asks much less of a large swarm than its raw windows would take', () => {
+  expect(estimateDiskBytes({ ...plan, nodes: 1000 }).voterBytes).toBeLessThan(1000 * 11_200 * SECONDS);
+});
