@@ -18,6 +18,7 @@ import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../bo
 import { type ProgramBundle, packProgram } from '../../bootstrap/program-bundle.ts';
 import { err } from '../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { cutForNodes } from '../plan/cut-for-nodes.ts';
 import type { ArtifactsChoice } from '../runtime/node-artifacts.ts';
 import type { OutputsChoice } from '../runtime/node-outputs.ts';
 import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
@@ -159,7 +160,7 @@ export async function launch(
   });
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
-    prepared: prepared.value,
+    prepared: cutForNodes(prepared.value, countOf(requests.value.filter(({ isSeed }) => !isSeed))),
     requests: requests.value,
     clouds: clouds.value,
     gate: gate.value,

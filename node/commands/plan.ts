@@ -50,13 +50,14 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const { scenario, text } = read.value;
   const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
-  const planned = { scenario, plan: makePlan(scenario) };
-  const nodesHere = flags.nodes ?? nodesFor(planned.plan, planned.scenario.timetable);
+  const uncut = { scenario, plan: makePlan(scenario) };
+  const nodesHere = flags.nodes ?? nodesFor(uncut.plan, scenario.timetable);
   const isRented = flags.on.length + flags.mix.length > 0;
   const placed = isRented
-    ? await placeOnMachines(planned, flags, flags.cores)
-    : ok(placeOnNodes(planned, { nodes: nodesHere, cores: flags.cores, labels: flags.label }));
+    ? await placeOnMachines(uncut, flags, flags.cores)
+    : ok(placeOnNodes(uncut, { nodes: nodesHere, cores: flags.cores, labels: flags.label }));
   if (!placed.ok) return finishWithProblems(placed.problems);
+  const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, cost } = placed.value;
   for (const { message } of await foreignMachines(machines)) err(`launch from here refuses this: ${message}`);
   const targets = targetsOf(scenario);

@@ -12,6 +12,7 @@ import { err, errLines } from '../adapters/terminal.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
 import { hostOf, targetsOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
+import { cutForNodes } from '../plan/cut-for-nodes.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
 import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
@@ -95,7 +96,7 @@ export async function runPrepared(local: LocalRun, written: WrittenFlags): Promi
     if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
     return finishWithProblems([tooSmall], 'capacityNeverReached');
   }
-  return runSwarm({ ...local, flags, hosts: hosts.value });
+  return runSwarm({ ...local, prepared: cutForNodes(prepared, flags.nodes), flags, hosts: hosts.value });
 }
 
 /** Then the nodes must be able to elect another. */

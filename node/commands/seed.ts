@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
+import { cutForNodes } from '../plan/cut-for-nodes.ts';
 import { makeFolder } from '../runtime/make-folder.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 import { openWorkingStore } from './parts/artifact-store.ts';
@@ -44,6 +45,7 @@ const VALID_MS_DEFAULT = 24 * 3_600_000;
 async function serve(flags: Flags, extras: Extras): Promise<void> {
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
+  const planned = prepared.value && cutForNodes(prepared.value, flags.expectNodes);
   const gate = await runGateOf(flags.scenario, flags);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const artifacts = await openWorkingStore(flags);
@@ -88,7 +90,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
-  const exit = await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made: null });
+  const exit = await conductRun({ seed: seed.value, prepared: planned, folder, flags, made: null });
   finish(await gate.value(exit, runFolder));
 }
 

@@ -1,11 +1,10 @@
-// Who runs what: assign(plan, roster, down) as a pure function that every node computes for itself, so that a stable
-// roster has no conflicts. Weighted rendezvous hashing (Thaler, Ravishankar 1998; weights after Schindelhauer,
-// Schomaker 2005) with bounded loads (Mirrokni, Thorup, Zadimoghaddam 2018): a shard goes to its best-scoring node that
-// still has room, so a lost node moves only its own shards and nobody is overfilled. Applied decision by decision along
-// the chain; the epoch of a shard counts its owners.
+// Decides which node runs which shard. Every node computes the same result from the plan and the roster, decision by decision,
+// and the epoch of a shard counts its owners. The method is greedy list scheduling (Graham 1969): the most expensive shards
+// are placed first, each on an idle node if there is one, and otherwise on the node whose utilization stays lowest.
+// Placing S shards on N nodes costs O(S log N), and a lost node moves only its own shards.
 
 import { canonicalJson } from '../base/canonical.ts';
-import { hashString, mix32 } from '../base/rng.ts';
+import { createHeap, type Heap } from '../base/heap.ts';
 import type { Plan, Shard, ShardId } from '../plan/plan-types.ts';
 import type { Capabilities, NodeId, RosterMember } from './messages.ts';
 
@@ -17,17 +16,18 @@ export interface Assignment {
   readonly unplaceable: readonly { readonly shard: ShardId; readonly reason: string }[];
 }
 
-/**
- * How far above its fair share a node may be filled before the next-best node is asked. Smaller evens out more and
- * moves more.
- */
-const OVERFILL_SHARE = 0.1;
-
 interface Bin {
   readonly node: NodeId;
-  readonly hash: number;
   readonly capabilities: Capabilities;
   filledMillicores: number;
+}
+
+/** Shards of one kind and type and with the same constraints, and the nodes that may run them. */
+interface Batch {
+  /** The first of the shards. */
+  readonly sample: Shard;
+  readonly shards: readonly Shard[];
+  readonly eligible: readonly Bin[];
 }
 
 export const emptyAssignment = (plan: Plan): Assignment => ({
@@ -53,53 +53,88 @@ function whyUnplaceable(shard: Shard, bins: readonly Bin[]): string {
   return `needs ${shard.costMillicores} millicores, but the least loaded eligible node has ${Math.max(0, Math.round(free))} left`;
 }
 
-/** Larger is better; a node of twice the capacity wins twice as often. Score -w / ln(h), h uniform in (0, 1). */
-function score(shard: Shard, bin: Bin): number {
-  const uniform = (mix32(bin.hash ^ mix32(shard.id + 0x51ed)) + 0.5) / 4294967296;
-  return -bin.capabilities.capacityMillicores / Math.log(uniform);
+const utilization = (bin: Bin, addedMillicores = 0): number =>
+  (bin.filledMillicores + addedMillicores) / bin.capabilities.capacityMillicores;
+const hasRoom = (bin: Bin, millicores: number): boolean => bin.filledMillicores + millicores <= bin.capabilities.capacityMillicores;
+const byNodeId = (a: Bin, b: Bin): number => (a.node < b.node ? -1 : 1);
+
+function batchesOf(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
+  const similar = Map.groupBy(shards, ({ kind, type, constraints }) => canonicalJson([kind, type, constraints]));
+  return [...similar.values()].map((all) => ({
+    sample: all[0]!,
+    shards: all,
+    eligible: bins.filter((bin) => canRun(all[0]!, bin.capabilities)),
+  }));
 }
 
 /**
- * Bins that may run a shard. Shards of one type and constraint share the answer: shards x nodes comparisons of labels
- * would cost more than the placing.
+ * Returns batches of equal cost in the order of placement. Endpoints come before meetings, so that an idle node gets real load.
+ * Shards with few eligible nodes come before shards that can run anywhere, so that the latter do not take their room.
  */
-function fittingIn(bins: readonly Bin[]): (shard: Shard) => readonly Bin[] {
-  const known = new Map<string, readonly Bin[]>();
-  return (shard) => {
-    const key = canonicalJson([shard.type, shard.constraints]);
-    const fitting = known.get(key) ?? bins.filter((bin) => canRun(shard, bin.capabilities));
-    known.set(key, fitting);
-    return fitting;
-  };
+function placementOrder(shards: readonly Shard[], bins: readonly Bin[]): Batch[] {
+  const batches = batchesOf(shards, bins).flatMap(({ shards: all, eligible }) =>
+    [...Map.groupBy(all, (shard) => shard.costMillicores).values()].map((equal) => ({ sample: equal[0]!, shards: equal, eligible })),
+  );
+  return batches.sort(
+    (a, b) =>
+      Number(a.sample.kind === 'meetings') - Number(b.sample.kind === 'meetings') ||
+      a.eligible.length - b.eligible.length ||
+      b.sample.costMillicores - a.sample.costMillicores ||
+      a.sample.id - b.sample.id,
+  );
 }
 
-/**
- * The best-scoring of the fitting bins that has room under the limit; when none has, the emptiest that has room at all.
- */
-function choose(shard: Shard, bins: readonly Bin[], fillLimit: number): Bin | null {
-  let best: Bin | null = null;
-  let bestScore = -1;
-  let spare: Bin | null = null;
-  let spareFill = Number.POSITIVE_INFINITY;
-  for (const bin of bins) {
-    const capacity = bin.capabilities.capacityMillicores;
-    const filled = bin.filledMillicores + shard.costMillicores;
-    if (filled > capacity) continue;
-    if (filled > capacity * fillLimit && bin.filledMillicores > 0) {
-      if (filled / capacity < spareFill) [spare, spareFill] = [bin, filled / capacity];
-      continue;
-    }
-    const value = score(shard, bin);
-    if (value > bestScore) [best, bestScore] = [bin, value];
+/** Returns the bins that have room for one more shard of this cost, with the best choice first. */
+function receiversOf(bins: readonly Bin[], costMillicores: number): Heap<Bin> {
+  return createHeap(
+    bins.filter((bin) => hasRoom(bin, costMillicores)),
+    (a, b) =>
+      Number(a.filledMillicores > 0) - Number(b.filledMillicores > 0) ||
+      utilization(a, costMillicores) - utilization(b, costMillicores) ||
+      byNodeId(a, b),
+  );
+}
+
+/** Gives an owner to each shard for which a node has room. All shards of the batch have the same cost. */
+function fill({ sample: { costMillicores }, shards, eligible }: Batch, placed: Map<ShardId, Bin>): void {
+  const receivers = receiversOf(eligible, costMillicores);
+  for (const shard of shards) {
+    const bin = receivers.pop();
+    if (bin === undefined) return;
+    placed.set(shard.id, bin);
+    bin.filledMillicores += costMillicores;
+    if (hasRoom(bin, costMillicores)) receivers.push(bin);
   }
-  return best ?? spare;
 }
 
-/** Share of capacity that a perfectly even spread of all load would use, plus the allowed overfill. */
-function fillLimitOf(plan: Plan, bins: readonly Bin[]): number {
-  const load = plan.shards.reduce((sum, shard) => sum + shard.costMillicores, 0);
-  const capacity = bins.reduce((sum, bin) => sum + bin.capabilities.capacityMillicores, 0);
-  return capacity === 0 ? 0 : (load / capacity) * (1 + OVERFILL_SHARE);
+/** Moves shards from the busiest nodes to joiners for as long as that evens out the load. No node gives away its last shard. */
+function moveToJoiners({ shards, eligible }: Batch, placed: Map<ShardId, Bin>, joiners: ReadonlySet<NodeId>): void {
+  const shardsOf = Map.groupBy(shards, (shard) => placed.get(shard.id)!);
+  const donors = createHeap(
+    [...shardsOf.keys()].filter((bin) => !joiners.has(bin.node)),
+    (a, b) => utilization(b) - utilization(a) || byNodeId(a, b),
+  );
+  const receivers = receiversOf(
+    eligible.filter((bin) => joiners.has(bin.node)),
+    Math.min(...shards.map((shard) => shard.costMillicores)),
+  );
+  for (let turn = 0; ; turn++) {
+    const [donor, receiver] = [donors.pop(), receivers.pop()];
+    if (donor === undefined || receiver === undefined) return;
+    const own = shardsOf.get(donor)!;
+    // The position rotates, so that joiners get shards of all groups.
+    const at = turn % own.length;
+    const { id, costMillicores } = own[at]!;
+    const isGain = receiver.filledMillicores === 0 || utilization(receiver, costMillicores) < utilization(donor);
+    if (isGain && hasRoom(receiver, costMillicores) && donor.filledMillicores > costMillicores) {
+      own.splice(at, 1);
+      placed.set(id, receiver);
+      donor.filledMillicores -= costMillicores;
+      receiver.filledMillicores += costMillicores;
+      if (own.length > 0) donors.push(donor);
+    }
+    receivers.push(receiver);
+  }
 }
 
 export interface Placement {
@@ -113,46 +148,46 @@ export interface Placement {
   readonly onlyTo: ReadonlySet<NodeId> | null;
 }
 
-/**
- * Places the movable shards, dearest first; everything else stays. Deterministic: no clock, no randomness, no
- * dependence on input order.
- */
+/** Places the movable shards. The result does not depend on the order of `nodes`. */
 export function place({ plan, previous, nodes, movable, onlyTo }: Placement): Assignment {
   const bins = nodes
-    .filter((member) => member.role === 'load')
-    .map((member): Bin => ({ node: member.node, hash: hashString(member.node), capabilities: member.capabilities, filledMillicores: 0 }))
-    .sort((a, b) => (a.node < b.node ? -1 : 1));
-  const binOf = new Map(bins.map((bin) => [bin.node, bin]));
+    .filter(({ role }) => role === 'load')
+    .map(({ node, capabilities }): Bin => ({ node, capabilities, filledMillicores: 0 }));
+  const binOf = new Map<NodeId | null | undefined, Bin>(bins.map((bin) => [bin.node, bin]));
+  // A movable shard that has an owner keeps its room there until a joiner takes it.
+  const placed = new Map<ShardId, Bin>();
+  for (const shard of plan.shards) {
+    const bin = binOf.get(previous.owners[shard.id]);
+    if (bin === undefined || (onlyTo === null && movable.has(shard.id))) continue;
+    bin.filledMillicores += shard.costMillicores;
+    if (movable.has(shard.id)) placed.set(shard.id, bin);
+  }
+  const shards = plan.shards.filter((shard) => movable.has(shard.id));
+  const owned = shards.filter((shard) => placed.has(shard.id));
+  const ownerless = (): Batch[] =>
+    placementOrder(
+      shards.filter((shard) => !placed.has(shard.id)),
+      bins,
+    );
+  for (const batch of ownerless()) fill(batch, placed);
+  if (onlyTo !== null) {
+    for (const batch of batchesOf(owned, bins)) moveToJoiners(batch, placed, onlyTo);
+    // The moves may have made room for shards that had none.
+    for (const batch of ownerless()) fill(batch, placed);
+  }
+
   const owners = [...previous.owners];
   const epochs = [...previous.epochs];
-  // What an earlier decision could not place is still not placed, unless it is tried again now.
-  const unplaceable = previous.unplaceable.filter(({ shard }) => !movable.has(shard));
-  for (const shard of plan.shards) {
-    const owner = owners[shard.id];
-    const bin = owner == null || movable.has(shard.id) ? undefined : binOf.get(owner);
-    if (bin !== undefined) bin.filledMillicores += shard.costMillicores;
+  for (const { id } of shards) {
+    const owner = placed.get(id)?.node ?? null;
+    if (owner !== null && owner !== owners[id]) epochs[id] = (epochs[id] ?? 0) + 1;
+    owners[id] = owner;
   }
-  const fillLimit = fillLimitOf(plan, bins);
-  const fitting = fittingIn(bins);
-  // Shards that have an owner come first: one that stays needs the room it had, before anybody else gets it.
-  const isOwned = (shard: Shard): number => (binOf.has(owners[shard.id] ?? '') ? 1 : 0);
-  const order = plan.shards
-    .filter((shard) => movable.has(shard.id))
-    .sort((a, b) => isOwned(b) - isOwned(a) || b.costMillicores - a.costMillicores || a.id - b.id);
-  for (const shard of order) {
-    const current = owners[shard.id] ?? null;
-    const currentBin = current === null ? undefined : binOf.get(current);
-    let bin = choose(shard, fitting(shard), fillLimit);
-    if (currentBin !== undefined && onlyTo !== null && (bin === null || !onlyTo.has(bin.node))) bin = currentBin;
-    if (bin === null) {
-      unplaceable.push({ shard: shard.id, reason: whyUnplaceable(shard, bins) });
-      owners[shard.id] = null;
-      continue;
-    }
-    bin.filledMillicores += shard.costMillicores;
-    if (bin.node === current) continue;
-    owners[shard.id] = bin.node;
-    epochs[shard.id] = (epochs[shard.id] ?? 0) + 1;
+  // A shard that an earlier decision could not place stays unplaceable unless it is movable.
+  const unplaceable = previous.unplaceable.filter(({ shard }) => !movable.has(shard));
+  for (const batch of ownerless()) {
+    const reason = whyUnplaceable(batch.sample, bins);
+    for (const { id } of batch.shards) unplaceable.push({ shard: id, reason });
   }
   return { owners, epochs, unplaceable };
 }

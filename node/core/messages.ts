@@ -52,6 +52,8 @@ export interface Manifest {
   /** Content address of the scenario bundle (blob), and of the plan it must expand to. */
   readonly bundleHash: string;
   readonly planHash: string;
+  /** The number of shards of each group, chosen for the expected nodes. Without it, the plan's own numbers apply. */
+  readonly stripes?: readonly number[];
   /** host:port patterns the nodes may send load to; a node refuses any other (P7). */
   readonly targets: readonly string[];
   readonly onNodeLoss: NodeLossPolicy;

@@ -76,6 +76,26 @@ export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string,
   return { hash: hashOfPlan(scenario, content), ...content };
 }
 
+/** Returns the number of endpoint shards of each group, in the order of the groups. */
+export function stripeCounts({ shards }: Plan): number[] {
+  return shards.filter(({ kind, stripe }) => kind === 'endpoints' && stripe === 0).map(({ stripes }) => stripes);
+}
+
+/**
+ * Cuts the groups of a plan into the given numbers of shards. The endpoints and their times stay the same (P4), and so does
+ * the hash: runs of one scenario on different numbers of nodes remain comparable.
+ */
+export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonly number[]): Plan {
+  if (stripeCounts(plan).every((count, index) => count === counts[index])) return plan;
+  const shards = plan.shards.filter(({ kind }) => kind === 'meetings');
+  for (const group of scenario.groups)
+    shards.push(...stripesOf(livesOf(scenario, group), counts[group.index]!, shards.length, plan.meetingCount > 0, {}));
+  return { ...plan, shards };
+}
+
+/** Returns the highest number of endpoints of a group that are active at the same time. */
+export const activeMaxOf = (scenario: ValidScenario, group: ValidGroup): number => livesOf(scenario, group).activeMax;
+
 /**
  * What a node keeps once the plan is made: how many rows its tables have, and not a million users. Its workers have them
  * all. A plan that is made of it has another hash.

@@ -6,7 +6,8 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { Manifest, NodeId } from '../core/messages.ts';
-import { makePlan, withoutRows } from '../plan/plan.ts';
+import { isValidCut } from '../plan/cut-for-nodes.ts';
+import { makePlan, stripeCounts, withoutRows, withStripes } from '../plan/plan.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
 import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
@@ -123,5 +124,14 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
       hint: 'all nodes of a swarm must run the same version of quilt-swarm',
     });
   }
-  return ok({ manifest, bundle, folder, scenario: withoutRows(scenario), plan, types });
+  const stripes = manifest.stripes ?? stripeCounts(plan);
+  if (!isValidCut(plan, stripes)) {
+    return fail({
+      code: 'QUILT_PLAN_DIFFERS',
+      message: 'the shard counts in the manifest do not fit the groups of the scenario',
+      hint: 'all nodes of a swarm must run the same version of quilt-swarm',
+    });
+  }
+  await clock.turn();
+  return ok({ manifest, bundle, folder, scenario: withoutRows(scenario), plan: withStripes(scenario, plan, stripes), types });
 }

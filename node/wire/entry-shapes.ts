@@ -80,6 +80,7 @@ const manifestShape = fields<Manifest>({
   scenarioName: nameShape,
   bundleHash: nameShape,
   planHash: nameShape,
+  stripes: optional(listOf(countShape, 4096)),
   targets: listOf(nameShape, 1024),
   onNodeLoss: eitherOf(fields({ kind: oneOf('reassign', 'fail') }), fields({ kind: oneOf('tolerate'), percent: numberShape })),
   onCoordinatorLoss: oneOf('terminate', 'reelect'),

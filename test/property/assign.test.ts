@@ -70,7 +70,7 @@ describe('assign', () => {
     );
   });
 
-  it('fills nobody beyond the even share by more than a tenth, or by one shard', () => {
+  it('fills nobody beyond the even share by more than one shard', () => {
     const even = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, maxLength: 60 });
     const capacities = fc.array(fc.integer({ min: 1000, max: 8000 }), { minLength: 1, maxLength: 12 });
     fc.assert(
@@ -85,7 +85,7 @@ describe('assign', () => {
         for (const { node, capabilities } of nodes) {
           const fill = (filled.get(node) ?? 0) / capabilities.capacityMillicores;
           const oneShard = Math.max(...costs) / Math.min(averageSize, capabilities.capacityMillicores);
-          expect(fill).toBeLessThanOrEqual(Math.max(share * 1.1, share + oneShard) + 1e-9);
+          expect(fill).toBeLessThanOrEqual(share + oneShard + 1e-9);
         }
       }),
       bounded,

@@ -11,6 +11,7 @@ import { type Identity, loadIdentity, makeIdentity, saveIdentity } from '../../a
 import type { Result } from '../../base/errors.ts';
 import { targetsOf } from '../../base/host-port.ts';
 import type { Manifest, NodeLossPolicy, Order, SignedOrder } from '../../core/messages.ts';
+import { stripeCounts } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -80,6 +81,7 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: Man
     scenarioName: scenario.name,
     bundleHash,
     planHash: plan.hash,
+    stripes: stripeCounts(plan),
     targets: targetsOf(scenario),
     onNodeLoss,
     onCoordinatorLoss,

@@ -7,7 +7,8 @@ import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
 import type { RosterMember } from '../../core/messages.ts';
-import type { Plan } from '../../plan/plan-types.ts';
+import { cutForNodes } from '../../plan/cut-for-nodes.ts';
+import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from './launch-cost.ts';
 import { type MachineFlags, machinesFor, membersOf } from './machine-mix.ts';
@@ -34,7 +35,8 @@ export interface EqualNodes {
 }
 
 /** On N nodes that can run every type of the scenario. */
-export function placeOnNodes({ scenario, plan }: LaunchedPlan, { nodes, cores: coresEach, labels = {} }: EqualNodes): PlacedPlan {
+export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, labels = {} }: EqualNodes): PlacedPlan {
+  const { scenario, plan } = cutForNodes(planned, nodes);
   const cores = coresEach ?? availableParallelism() / nodes;
   const capabilities = { types: typesOf(scenario), cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
   const members = Array.from({ length: nodes }, (_, index) => ({
@@ -51,8 +53,8 @@ export function placeOnNodes({ scenario, plan }: LaunchedPlan, { nodes, cores: c
  * or something else is in the way, which the swarm tells.
  */
 export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Problem | null {
-  const { nodes, unplaceable } = placeOnNodes(planned, equal);
-  const needed = planned.plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
+  const { plan, nodes, unplaceable } = placeOnNodes(planned, equal);
+  const needed = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
   const there = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
   if (unplaceable.length === 0 || needed <= there) return null;
   const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
@@ -71,7 +73,7 @@ export async function placeOnMachines(planned: LaunchedPlan, flags: MachineFlags
   if (!requests.ok) return requests;
   const members = membersOf(requests.value, typesOf(planned.scenario), coresElse ?? availableParallelism());
   const cost = costOfLaunch(planned, requests.value, flags.reserveAddresses === true);
-  return ok({ ...placed(planned.plan, members), machines: requests.value, cost });
+  return ok({ ...placed(cutForNodes(planned, members.length).plan, members), machines: requests.value, cost });
 }
 
 function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'cost'> {
@@ -79,11 +81,11 @@ function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 
   const counts = new Map<string, number>();
   for (const { reason } of unplaceable) counts.set(reason, (counts.get(reason) ?? 0) + 1);
   const reasons = [...counts].map(([reason, shards]) => ({ reason, shards }));
-  return { plan, owners, unplaceable: reasons, nodes: members.map((member) => shareOf(member, plan, owners)) };
+  const shardsOf = Map.groupBy(plan.shards, (shard) => owners[shard.id]);
+  return { plan, owners, unplaceable: reasons, nodes: members.map((member) => shareOf(member, shardsOf.get(member.node) ?? [])) };
 }
 
-function shareOf({ node, capabilities }: RosterMember, plan: Plan, owners: Assignment['owners']): NodeShare {
-  const own = plan.shards.filter((shard) => owners[shard.id] === node);
+function shareOf({ node, capabilities }: RosterMember, own: readonly Shard[]): NodeShare {
   return {
     node,
     shards: own.length,

@@ -28,6 +28,8 @@ export interface PlanView {
 
 const BLOCKS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 const CHART_ROWS = 8;
+const NODE_ROWS_MAX = 30;
+const NODE_ROWS_EACH_END = 5;
 
 /** Names, targets and thresholds are the user's text, and may come from elsewhere. */
 export const renderPlan = (view: PlanView): string[] => linesOf(view).map(clean);
@@ -88,17 +90,26 @@ function groupTable({ scenario, plan }: PlanView): string[] {
 function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
   const neededMillicores = plan.shards.reduce((sum, shard) => sum + shard.costMillicores, 0);
   const capacityMillicores = nodes.reduce((sum, node) => sum + node.capacityMillicores, 0);
-  const rows = nodes.map((node) => [
+  // A table that is cut short shows the busiest and the least busy nodes.
+  const byLoad = nodes.toSorted((a, b) => b.millicores / b.capacityMillicores - a.millicores / a.capacityMillicores);
+  const shown = nodes.length <= NODE_ROWS_MAX ? nodes : [...byLoad.slice(0, NODE_ROWS_EACH_END), ...byLoad.slice(-NODE_ROWS_EACH_END)];
+  const rows = shown.map((node) => [
     node.node,
     String(node.shards),
     String(node.endpointsMax),
     `${cores(node.millicores)} of ${cores(node.capacityMillicores)}`,
   ]);
+  const lines = table(['node', 'shards', 'peak', 'cores'], rows);
+  if (shown.length < nodes.length)
+    lines.splice(1 + NODE_ROWS_EACH_END, 0, `(${nodes.length - shown.length} more nodes lie between these; --json lists all)`);
+  const idle = nodes.filter(({ endpointsMax }) => endpointsMax === 0).length;
+  const idleText = `${idle} of ${nodes.length} nodes get no load: use fewer nodes, or check constraints and shards.endpoints`;
   const enough = unplaceable.length === 0 ? '' : ': NOT ENOUGH, the run would end with exit 113';
   return [
-    ...table(['node', 'shards', 'peak', 'cores'], rows),
+    ...lines,
     '',
     ...section('capacity', [`${cores(neededMillicores)} cores needed at the peak, ${cores(capacityMillicores)} available${enough}`]),
+    ...section('idle', idle > 0 && unplaceable.length === 0 ? [idleText] : []),
     ...section(
       'unplaceable',
       unplaceable.map(({ reason, shards }) => `${shards} shards: ${reason}`),

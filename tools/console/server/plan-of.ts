@@ -28,9 +28,10 @@ export interface PlanOfInit {
 }
 
 export async function planOf({ scenario, text, nodes, machines, command, start }: PlanOfInit): Promise<GoodPlan> {
-  const plan = makePlan(scenario);
-  const rented: RentedPlan | null = machines === undefined ? null : await planOnMachines({ scenario, plan }, machines);
-  const placed: PlacedPlan | null = rented === null ? placeOnNodes({ scenario, plan }, { nodes }) : rented.placed;
+  const uncut = { scenario, plan: makePlan(scenario) };
+  const rented: RentedPlan | null = machines === undefined ? null : await planOnMachines(uncut, machines);
+  const placed: PlacedPlan | null = rented === null ? placeOnNodes(uncut, { nodes }) : rented.placed;
+  const { plan } = placed ?? uncut;
   const { stepMs, total } = curve(scenario, plan.durationMs, CURVE_SAMPLES);
   const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${timetableText(fault)}; on ${whereText(fault)}`);
   return {
@@ -53,7 +54,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
       const own = plan.shards.filter(({ groupIndex }) => groupIndex === index);
       return { name, type, peak: peakOf(own), cores: coresOf(own) };
     }),
-    nodesDefault: nodesFor(plan, scenario.timetable),
+    nodesDefault: nodesFor(uncut.plan, scenario.timetable),
     nodes: (placed?.nodes ?? []).map(({ node, shards, endpointsMax, millicores, capacityMillicores }) => ({
       name: node,
       shards,
