@@ -110,7 +110,7 @@ export function refreshDerived(state: NodeState): void {
   if (key === state.assignmentFor) return;
   state.assignmentFor = key;
   const before = state.assignment;
-  state.fold = assignmentOf(plan, chain, chain.manifest.onNodeLoss, state.fold);
+  state.fold = (state.assignmentOf ?? assignmentOf)(plan, chain, chain.manifest.onNodeLoss, state.fold);
   state.assignment = state.fold.assignment;
   if (state.assignment !== before) state.assignmentKey = key;
 }

@@ -6,7 +6,7 @@ import type { ExitName } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
 import type { Assignment } from './assign.ts';
-import type { AssignmentFold, ChainView, Coordinator, Electorate } from './chain.ts';
+import type { AssignmentFold, assignmentOf, ChainView, Coordinator, Electorate } from './chain.ts';
 import type { NodeConfig } from './config.ts';
 import type { Departure } from './events.ts';
 import type { Facts } from './facts.ts';
@@ -231,6 +231,8 @@ export interface NodeState {
   assignmentKey: string;
   assignmentFor: string;
   fold: AssignmentFold | null;
+  /** Replaces the function of chain.ts with one that gives the same result. Simulated nodes share their results this way. */
+  assignmentOf?: typeof assignmentOf;
 
   plan: Plan | null;
   planRequestedHash: string;

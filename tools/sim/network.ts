@@ -1,10 +1,14 @@
 // The modelled mesh. A link is a connection; direct messages open one when there is none. Messages keep their order on
 // a link unless the seed says that one overtakes; a lost one is a stream that was reset. Gossip reaches every node
 // connected through links, each delivery with its own delay and loss. `blocked` is directed, so partitions may be
-// one-way; a link across a partition breaks after a while, and then both ends are told.
+// one-way; a link across a partition breaks after a while, and then both ends are told. Under the cost model, wan.ts
+// and gossip-mesh.ts decide how long things take.
 
-import type { NodeEvent } from '../../node/core/events.ts';
 import type { Gossip, Message, NodeId } from '../../node/core/messages.ts';
+import type { Work } from './event-loop.ts';
+import { addPeer, floodMesh, removePeer } from './gossip-mesh.ts';
+import { messageBytes } from './message-size.ts';
+import { bring, pairKey, receiveCostMs, shakeHands, transitMs } from './wan.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
 export interface Network {
@@ -17,6 +21,8 @@ export interface Network {
   readonly lastArrivalMs: Float64Array;
   /** Which nodes gossip of a node reaches, computed when first needed after a change. */
   readonly reach: (readonly number[] | null)[];
+  /** By pair: what waits for a handshake that is under way. */
+  readonly opening: Map<number, (() => void)[]>;
 }
 
 const JOINING_MS = 5000;
@@ -27,17 +33,22 @@ export const createNetwork = (size: number): Network => ({
   blocked: new Uint8Array(size * size),
   lastArrivalMs: new Float64Array(size * size),
   reach: new Array<readonly number[] | null>(size).fill(null),
+  opening: new Map(),
 });
 
 export const topologyChanged = (network: Network): void => {
   network.reach.fill(null);
 };
 
-function bring(world: World, node: SimNode, delayMs: number, event: NodeEvent): void {
-  const life = node.life;
-  world.agenda.after(delayMs, () => {
-    if (node.life === life) world.deliver(node, event);
-  });
+/** Tells `node` that its connection to `peer` has opened or closed. */
+function notify(world: World, node: SimNode, peer: SimNode, type: 'peer-up' | 'peer-down', delayMs: number): void {
+  const run = (): void => {
+    if (world.spec.costs !== undefined) (type === 'peer-up' ? addPeer : removePeer)(node, peer);
+    world.step(node, { type, nowMs: 0, peer: peer.id });
+  };
+  // A connection that was opened again in the meantime keeps its place in the gossip mesh.
+  const isStale = (): boolean => world.spec.costs !== undefined && (type === 'peer-up') !== isLinked(world.network, node.index, peer.index);
+  bring(world, node, delayMs, { type: 'job', costMs: 0, run: () => (isStale() ? undefined : run()) });
 }
 
 const isLinked = (network: Network, a: number, b: number): boolean => network.links[a * network.size + b] === 1;
@@ -51,8 +62,12 @@ export function connect(world: World, a: SimNode, b: SimNode): boolean {
   network.links[a.index * network.size + b.index] = 1;
   network.links[b.index * network.size + a.index] = 1;
   topologyChanged(network);
-  bring(world, a, world.chance.network.between(0.5, 5), { type: 'peer-up', nowMs: 0, peer: b.id });
-  bring(world, b, world.chance.network.between(0.5, 5), { type: 'peer-up', nowMs: 0, peer: a.id });
+  const onOpen = (): void => {
+    notify(world, a, b, 'peer-up', world.chance.network.between(0.5, 5));
+    notify(world, b, a, 'peer-up', world.chance.network.between(0.5, 5));
+  };
+  if (world.spec.costs === undefined) onOpen();
+  else shakeHands(world, world.spec.costs, a, b, onOpen);
   return true;
 }
 
@@ -62,8 +77,9 @@ export function disconnect(world: World, a: SimNode, b: SimNode, noticeMs: numbe
   network.links[a.index * network.size + b.index] = 0;
   network.links[b.index * network.size + a.index] = 0;
   topologyChanged(network);
-  bring(world, a, world.chance.network.between(0, noticeMs), { type: 'peer-down', nowMs: 0, peer: b.id });
-  bring(world, b, world.chance.network.between(0, noticeMs), { type: 'peer-down', nowMs: 0, peer: a.id });
+  network.opening.delete(pairKey(world, a, b));
+  notify(world, a, b, 'peer-down', world.chance.network.between(0, noticeMs));
+  notify(world, b, a, 'peer-down', world.chance.network.between(0, noticeMs));
 }
 
 /** A machine that died is noticed at once when its system closes the connections, late when it vanished whole. */
@@ -78,14 +94,24 @@ function delayMs(world: World): number {
 }
 
 export function sendMessage(world: World, from: SimNode, to: NodeId, message: Message): void {
+  const bytes = world.spec.costs === undefined ? 0 : messageBytes(message);
+  transmit(world, from, to, bytes, (target) => world.step(target, { type: 'message', nowMs: 0, from: from.id, message }));
+}
+
+/** Sends `bytes` on a direct stream. `arrive` runs in the receiver's event loop: never if they are lost, twice if duplicated. */
+export function transmit(world: World, from: SimNode, to: NodeId, bytes: number, arrive: (target: SimNode) => void): void {
   const target = world.nodeById.get(to);
   if (target === undefined || target === from || !isUp(target)) return;
-  const { network, chance, counts } = { network: world.network, chance: world.chance.network, counts: world.counts };
+  const { network, counts } = world;
+  const { costs } = world.spec;
+  const chance = world.chance.network;
   let openMs = 0;
   if (!isLinked(network, from.index, target.index)) {
     if (!connect(world, from, target)) return;
     openMs = 2 * delayMs(world);
   }
+  const waiting = network.opening.size === 0 ? undefined : network.opening.get(pairKey(world, from, target));
+  if (waiting !== undefined) return void waiting.push(() => transmit(world, from, to, bytes, arrive));
   const loss = world.isHealed ? 0 : world.spec.network.loss + world.extraLoss;
   if (isBlocked(network, from.index, target.index) || chance.yes(loss)) {
     counts.lostMessages += 1;
@@ -93,14 +119,15 @@ export function sendMessage(world: World, from: SimNode, to: NodeId, message: Me
   }
   const pair = from.index * network.size + target.index;
   const { agenda } = world;
-  let arrivalMs = agenda.nowMs + openMs + delayMs(world);
+  let arrivalMs = agenda.nowMs + (costs === undefined ? openMs + delayMs(world) : transitMs(world, costs, from, target, bytes));
   if (!world.isHealed && chance.yes(world.spec.network.overtaking)) counts.overtakings += 1;
   else if (arrivalMs <= network.lastArrivalMs[pair]!) arrivalMs = network.lastArrivalMs[pair]! + 0.001;
   if (arrivalMs > network.lastArrivalMs[pair]!) network.lastArrivalMs[pair] = arrivalMs;
-  bring(world, target, arrivalMs - agenda.nowMs, { type: 'message', nowMs: 0, from: from.id, message });
+  const job: Work = { type: 'job', costMs: costs === undefined ? 0 : receiveCostMs(bytes), run: () => arrive(target) };
+  bring(world, target, arrivalMs - agenda.nowMs, job);
   if (world.isHealed || !chance.yes(world.spec.network.duplicates)) return;
   counts.duplicates += 1;
-  bring(world, target, arrivalMs - agenda.nowMs + delayMs(world), { type: 'message', nowMs: 0, from: from.id, message });
+  bring(world, target, arrivalMs - agenda.nowMs + delayMs(world), job);
 }
 
 /** Nodes that gossip of `source` can reach over links that pass in that direction; a paused node forwards nothing. */
@@ -125,14 +152,23 @@ function reachOf(world: World, source: SimNode): readonly number[] {
   return reached;
 }
 
+function isGossipLost(world: World, from: SimNode, to: SimNode): boolean {
+  const { agenda, spec } = world;
+  const isJoining = agenda.nowMs - to.bornMs < JOINING_MS || agenda.nowMs - from.bornMs < JOINING_MS;
+  const loss = isJoining ? spec.network.gossipLossJoining : world.isHealed ? 0.002 : spec.network.gossipLoss + world.extraLoss;
+  return world.chance.network.yes(loss);
+}
+
 export function publishGossip(world: World, from: SimNode, gossip: Gossip): void {
-  const { agenda, spec, chance } = { agenda: world.agenda, spec: world.spec.network, chance: world.chance.network };
+  const { network, spec } = world;
+  if (spec.costs !== undefined) {
+    const isLost = (a: SimNode, b: SimNode): boolean =>
+      !isLinked(network, a.index, b.index) || isBlocked(network, a.index, b.index) || isGossipLost(world, a, b);
+    return floodMesh(world, spec.costs, from, gossip, isLost);
+  }
   for (const index of reachOf(world, from)) {
     const target = world.nodes[index]!;
-    if (!isUp(target)) continue;
-    const isJoining = agenda.nowMs - target.bornMs < JOINING_MS || agenda.nowMs - from.bornMs < JOINING_MS;
-    const loss = isJoining ? spec.gossipLossJoining : world.isHealed ? 0.002 : spec.gossipLoss + world.extraLoss;
-    if (chance.yes(loss)) continue;
+    if (!isUp(target) || isGossipLost(world, from, target)) continue;
     bring(world, target, delayMs(world) * 1.5, { type: 'gossip', nowMs: 0, from: from.id, gossip });
   }
 }

@@ -1,14 +1,17 @@
 // One simulated node process: the bounded inbox, step, the sync of what must be durable, then the effects in order;
 // ticks; starts, restarts and crashes. While a sync is under way nothing is stepped (as in node/runtime/loop.ts); while
-// paused nothing at all.
+// paused nothing at all. Under the cost model, work also waits while the event loop is busy (event-loop.ts).
 
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import { seal, verifyOrder } from './authority.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { loseUnsynced, restoredFrom } from './disk.ts';
+import { occupy, stepCostMs, type Work } from './event-loop.ts';
+import { createPeers } from './gossip-mesh.ts';
 import { connect, dropLinks, topologyChanged } from './network.ts';
 import { makeDurable, performEffects } from './perform.ts';
+import { sharedAssignmentOf } from './shared-assignments.ts';
 import { witnessAloneMs } from './spec.ts';
 import { closeWindows } from './windows.ts';
 import { createWorkers, killWorkers } from './workers.ts';
@@ -23,16 +26,38 @@ const TICK_STREAK_MAX = 300;
 const INBOX_MAX = 50_000;
 const SEEDS_DIALLED = 3;
 
-export function deliver(world: World, node: SimNode, event: NodeEvent): void {
+/** Smaller swarms compute their assignments on every node, so that a difference between nodes would show. */
+const SHARING_NODES_MIN = 50;
+
+const isFree = (world: World, node: SimNode): boolean =>
+  node.status === 'live' && node.syncing === null && node.usage.loop.freeMs <= world.agenda.nowMs;
+
+export function deliver(world: World, node: SimNode, work: Work): void {
   if (!isUp(node)) return;
-  if (node.status === 'paused' || node.syncing !== null) {
-    if (node.inbox.length < INBOX_MAX) node.inbox.push(event);
-    return;
-  }
-  stepNode(world, node, event);
+  if (isFree(world, node) && !node.isWaking) return perform(world, node, work);
+  // The runtime does not let a tick wait behind a queue.
+  if (work.type === 'tick' && node.isWaking) node.inbox.unshift(work);
+  else if (node.inbox.length < INBOX_MAX) node.inbox.push(work);
+  wakeWhenFree(world, node);
 }
 
-function stepNode(world: World, node: SimNode, given: NodeEvent): void {
+function perform(world: World, node: SimNode, work: Work): void {
+  if (work.type !== 'job') return stepNode(world, node, work);
+  occupy(world, node.usage.loop, work.costMs);
+  work.run();
+}
+
+/** The end of a sync or a pause drains the inbox by itself. */
+function wakeWhenFree(world: World, node: SimNode): void {
+  if (node.isWaking || node.status !== 'live' || node.syncing !== null) return;
+  node.isWaking = true;
+  world.agenda.at(node.usage.loop.freeMs, () => {
+    node.isWaking = false;
+    drainInbox(world, node);
+  });
+}
+
+export function stepNode(world: World, node: SimNode, given: NodeEvent): void {
   const event = world.sabotage.event === undefined ? given : world.sabotage.event(given, node, world);
   if (event === null) return;
   const nowMs = toNodeMs(node.clock, world.agenda.nowMs);
@@ -42,6 +67,7 @@ function stepNode(world: World, node: SimNode, given: NodeEvent): void {
   world.counts.steps += 1;
   world.trace.step(world.agenda.nowMs, node, event, effects);
   world.checkers.afterStep(node, event, effects);
+  if (world.spec.costs !== undefined) occupy(world, node.usage.loop, stepCostMs(effects));
   if (effects.persist.length === 0 && effects.store.length === 0) {
     performEffects(world, node, effects);
     if (isUp(node)) scheduleTick(world, node);
@@ -55,7 +81,11 @@ function startSync(world: World, node: SimNode, effects: Effects): void {
   const { disk } = world.chance;
   const isSlow = !world.isHealed && world.agenda.nowMs < node.slowDiskUntilMs;
   const life = node.life;
-  world.agenda.after(isSlow ? disk.between(0.2, 1) * node.slowDiskSyncMs : disk.between(0.2, 3), () => {
+  const { costs } = world.spec;
+  const { loop } = node.usage;
+  const syncMs = isSlow ? disk.between(0.2, 1) * node.slowDiskSyncMs : (costs?.syncMs ?? disk.between(0.2, 3));
+  loop.busyMs += syncMs;
+  world.agenda.at(Math.max(loop.freeMs, world.agenda.nowMs) + syncMs, () => {
     if (node.life !== life || !isUp(node)) return;
     if (node.status === 'paused') node.isSyncedWhilePaused = true;
     else finishSync(world, node);
@@ -72,11 +102,8 @@ function finishSync(world: World, node: SimNode): void {
 }
 
 function drainInbox(world: World, node: SimNode): void {
-  let at = 0;
-  const waiting = node.inbox;
-  node.inbox = [];
-  while (at < waiting.length && node.status === 'live' && node.syncing === null) stepNode(world, node, waiting[at++]!);
-  if (at < waiting.length && isUp(node)) node.inbox = [...waiting.slice(at), ...node.inbox];
+  while (node.inbox.length > 0 && isFree(world, node)) perform(world, node, node.inbox.shift()!);
+  if (node.inbox.length > 0) wakeWhenFree(world, node);
 }
 
 function scheduleTick(world: World, node: SimNode): void {
@@ -133,6 +160,7 @@ export function startNode(world: World, node: SimNode): void {
   node.inbox = [];
   node.syncing = null;
   node.tickAtMs = 0;
+  node.peers = createPeers();
   node.workers = createWorkers(node, node.life);
   if (isRestart) world.counts.restarts += 1;
   if (isRestart && world.chance.nodes.yes(0.3))
@@ -141,6 +169,7 @@ export function startNode(world: World, node: SimNode): void {
   node.ghost.pausedMs = 0;
   const nowMs = toNodeMs(node.clock, world.agenda.nowMs);
   node.state = world.core.createNode(configOf(world, node), nowMs, isRestart ? restoredFrom(node.disk) : undefined);
+  if (world.nodes.length >= SHARING_NODES_MIN) node.state.assignmentOf = sharedAssignmentOf(world, node);
   if (isRestart) world.checkers.restarted(node);
   topologyChanged(world.network);
   deliver(world, node, { type: 'tick', nowMs: 0 });
@@ -155,7 +184,7 @@ export function startNode(world: World, node: SimNode): void {
 function joinMesh(world: World, node: SimNode, life: number): void {
   if (node.life !== life || !isUp(node)) return;
   if (node.status === 'live') {
-    const seeds = world.nodes.slice(0, SEEDS_DIALLED).filter((peer) => peer !== node);
+    const seeds = world.nodes.slice(0, world.spec.ticketSeeds ?? SEEDS_DIALLED).filter((peer) => peer !== node);
     if (seeds.length > 0) connect(world, node, world.chance.nodes.pick(seeds));
   }
   world.agenda.after(world.chance.nodes.between(800, 3000), () => joinMesh(world, node, life));

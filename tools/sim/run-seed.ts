@@ -4,7 +4,7 @@
 
 import { createAgenda } from './agenda.ts';
 import { createChance, PURPOSE } from './chance.ts';
-import { combine, type PromiseName, SimAlarm } from './checkers/checker.ts';
+import { type Checker, combine, type PromiseName, SimAlarm } from './checkers/checker.ts';
 import { createGhost, watchGhosts } from './checkers/ghost.ts';
 import { checkOneCoordinator } from './checkers/promise-1.ts';
 import { checkConvergence } from './checkers/promise-2.ts';
@@ -18,9 +18,11 @@ import { core } from './core.ts';
 import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
 import { drawSpec } from './draw.ts';
+import { createUsage } from './event-loop.ts';
 import { heal, strike, submit } from './faults.ts';
+import { createPeers, maintainMeshes } from './gossip-mesh.ts';
 import { createNetwork } from './network.ts';
-import { deliver, startNode } from './node-runner.ts';
+import { deliver, startNode, stepNode } from './node-runner.ts';
 import { endBoundMs, type NodeSpec, type SimSpec } from './spec.ts';
 import { createTrace } from './trace.ts';
 import { createWorkers } from './workers.ts';
@@ -49,6 +51,8 @@ export interface SeedOptions {
   readonly write?: (line: string) => void;
   /** Plays this instead of what the seed would draw. */
   readonly spec?: SimSpec;
+  /** One more checker, which is called before those of the promises. */
+  readonly watch?: (world: World) => Checker;
 }
 
 const LINES_SHOWN = 30;
@@ -67,6 +71,9 @@ function createSimNode(spec: NodeSpec): SimNode {
     crashedMs: 0,
     isGone: false,
     inbox: [],
+    isWaking: false,
+    usage: createUsage(),
+    peers: createPeers(),
     syncing: null,
     isSyncedWhilePaused: false,
     tickAtMs: 0,
@@ -105,6 +112,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Wo
       nodes: chance(PURPOSE.nodes),
     },
     deliver: (node, event) => deliver(world, node, event),
+    step: (node, event) => stepNode(world, node, event),
     checkers: combine([]),
     isHealed: false,
     extraLoss: 0,
@@ -114,6 +122,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Wo
   };
   const checks = [
     watchGhosts,
+    options.watch ?? (() => ({})),
     checkOneCoordinator,
     checkConvergence,
     checkOneOwner,
@@ -138,6 +147,7 @@ function schedule(world: World): void {
   for (const fault of spec.faults) agenda.at(fault.atMs, () => strike(world, fault));
   // After everything that ends at that moment.
   agenda.at(spec.healMs + 1, () => heal(world));
+  if (spec.costs !== undefined) maintainMeshes(world);
   const audit = (): void => {
     world.checkers.audit();
     agenda.after(AUDIT_MS, audit);
@@ -170,7 +180,7 @@ function play(world: World): void {
   world.checkers.atEnd();
 }
 
-function playOnce(spec: SimSpec, options: SeedOptions, linesKept: number): SeedOutcome {
+export function playOnce(spec: SimSpec, options: SeedOptions, linesKept: number): SeedOutcome {
   const world = createWorld(spec, options, linesKept);
   let failure: Failure | null = null;
   try {

@@ -6,6 +6,7 @@ import type { Timing } from '../../node/core/config.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole } from '../../node/core/messages.ts';
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { Clock } from './clock.ts';
+import type { CostSpec } from './costs.ts';
 
 export interface NodeSpec {
   readonly index: number;
@@ -88,6 +89,10 @@ export interface SimSpec {
   readonly submitMs: number;
   readonly submitTo: number;
   readonly network: NetworkSpec;
+  /** Regions and processor time, in place of the delays of `network`. Without it, work is free. */
+  readonly costs?: CostSpec;
+  /** The ticket has the addresses of so many of the first nodes; by default, of three. */
+  readonly ticketSeeds?: number;
   readonly misfortune: MisfortuneSpec;
   readonly faults: readonly FaultSpec[];
   /** All faults end here; from then on the run must come to its end. */

@@ -14,6 +14,8 @@ import type { Clock } from './clock.ts';
 import type { Core, NodeState } from './core.ts';
 import type { Counts } from './counts.ts';
 import type { Disk } from './disk.ts';
+import type { Usage, Work } from './event-loop.ts';
+import type { Peers } from './gossip-mesh.ts';
 import type { Network } from './network.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
 import type { Trace } from './trace.ts';
@@ -34,8 +36,13 @@ export interface SimNode {
   crashedMs: number;
   /** Crashed and not coming back. */
   isGone: boolean;
-  /** Events that arrived while paused or while a sync was under way, in order. */
-  inbox: NodeEvent[];
+  /** Work that arrived while the node was paused, syncing or busy, in order. */
+  inbox: Work[];
+  /** Whether the agenda will look at the inbox when the event loop is free. */
+  isWaking: boolean;
+  readonly usage: Usage;
+  /** Kept under the cost model only. */
+  peers: Peers;
   /** Effects whose persist part is being synced; nothing is stepped meanwhile. */
   syncing: Effects | null;
   /** The sync ended while the node was paused. */
@@ -132,7 +139,9 @@ export interface World {
   readonly sabotage: Sabotage;
   readonly chance: { readonly network: Chance; readonly disk: Chance; readonly workers: Chance; readonly nodes: Chance };
   /** Hands an event to a node: now, or when its sync or pause is over; dropped when it is not up. */
-  deliver: (node: SimNode, event: NodeEvent) => void;
+  deliver: (node: SimNode, work: Work) => void;
+  /** Steps the core at once. Only a job may call it, and only once, because a job has its turn in the event loop. */
+  step: (node: SimNode, event: NodeEvent) => void;
   checkers: Checkers;
   isHealed: boolean;
   /** Set while losing traffic on purpose ('lossy' faults). */

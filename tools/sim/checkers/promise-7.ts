@@ -43,12 +43,16 @@ export function checkOnlyInvited(world: World): Checker {
     audit() {
       audits += 1;
       if (audits % AUDIT_EVERY_S !== 0) return;
+      let checked: unknown = null;
       for (const node of world.nodes) {
         if (node.status !== 'live' || node.state === null) continue;
         const coordinator = world.core.coordinatorOf(node.state);
         if (coordinator !== null && !world.nodeById.has(coordinator.node))
           alarm('P7', `${node.id} follows the intruder ${coordinator.node}`);
-        for (const { owner } of world.core.ownersOf(node.state).values())
+        // The nodes of a large swarm share one assignment.
+        const owners = node.state.assignment === checked ? [] : world.core.ownersOf(node.state).values();
+        checked = node.state.assignment;
+        for (const { owner } of owners)
           if (!world.nodeById.has(owner)) alarm('P7', `${node.id} sees a shard owned by the intruder ${owner}`);
         if (!isSealedByMember && world.core.phaseOf(node.state) === 'sealed')
           alarm('P7', `${node.id} takes the run for sealed, but no member sealed it`);

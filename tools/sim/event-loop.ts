@@ -1,0 +1,60 @@
+// The processor time of a simulated node. Its event loop and its statistics thread each do one thing at a time, so work
+// waits for the work before it. A simulation without a cost model charges nothing, and neither of them is ever busy.
+
+import type { Effects, NodeEvent } from '../../node/core/events.ts';
+import { COST_MS } from './costs.ts';
+import { isUp, type SimNode, type World } from './world.ts';
+
+/** Work for the event loop that is not an event of the core, such as a handshake or bytes that arrived. */
+export interface Job {
+  readonly type: 'job';
+  readonly costMs: number;
+  readonly run: () => void;
+}
+export type Work = NodeEvent | Job;
+
+export interface Thread {
+  /** True time at which it has finished all work that it has begun. */
+  freeMs: number;
+  /** Total time that it worked or waited for a sync. */
+  busyMs: number;
+}
+
+export interface Usage {
+  readonly loop: Thread;
+  readonly statistics: Thread;
+  /** True time at which the last byte that was handed to the network has left. */
+  uplinkFreeMs: number;
+  sentBytes: number;
+}
+
+export const createUsage = (): Usage => ({
+  loop: { freeMs: 0, busyMs: 0 },
+  statistics: { freeMs: 0, busyMs: 0 },
+  uplinkFreeMs: 0,
+  sentBytes: 0,
+});
+
+export function occupy(world: World, thread: Thread, costMs: number): void {
+  thread.freeMs = Math.max(thread.freeMs, world.agenda.nowMs) + costMs;
+  thread.busyMs += costMs;
+}
+
+/** What a step costs beyond receiving its event and sending its messages. */
+export function stepCostMs(effects: Effects): number {
+  let costMs = (effects.keep.length + effects.persist.length) * COST_MS.entry;
+  for (const { windows, merge } of effects.store) costMs += COST_MS.write + (merge ? windows.length * COST_MS.mergeWindow : 0);
+  return costMs;
+}
+
+/** Calls `run` when the statistics thread has spent `costMs` on it. A pause delays the call, and a crash cancels it. */
+export function onStatisticsThread(world: World, node: SimNode, costMs: number, run: () => void): void {
+  if (world.spec.costs === undefined) return run();
+  const { life, usage } = node;
+  occupy(world, usage.statistics, costMs);
+  world.agenda.at(usage.statistics.freeMs, () => {
+    if (node.life !== life || !isUp(node)) return;
+    if (node.status === 'paused') world.deliver(node, { type: 'job', costMs: 0, run });
+    else run();
+  });
+}

@@ -1,0 +1,31 @@
+// Every node computes the same assignment from the same decisions, at a cost of shards times nodes. The simulated nodes of
+// a large swarm share the result, and each is charged the processor time that it would have taken.
+
+import { type AssignmentFold, assignmentOf } from '../../node/core/chain.ts';
+import { COST_MS } from './costs.ts';
+import { occupy } from './event-loop.ts';
+import type { SimNode, World } from './world.ts';
+
+/** By the last decision, which names all before it. Entries are never shared between simulations. */
+const folds = new WeakMap<object, AssignmentFold>();
+
+/** `assignmentOf` changes the fold that it continues, and other nodes still use that one. */
+function copyOf(fold: AssignmentFold): AssignmentFold {
+  const copy = (value: unknown): unknown => (value instanceof Map ? new Map(value) : value instanceof Set ? new Set(value) : value);
+  return Object.fromEntries(Object.entries(fold).map(([name, value]) => [name, copy(value)])) as unknown as AssignmentFold;
+}
+
+export function sharedAssignmentOf(world: World, node: SimNode): typeof assignmentOf {
+  return (plan, chain, policy, known) => {
+    const last = chain.decisions.at(-1);
+    if (last === undefined) return assignmentOf(plan, chain, policy, null);
+    let fold = folds.get(last);
+    if (fold === undefined) {
+      fold = assignmentOf(plan, chain, policy, known === null ? null : copyOf(known));
+      folds.set(last, fold);
+    }
+    const placedShards = Math.max(0, fold.holders.size - (known?.holders.size ?? 0));
+    occupy(world, node.usage.loop, placedShards * fold.roster.size * COST_MS.score);
+    return fold;
+  };
+}

@@ -1,0 +1,237 @@
+// Plays one large swarm (swarm-spec.ts) under all checkers, with faults at set times after the load has started, and
+// measures what its operator would care about.
+
+import type { EndReason, Entry } from '../../node/core/messages.ts';
+import { createChance, PURPOSE } from './chance.ts';
+import type { Checker, JudgeStart } from './checkers/checker.ts';
+import { toTrueMs } from './clock.ts';
+import { addHistory } from './history.ts';
+import { crashNode, pauseNode, resumeNode } from './node-runner.ts';
+import { playOnce } from './run-seed.ts';
+import { type SwarmShape, swarmSpec } from './swarm-spec.ts';
+import { isUp, type SimNode, type World } from './world.ts';
+
+export const SWARM_FAULTS = ['region-loss', 'coordinator-loss', 'coordinator-pause'] as const;
+export type SwarmFault = (typeof SWARM_FAULTS)[number];
+
+export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
+  readonly faults: readonly SwarmFault[];
+  readonly pauseMs: number;
+  /** Seconds of windows that every node is given before the first fault. */
+  readonly historyS: number;
+  /** Called with every transcript line. */
+  readonly write?: (line: string) => void;
+}
+
+/** The case of the benchmark. */
+export const SWARM_1000: SwarmCase = {
+  seed: 1,
+  loadNodes: 1000,
+  dedicatedVoters: 5,
+  onCoordinatorLoss: 'reelect',
+  syncMs: 5,
+  faults: ['region-loss', 'coordinator-loss'],
+  pauseMs: 8000,
+  historyS: 3 * 3600,
+};
+
+/** A time is null when what it waits for never happened. */
+export interface SwarmResult {
+  /** The promise that a checker found broken, which ends the simulation. */
+  alarm: string | null;
+  end: EndReason | null;
+  hasVerdict: boolean;
+  /** From the boot of the last machine until every shard runs. */
+  startMs: number | null;
+  /** Terms that began although the coordinator was not struck. The first term and an observer's handover are planned. */
+  needlessElections: number;
+  resignations: number;
+  /** From the loss of the coordinator until another node leads. */
+  successorMs: number | null;
+  /** Shards that stopped on a surviving node before the run ended. */
+  stoppedShards: number;
+  survivorWindows: number;
+  missingWindows: number;
+  /** Of the load nodes that do not vote, just before the first fault. */
+  connectionsMedian: number;
+  connectionsMax: number;
+  /** Until the load starts. */
+  seedSentBytes: number;
+  /** Shares of the time just before the first fault: the coordinator's event loop, and the busiest statistics thread. */
+  loopUtilization: number;
+  statisticsUtilization: number;
+  /** What happened, for people. */
+  readonly story: string[];
+}
+
+/** Utilization is measured between these times after T0, and the first fault strikes within a second after that. */
+const STEADY_FROM_MS = 2000;
+const STEADY_TO_MS = 6000;
+/** Long enough for the leases of lost nodes to run out and their shards to move. */
+const FAULT_GAP_MS = 20_000;
+const STORY_LINES_MAX = 60;
+
+interface Run {
+  readonly world: World;
+  readonly swarm: SwarmCase;
+  readonly result: SwarmResult;
+  coordinator: SimNode;
+  /** True time at which the coordinator was struck; null once it has a successor. */
+  struckMs: number | null;
+  isStarted: boolean;
+}
+
+function tell({ world, result }: Run, what: string): void {
+  if (result.story.length < STORY_LINES_MAX) result.story.push(`${(world.agenda.nowMs / 1000).toFixed(1)} s: ${what}`);
+}
+
+const nameOf = ({ spec, index }: SimNode): string => `${spec.role} ${index} (${spec.capabilities.labels.region})`;
+
+/** A region with a voter, if there is one apart from those of the coordinator and the first seed. */
+function regionToLose({ world, coordinator }: Run): SimNode[] {
+  const { regions } = world.spec.costs!;
+  const isElsewhere = ({ index }: SimNode): boolean => regions[index] !== regions[coordinator.index] && regions[index] !== regions[0];
+  const elsewhere = world.nodes.filter(isElsewhere);
+  const { index } = elsewhere.find(({ id }) => coordinator.state!.chain.voters.has(id)) ?? elsewhere[0]!;
+  return world.nodes.filter((node) => regions[node.index] === regions[index]);
+}
+
+function strike(run: Run, fault: SwarmFault): void {
+  const { world, coordinator } = run;
+  if (run.result.end !== null || !isUp(coordinator)) return;
+  tell(run, fault);
+  if (fault !== 'region-loss') run.struckMs = world.agenda.nowMs;
+  if (fault === 'coordinator-pause') {
+    pauseNode(world, coordinator);
+    return world.agenda.after(run.swarm.pauseMs, () => resumeNode(world, coordinator));
+  }
+  for (const node of fault === 'region-loss' ? regionToLose(run) : [coordinator]) {
+    crashNode(world, node, true);
+    node.isGone = true;
+  }
+}
+
+function measureSteadyState(run: Run): void {
+  const { world, result } = run;
+  const before = world.nodes.map(({ usage }) => ({ loopMs: usage.loop.busyMs, statisticsMs: usage.statistics.busyMs }));
+  const spanMs = STEADY_TO_MS - STEADY_FROM_MS;
+  world.agenda.after(spanMs, () => {
+    const { usage, index, state } = run.coordinator;
+    result.loopUtilization = (usage.loop.busyMs - before[index]!.loopMs) / spanMs;
+    const statisticsMs = world.nodes.map((node) => node.usage.statistics.busyMs - before[node.index]!.statisticsMs);
+    result.statisticsUtilization = Math.max(...statisticsMs) / spanMs;
+    const loadNodes = world.nodes.filter(({ spec }) => spec.role === 'load');
+    const counts = loadNodes.filter(({ id }) => state?.chain.voters.has(id) !== true).map(({ peers }) => peers.connected.length);
+    counts.sort((a, b) => a - b);
+    result.connectionsMedian = counts[counts.length >> 1] ?? 0;
+    result.connectionsMax = counts.at(-1) ?? 0;
+    if (run.swarm.historyS > 0 && isUp(run.coordinator)) addHistory(world, run.coordinator, run.swarm.historyS);
+  });
+}
+
+function onDecision(run: Run, node: SimNode, entry: Entry): void {
+  const { world, swarm, result } = run;
+  if (entry.kind === 'roster') tell(run, `${entry.body.add.length} nodes enter the roster`);
+  if (entry.kind !== 'phase') return;
+  const { phase, reason, atSwarmMs } = entry.body;
+  tell(run, reason === null ? phase : `${phase} (${reason})`);
+  result.end ??= reason;
+  if (phase === 'sealed') result.hasVerdict = true;
+  if (phase !== 'running' || run.isStarted) return;
+  run.isStarted = true;
+  result.seedSentBytes = world.nodes[0]!.usage.sentBytes;
+  const t0Ms = toTrueMs(node.clock, atSwarmMs - node.state!.clock.offsetMs);
+  world.agenda.at(t0Ms + STEADY_FROM_MS, () => measureSteadyState(run));
+  const chance = createChance(swarm.seed, PURPOSE.faults);
+  for (const [index, fault] of swarm.faults.entries())
+    world.agenda.at(t0Ms + STEADY_TO_MS + index * FAULT_GAP_MS + chance.between(1, 1000), () => strike(run, fault));
+}
+
+function onElected(run: Run, node: SimNode, term: number): void {
+  const { world, result } = run;
+  tell(run, `${nameOf(node)} leads term ${term}`);
+  const isPlanned = world.counts.elections === 1 || !run.coordinator.spec.voter;
+  if (run.struckMs !== null) result.successorMs ??= world.agenda.nowMs - run.struckMs;
+  else if (!isPlanned) result.needlessElections += 1;
+  run.struckMs = null;
+  run.coordinator = node;
+}
+
+/** The checker of P6 makes sure that every window which is not listed as missing is in the report. */
+function countWindows({ world, result }: Run, { missing }: JudgeStart): void {
+  const survivors = world.nodes.filter((node) => node.spec.role === 'load' && !node.isGone);
+  const lastOf = new Map(survivors.map((node) => [node.id, node.disk.windowLast]));
+  result.survivorWindows = survivors.reduce((sum, node) => sum + node.disk.windowLast, 0);
+  result.missingWindows = 0;
+  for (const { node, from, to } of missing)
+    if (lastOf.has(node)) result.missingWindows += Math.max(0, (to ?? lastOf.get(node)!) - from + 1);
+}
+
+function watch(world: World, swarm: SwarmCase, result: SwarmResult): Checker {
+  const run: Run = { world, swarm, result, coordinator: world.nodes[0]!, struckMs: null, isStarted: false };
+  const lastBootMs = Math.max(...world.spec.nodes.map(({ bornMs }) => bornMs));
+  const waiting = new Set(world.spec.plan.shards.map(({ id }) => id));
+  return {
+    afterStep(node, _event, effects) {
+      for (const report of effects.report) {
+        if (report.event === 'became-coordinator') onElected(run, node, report.term);
+        if (report.event !== 'lost-coordination') continue;
+        tell(run, `${nameOf(node)} resigns: ${report.reason}`);
+        if (node.spec.voter) result.resignations += 1;
+      }
+      for (const entry of effects.persist) onDecision(run, node, entry);
+    },
+    runBegins(_node, { shard }) {
+      if (waiting.delete(shard) && waiting.size === 0) result.startMs = world.agenda.nowMs - lastBootMs;
+    },
+    runEnds(node, _claim, isFinished) {
+      if (!isFinished && !node.isGone && result.end === null) result.stoppedShards += 1;
+    },
+    judges: (_node, judge) => countWindows(run, judge),
+  };
+}
+
+export function runSwarm(swarm: SwarmCase): SwarmResult {
+  const result: SwarmResult = {
+    alarm: null,
+    end: null,
+    hasVerdict: false,
+    startMs: null,
+    needlessElections: 0,
+    resignations: 0,
+    successorMs: null,
+    stoppedShards: 0,
+    survivorWindows: 0,
+    missingWindows: 0,
+    connectionsMedian: 0,
+    connectionsMax: 0,
+    seedSentBytes: 0,
+    loopUtilization: 0,
+    statisticsUtilization: 0,
+    story: [],
+  };
+  const spec = swarmSpec({ ...swarm, durationMs: STEADY_TO_MS + 1000 + swarm.faults.length * FAULT_GAP_MS });
+  const options = { watch: (world: World) => watch(world, swarm, result), ...(swarm.write === undefined ? {} : { write: swarm.write }) };
+  result.alarm = playOnce(spec, options, 0).failure?.message ?? null;
+  return result;
+}
+
+const seconds = (ms: number | null): string => (ms === null ? 'never' : `${(ms / 1000).toFixed(1)} s`);
+const percent = (share: number): string => `${Math.round(100 * share)} %`;
+
+export function describeSwarm(result: SwarmResult): string {
+  return [
+    `end ${result.end ?? 'none'}${result.hasVerdict ? '' : ' without a verdict'}`,
+    `start ${seconds(result.startMs)}`,
+    `needless elections ${result.needlessElections}`,
+    `resignations ${result.resignations}`,
+    `successor ${seconds(result.successorMs)}`,
+    `stopped shards ${result.stoppedShards}`,
+    `missing windows ${result.missingWindows} of ${result.survivorWindows}`,
+    `connections ${result.connectionsMedian} (at most ${result.connectionsMax})`,
+    `seed sent ${(result.seedSentBytes / 1e6).toFixed(1)} MB`,
+    `coordinator loop ${percent(result.loopUtilization)}`,
+    `statistics thread ${percent(result.statisticsUtilization)}`,
+    ...(result.alarm === null ? [] : [`ALARM ${result.alarm}`]),
+  ].join(', ');
+}

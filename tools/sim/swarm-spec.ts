@@ -1,0 +1,123 @@
+// A large, realistic swarm for the simulator: equal machines in six regions that boot within 15 s, two shards a machine,
+// the cost model, and a network that loses nothing by itself. swarm-run.ts adds the faults.
+
+import { createHash } from 'node:crypto';
+import { DEFAULT_TIMING } from '../../node/core/config.ts';
+import type { Manifest } from '../../node/core/messages.ts';
+import type { Plan, Shard } from '../../node/plan/plan-types.ts';
+import { type Chance, createChance, PURPOSE } from './chance.ts';
+import { REGIONS } from './costs.ts';
+import type { NodeSpec, SimSpec } from './spec.ts';
+
+export interface SwarmShape {
+  readonly seed: number;
+  readonly loadNodes: number;
+  /** Machines without load, each in another region, that the first seed hands over to. With 0, load nodes vote. */
+  readonly dedicatedVoters: number;
+  readonly onCoordinatorLoss: Manifest['onCoordinatorLoss'];
+  readonly syncMs: number;
+  readonly durationMs: number;
+}
+
+const BOOT_MS = 15_000;
+const SHARDS_PER_NODE = 2;
+const ENDPOINTS_PER_SHARD = 50;
+/** The clocks of cloud machines run within 100 ppm. */
+const DRIFT = 0.0001;
+const TYPES = ['browser', 'exec', 'h323', 'hls', 'http', 'rtp', 'sip', 'sipp', 'viewer', 'webrtc', 'websocket'];
+const VENDORS = ['aws', 'gce', 'linode'];
+
+/** As long as a real peer id, because ids are most of a roster and a version vector. */
+function peerId(seed: number, index: number): string {
+  const digest = createHash('sha256').update(`${seed} ${index}`).digest('hex');
+  // A property name is interned, which makes every comparison and map look-up of it faster.
+  return Object.keys({ [`12D3KooW${digest.slice(0, 39)}-${String(index).padStart(4, '0')}`]: 0 })[0]!;
+}
+
+const regionOf = ({ seed }: SwarmShape, index: number): number => (seed + index) % REGIONS.length;
+
+function nodeOf(shape: SwarmShape, chance: Chance, index: number): NodeSpec {
+  const isWitness = index <= shape.dedicatedVoters;
+  const region = regionOf(shape, index);
+  return {
+    index,
+    id: peerId(shape.seed, index),
+    role: isWitness ? 'witness' : 'load',
+    voter: index > 0 || shape.dedicatedVoters === 0,
+    electionRank: isWitness ? 0 : 1,
+    bornMs: index === 0 ? 0 : 1000 + chance.between(0, BOOT_MS),
+    clock: { offsetMs: chance.whole(0, 1e7), rate: 1 + chance.between(-DRIFT, DRIFT) },
+    capabilities: {
+      types: isWitness ? [] : TYPES,
+      cores: 2,
+      memoryMb: 4096,
+      capacityMillicores: isWitness ? 0 : 2000,
+      labels: { vendor: VENDORS[region % VENDORS.length]!, region: REGIONS[region]! },
+    },
+  };
+}
+
+function planOf({ seed, loadNodes, durationMs }: SwarmShape): Plan {
+  const stripes = SHARDS_PER_NODE * loadNodes;
+  const shards = Array.from(
+    { length: stripes },
+    (_, id): Shard => ({
+      id,
+      kind: 'endpoints',
+      type: 'http',
+      groupIndex: 0,
+      stripe: id,
+      stripes,
+      meetingFirst: 0,
+      meetingCount: 0,
+      count: ENDPOINTS_PER_SHARD,
+      activeMax: ENDPOINTS_PER_SHARD,
+      costMillicores: 300,
+      startMs: 0,
+      stopMs: durationMs,
+      needsMeetings: false,
+      constraints: {},
+    }),
+  );
+  const endpointCount = stripes * ENDPOINTS_PER_SHARD;
+  const totals = { meetingCount: 0, endpointCount, activeMax: endpointCount };
+  return { hash: `plan-${seed}`, shards, ...totals, durationMs, gracefulStopMs: 2000, restartRatePerS: 1000 };
+}
+
+export function swarmSpec(shape: SwarmShape): SimSpec {
+  const { seed, loadNodes, dedicatedVoters, onCoordinatorLoss, syncMs } = shape;
+  const chance = createChance(seed, PURPOSE.draw);
+  const nodes = Array.from({ length: 1 + dedicatedVoters + loadNodes }, (_, index) => nodeOf(shape, chance, index));
+  const plan = planOf(shape);
+  return {
+    seed,
+    nodes,
+    expectNodes: loadNodes,
+    expectWitnesses: 1 + dedicatedVoters,
+    ticketSeeds: 1,
+    timing: DEFAULT_TIMING,
+    plan,
+    manifest: {
+      runId: `run-${seed}`,
+      scenarioName: 'simulated',
+      bundleHash: `bundle-${seed}`,
+      planHash: plan.hash,
+      targets: ['127.0.0.1:*'],
+      onNodeLoss: { kind: 'reassign' },
+      onCoordinatorLoss,
+      wallMsMax: 600_000,
+      setupMsMax: 60_000,
+      submittedWallMs: 0,
+    },
+    submitMs: 200,
+    submitTo: 0,
+    network: { loss: 0, duplicates: 0, overtaking: 0, gossipLoss: 0, gossipLossJoining: 0, delayMsMin: 0, delayMsMax: 0 },
+    costs: { regions: nodes.map(({ index }) => regionOf(shape, index)), syncMs },
+    misfortune: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
+    faults: [],
+    // The checkers are strictest after the heal, and the faults of a large swarm leave them no excuse.
+    healMs: 0,
+    isFaultFree: false,
+    isHarmless: false,
+  };
+}

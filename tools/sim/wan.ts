@@ -1,0 +1,57 @@
+// Connections between regions under the cost model: a handshake takes round trips and processor time at both ends, and a
+// message takes processor time, its sender's uplink and the distance.
+
+import { bytesCostMs, COST_MS, type CostSpec, HANDSHAKE_ROUND_TRIPS, oneWayMs, UPLINK_BYTES_PER_MS } from './costs.ts';
+import { occupy, type Work } from './event-loop.ts';
+import type { SimNode, World } from './world.ts';
+
+/** Queues along the way add up to this share to the distance. */
+const JITTER_SHARE = 0.1;
+/** So many packets are lost, and TCP sends them again after a round trip and its minimum timeout. */
+const RETRANSMITTED_SHARE = 0.002;
+const RETRANSMIT_MS_MIN = 200;
+
+/** Hands work to a node after a delay, unless the node has restarted by then. */
+export function bring(world: World, node: SimNode, delayMs: number, work: Work): void {
+  const life = node.life;
+  world.agenda.after(delayMs, () => {
+    if (node.life === life) world.deliver(node, work);
+  });
+}
+
+export const pairKey = (world: World, a: SimNode, b: SimNode): number =>
+  Math.min(a.index, b.index) * world.network.size + Math.max(a.index, b.index);
+
+/** Calls `onOpen`, and then whatever waits in `network.opening`, unless the connection breaks first. */
+export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode, onOpen: () => void): void {
+  const { opening } = world.network;
+  const key = pairKey(world, a, b);
+  const waiting = [onOpen];
+  opening.set(key, waiting);
+  const halfMs = HANDSHAKE_ROUND_TRIPS * oneWayMs(costs, a.index, b.index);
+  const open = (): void => {
+    if (opening.get(key) !== waiting) return;
+    opening.delete(key);
+    for (const run of waiting) run();
+  };
+  let endsLeft = 2;
+  const run = (): void => {
+    endsLeft -= 1;
+    if (endsLeft === 0) world.agenda.after(COST_MS.handshake + halfMs, open);
+  };
+  for (const end of [a, b]) bring(world, end, halfMs, { type: 'job', costMs: COST_MS.handshake, run });
+}
+
+/** Charges the sender for a message, and returns how long from now it takes to arrive. */
+export function transitMs(world: World, costs: CostSpec, from: SimNode, to: SimNode, bytes: number): number {
+  const { usage } = from;
+  const chance = world.chance.network;
+  occupy(world, usage.loop, COST_MS.send + bytesCostMs(bytes));
+  usage.sentBytes += bytes;
+  usage.uplinkFreeMs = Math.max(usage.uplinkFreeMs, usage.loop.freeMs) + bytes / UPLINK_BYTES_PER_MS;
+  const wayMs = oneWayMs(costs, from.index, to.index);
+  const retransmitMs = chance.yes(RETRANSMITTED_SHARE) ? RETRANSMIT_MS_MIN + 2 * wayMs : 0;
+  return usage.uplinkFreeMs - world.agenda.nowMs + wayMs * chance.between(1, 1 + JITTER_SHARE) + retransmitMs;
+}
+
+export const receiveCostMs = (bytes: number): number => COST_MS.receive + bytesCostMs(bytes);
