@@ -67,16 +67,17 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   );
   const inbound = createInboundStreams(limits, counters, init.handlers);
   const parts: Parts = { init, limits, counters, host, watch, inbound, book: createAddressBook(limits.bookPeersMax), dialling: new Map() };
-  const direct = createDirect({ limits, counters, open: (peer) => openDirect(parts, peer) });
+  const direct = createDirect({ limits, counters, open: (peer) => openDirect(parts, peer, 'direct') });
+  const delivery = createDirect({ limits, counters, open: (peer) => openDirect(parts, peer, 'delivery') });
   await handleProtocols(parts);
-  hearPeers(parts, direct);
+  hearPeers(parts, [direct, delivery]);
   try {
     await host.start();
   } catch (error) {
     return fail(listenProblem(error, init.listen));
   }
   hearGossip(parts);
-  return ok(assemble(parts, direct));
+  return ok(assemble(parts, direct, delivery));
 }
 
 function topicName(swarmId: string, topic: GossipTopic): string {
@@ -94,11 +95,9 @@ function protocolName(swarmId: string, name: string): string {
 async function handleProtocols({ init, limits, host, inbound }: Parts): Promise<void> {
   // Two direct streams per connection: a sender that reconnects may open the new one before the old one's end has
   // arrived.
-  await host.handle(protocolName(init.swarmId, 'direct'), inbound.onDirect, {
-    maxInboundStreams: 2,
-    maxOutboundStreams: 2,
-    runOnLimitedConnection: true,
-  });
+  const longLived = { maxInboundStreams: 2, maxOutboundStreams: 2, runOnLimitedConnection: true };
+  await host.handle(protocolName(init.swarmId, 'direct'), inbound.onDirect, longLived);
+  await host.handle(protocolName(init.swarmId, 'delivery'), inbound.onDelivery, longLived);
   const options = { maxInboundStreams: limits.requestsPerPeerMax, maxOutboundStreams: 64, runOnLimitedConnection: true };
   for (const protocol of REQUEST_PROTOCOLS) {
     await host.handle(
@@ -117,7 +116,7 @@ function hearGossip({ init, limits, counters, host }: Parts): void {
   });
 }
 
-function assemble(parts: Parts, direct: Direct): Mesh {
+function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
   const { init, limits, counters, host, watch, inbound, book } = parts;
   const self = host.peerId.toString();
   const seeds = createSeedKeeper(parts);
@@ -150,6 +149,7 @@ function assemble(parts: Parts, direct: Direct): Mesh {
       return true;
     },
     send: (peer, bytes) => direct.send(peer, bytes),
+    sendDelivery: (peer, bytes) => delivery.send(peer, bytes),
     async request(peer, protocol, bytes) {
       counters.requestsOut += 1;
       if (bytes.byteLength > limits.requestBytesMax) {
@@ -174,12 +174,13 @@ function assemble(parts: Parts, direct: Direct): Mesh {
     async stop() {
       clearInterval(sweeper);
       direct.stop();
+      delivery.stop();
       await host.stop();
     },
   };
 }
 
-function hearPeers({ init, host, book }: Parts, direct: Direct): void {
+function hearPeers({ init, host, book }: Parts, channels: readonly Direct[]): void {
   // Who dialled us tells its addresses in identify: the way back, until its hello entry says more.
   host.addEventListener('peer:identify', (event) => {
     const peer = event.detail.peerId.toString();
@@ -188,7 +189,7 @@ function hearPeers({ init, host, book }: Parts, direct: Direct): void {
   host.addEventListener('peer:connect', (event) => init.handlers.peerUp(event.detail.toString()));
   host.addEventListener('peer:disconnect', (event) => {
     const peer = event.detail.toString();
-    direct.forget(peer);
+    for (const channel of channels) channel.forget(peer);
     init.handlers.peerDown(peer);
   });
 }
@@ -237,8 +238,8 @@ async function openStream(parts: Parts, peer: NodeId, name: string): Promise<Ope
   }
 }
 
-async function openDirect(parts: Parts, peer: NodeId): Promise<Stream | null> {
-  return (await openStream(parts, peer, 'direct')).stream;
+async function openDirect(parts: Parts, peer: NodeId, name: 'direct' | 'delivery'): Promise<Stream | null> {
+  return (await openStream(parts, peer, name)).stream;
 }
 
 /**

@@ -32,6 +32,9 @@ export const hasNumber = (set: NumberSet, number: number): boolean =>
   set.intervals.some(({ first, last }) => first <= number && number <= last);
 export const highestNumber = (set: NumberSet): number => set.intervals.at(-1)?.last ?? 0;
 
+/** The highest n for which 1 to n are all in the set. */
+export const contiguousUpTo = ({ intervals: [head] }: NumberSet): number => (head?.first === 1 ? head.last : 0);
+
 /** What is missing of 1 to `upTo`, as inclusive intervals. */
 export function holesUpTo(set: NumberSet, upTo: number): { first: number; last: number }[] {
   const holes: { first: number; last: number }[] = [];

@@ -34,6 +34,7 @@ export type MeshProtocol = 'control' | 'blob';
 export interface MeshHandlers {
   gossip(from: NodeId, topic: MeshTopic, bytes: Uint8Array): void;
   message(from: NodeId, bytes: Uint8Array): void;
+  delivery?(from: NodeId, bytes: Uint8Array): void;
   request(from: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Uint8Array>;
   peerUp(peer: NodeId): void;
   peerDown(peer: NodeId): void;
@@ -45,6 +46,7 @@ export interface RuntimeMesh {
   dial(peer: NodeId, addresses: readonly string[]): Promise<Result<null>>;
   publish(topic: MeshTopic, bytes: Uint8Array): Promise<boolean>;
   send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
+  sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   request(peer: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
   learn(peer: NodeId, addresses: readonly string[]): void;
   peers(): readonly NodeId[];

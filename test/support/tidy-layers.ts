@@ -11,7 +11,7 @@ export interface LayerRow {
 
 export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/(base\/(clock|deadlines|turns)|goblin\/hands)\.ts$/, level: 1, name: 'contract' },
-  { pattern: /^node\/(base|core|goblin|plan|report|wire)\//, level: 0, name: 'pure core' },
+  { pattern: /^node\/(base|core|delivery|goblin|plan|report|wire)\//, level: 0, name: 'pure core' },
   { pattern: /^scenarios\/schema[^/]*\.ts$/, level: 0, name: 'scenario schema' },
   { pattern: /^bootstrap\/(cloud-init|kill-timer)\.ts$/, level: 0, name: 'cloud-init' },
   { pattern: /^node\/(endpoints\/endpoint|faults\/fault|metrics\/metric|worker\/protocol)\.ts$/, level: 1, name: 'contract' },

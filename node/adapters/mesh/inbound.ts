@@ -26,6 +26,7 @@ interface Inbound {
 
 export interface InboundStreams {
   onDirect(stream: Stream, connection: Connection): void;
+  onDelivery(stream: Stream, connection: Connection): void;
   onRequest(protocol: RequestProtocol, stream: Stream, connection: Connection): void;
   sweep(): void;
 }
@@ -78,15 +79,18 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
     }
   };
 
+  const onMessages = (stream: Stream, connection: Connection, handler: 'message' | 'delivery'): void => {
+    const from = connection.remotePeer.toString();
+    track(stream, limits.messageBytesMax, false, (frame) => {
+      counters.directInMessages += 1;
+      counters.directInBytes += frame.byteLength;
+      handlers[handler]?.(from, frame);
+    });
+  };
+
   return {
-    onDirect(stream, connection) {
-      const from = connection.remotePeer.toString();
-      track(stream, limits.messageBytesMax, false, (frame) => {
-        counters.directInMessages += 1;
-        counters.directInBytes += frame.byteLength;
-        handlers.message(from, frame);
-      });
-    },
+    onDirect: (stream, connection) => onMessages(stream, connection, 'message'),
+    onDelivery: (stream, connection) => onMessages(stream, connection, 'delivery'),
     onRequest(protocol, stream, connection) {
       const from = connection.remotePeer.toString();
       counters.requestsIn += 1;

@@ -24,6 +24,8 @@ export interface MeshHandlers {
    */
   gossip(from: NodeId, topic: GossipTopic, bytes: Uint8Array): void;
   message(from: NodeId, bytes: Uint8Array): void;
+  /** A message of `sendDelivery`. A peer that takes no part in a run leaves it out. */
+  delivery?(from: NodeId, bytes: Uint8Array): void;
   /** A rejection refuses the request: the asker gets QUILT_REQUEST_REFUSED. */
   request(from: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Uint8Array>;
   /** The first connection to this peer opened; the last one closed. */
@@ -134,6 +136,8 @@ export interface Mesh {
    * per peer. True when handed to the connection, which is not yet delivery; false when dropped.
    */
   send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
+  /** Like `send`, on a stream and a queue of its own, so that no heartbeat queues behind windows. */
+  sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   request(peer: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
   /** Remembers where a peer can be reached; replaces what was known. */
   learn(peer: NodeId, addresses: readonly string[]): void;

@@ -145,6 +145,7 @@ function lateHandlers(): MeshHandlers & { bind(handlers: MeshHandlers): void } {
     },
     gossip: (from, topic, bytes) => target?.gossip(from, topic, bytes),
     message: (from, bytes) => target?.message(from, bytes),
+    delivery: (from, bytes) => target?.delivery?.(from, bytes),
     request: (from, protocol, bytes) => target?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
     peerUp: (peer) => (target === null ? early.add(peer) : target.peerUp(peer)),
     peerDown: (peer) => (target === null ? early.delete(peer) : target.peerDown(peer)),

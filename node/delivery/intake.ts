@@ -1,0 +1,184 @@
+// How a voter takes windows from their authors: it bounds what each author can cost (P7), merges first offers, closes
+// batches, and acknowledges what is on disk. Only the coordinator takes retransmissions, and only of windows that it
+// lacks, so a retransmission cannot displace a merged group that the coordinator has counted.
+
+import { contiguousUpTo, createNumberSet, hasNumber, holesUpTo } from '../base/number-set.ts';
+import type { NodeId, WindowFrame } from '../core/messages.ts';
+import {
+  type Batch,
+  DELIVERY_BOUNDS,
+  frameBytes,
+  groupBytes,
+  type NodeWindow,
+  splitBySize,
+  type WindowGroup,
+  type WindowsMessage,
+} from './messages.ts';
+import {
+  type AckDue,
+  type Author,
+  type Intake,
+  isCoordinator,
+  isReplica,
+  logOf,
+  type ReplicaEffects,
+  type ReplicaState,
+} from './replica-state.ts';
+
+const MIB = 1024 * 1024;
+
+/** Every node closes one window in this time. A shorter wait merges less, and a longer one delays thresholds. */
+const MERGE_WAIT_MS = 1000;
+/** Windows that wait for the disk, of one author and of all. Dropped windows are retransmitted later. */
+const AUTHOR_PENDING_BYTES_MAX = 8 * MIB;
+const PENDING_BYTES_MAX = 64 * MIB;
+/** An author may store 100 times the usual rate, and at once six hours of usual windows. */
+const ALLOWANCE_BYTES_PER_MS = MIB / 1000;
+const ALLOWANCE_BYTES_MAX = 256 * MIB;
+/** A tiny window costs as much CPU time as one of this size. */
+const CHARGE_BYTES_MIN = 4096;
+/** Separate ranges of one author. Beyond this, only a window that extends a range is taken. */
+const RANGES_MAX = 256;
+/** Retransmissions in flight, of one author and of all. 4 MiB is about what TCP keeps in flight on one connection. */
+const AUTHOR_CREDIT_BYTES_MAX = 4 * MIB;
+const CREDIT_BYTES_MAX = 16 * MIB;
+const GRANT_MS = 2000;
+const USUAL_WINDOW_BYTES = 11 * 1024;
+
+export const createIntake = (): Intake => ({
+  authors: new Map(),
+  mergeable: [],
+  raw: [],
+  closed: [],
+  acksDue: new Map(),
+  pendingBytes: 0,
+  closeAtMs: Number.POSITIVE_INFINITY,
+  grants: new Map(),
+  grantedBytes: 0,
+});
+
+function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): Author {
+  const author = intake.authors.get(node) ?? {
+    pending: new Set(),
+    pendingBytes: 0,
+    windowBytes: USUAL_WINDOW_BYTES,
+    allowanceBytes: ALLOWANCE_BYTES_MAX,
+    refilledMs: nowMs,
+  };
+  intake.authors.set(node, author);
+  author.allowanceBytes = Math.min(ALLOWANCE_BYTES_MAX, author.allowanceBytes + (nowMs - author.refilledMs) * ALLOWANCE_BYTES_PER_MS);
+  author.refilledMs = nowMs;
+  return author;
+}
+
+const chargeOf = (frame: WindowFrame): number => Math.max(CHARGE_BYTES_MIN, frameBytes(frame));
+
+/** Returns false for a window that is dropped. */
+function admit(state: ReplicaState, effects: ReplicaEffects, node: NodeId, author: Author, frame: WindowFrame): boolean {
+  const { intake } = state;
+  const held = state.held.get(node) ?? createNumberSet();
+  if (hasNumber(held, frame.number) || author.pending.has(frame.number)) return false;
+  const bytes = chargeOf(frame);
+  const isScattered = held.intervals.length >= RANGES_MAX && !hasNumber(held, frame.number - 1) && frame.number > 1;
+  const isFull = author.pendingBytes + bytes > AUTHOR_PENDING_BYTES_MAX || intake.pendingBytes + bytes > PENDING_BYTES_MAX;
+  if (isScattered || isFull || bytes > author.allowanceBytes) {
+    if (effects.refused.length === 0) effects.refused.push('windows-over-limit');
+    return false;
+  }
+  author.pending.add(frame.number);
+  author.windowBytes = bytes;
+  author.allowanceBytes -= bytes;
+  author.pendingBytes += bytes;
+  intake.pendingBytes += bytes;
+  return true;
+}
+
+function isMergeable(state: ReplicaState, node: NodeId): boolean {
+  const { isMerging, coordinator } = state.view;
+  return isMerging && !(coordinator !== null && state.peers.get(coordinator)?.progress?.unmergeable.includes(node));
+}
+
+export function onWindows(state: ReplicaState, effects: ReplicaEffects, from: NodeId, message: WindowsMessage): void {
+  const { intake, nowMs } = state;
+  const isAddressee = message.isFirstOffer ? state.view.sources.includes(state.config.self) : isCoordinator(state);
+  if (!isReplica(state) || !isAddressee) return;
+  const author = authorOf(state, from);
+  const isForMerging = message.isFirstOffer && isMergeable(state, from);
+  for (const frame of message.frames) {
+    if (admit(state, effects, from, author, frame)) (isForMerging ? intake.mergeable : intake.raw).push({ node: from, frame });
+  }
+  const due = { serial: message.serial, last: message.last };
+  if (author.pending.size === 0) return acknowledge(state, effects, from, due);
+  intake.acksDue.set(from, due);
+  intake.closeAtMs = Math.min(intake.closeAtMs, state.view.isMerging && message.isFirstOffer ? nowMs + MERGE_WAIT_MS : nowMs);
+}
+
+function mergedGroups(state: ReplicaState, windows: readonly NodeWindow[]): readonly WindowGroup[] {
+  if (windows.length <= 1) return windows.map((window) => [window]);
+  const groups = state.config.merge(windows);
+  const fits = (group: WindowGroup): boolean =>
+    group.length <= DELIVERY_BOUNDS.windowsMax && groupBytes(group) <= DELIVERY_BOUNDS.groupBytesMax;
+  if (groups.every(fits)) return groups;
+  const half = windows.length >> 1;
+  return [...mergedGroups(state, windows.slice(0, half)), ...mergedGroups(state, windows.slice(half))];
+}
+
+/** Turns the waiting windows into batches of this replica's own log. No other write may be under way. */
+export function closeBatches(state: ReplicaState): { batches: Batch[]; acksDue: ReadonlyMap<NodeId, AckDue> } {
+  const { intake, origin } = state;
+  const { acksDue } = intake;
+  // A window that arrived by another path during the wait would spoil its whole group.
+  const isNew = ({ node, frame }: NodeWindow): boolean => !hasNumber(state.held.get(node) ?? createNumberSet(), frame.number);
+  const groups = [...intake.raw.filter(isNew).map((window) => [window]), ...mergedGroups(state, intake.mergeable.filter(isNew))];
+  for (const { node, frame } of [...intake.raw, ...intake.mergeable])
+    intake.closed.push({ node, number: frame.number, bytes: chargeOf(frame) });
+  intake.raw = [];
+  intake.mergeable = [];
+  intake.acksDue = new Map();
+  intake.closeAtMs = Number.POSITIVE_INFINITY;
+  const batches = splitBySize(groups, groupBytes).map((part): Batch => ({ origin, seq: ++logOf(state, origin).received, groups: part }));
+  return { batches, acksDue };
+}
+
+/** The closed batches are on disk and counted. */
+export function finishBatches(state: ReplicaState, effects: ReplicaEffects, acksDue: ReadonlyMap<NodeId, AckDue>): void {
+  const { intake } = state;
+  for (const { node, number, bytes } of intake.closed.splice(0)) {
+    const author = authorOf(state, node);
+    author.pending.delete(number);
+    author.pendingBytes -= bytes;
+    intake.pendingBytes -= bytes;
+  }
+  for (const [node, due] of acksDue) acknowledge(state, effects, node, due);
+}
+
+/** Shares the credit among the authors that are retransmitting. Each gets at least one window, so none starves. */
+function grantCredit(state: ReplicaState, node: NodeId, missingCount: number): number {
+  const { intake, nowMs } = state;
+  const release = (holder: NodeId): void => {
+    intake.grantedBytes -= intake.grants.get(holder)?.bytes ?? 0;
+    intake.grants.delete(holder);
+  };
+  release(node);
+  for (const [holder, { untilMs }] of intake.grants) {
+    if (untilMs > nowMs) break;
+    release(holder);
+  }
+  if (missingCount === 0 || nowMs < state.catchingUpUntilMs) return 0;
+  const { windowBytes, allowanceBytes } = authorOf(state, node);
+  // An author at its limit would otherwise retransmit in a tight loop what is dropped each time.
+  if (allowanceBytes < AUTHOR_CREDIT_BYTES_MAX || intake.pendingBytes > PENDING_BYTES_MAX / 2) return 0;
+  const shareBytes = Math.min(AUTHOR_CREDIT_BYTES_MAX, CREDIT_BYTES_MAX / (intake.grants.size + 1), CREDIT_BYTES_MAX - intake.grantedBytes);
+  const credit = Math.min(missingCount, Math.max(1, Math.floor(shareBytes / windowBytes)));
+  intake.grants.set(node, { bytes: credit * windowBytes, untilMs: nowMs + GRANT_MS });
+  intake.grantedBytes += credit * windowBytes;
+  return credit;
+}
+
+function acknowledge(state: ReplicaState, effects: ReplicaEffects, to: NodeId, { serial, last }: AckDue): void {
+  const held = state.held.get(to) ?? createNumberSet();
+  const missing = isCoordinator(state) ? holesUpTo(held, last).slice(0, DELIVERY_BOUNDS.rangesPerAckMax) : [];
+  const missingCount = missing.reduce((sum, hole) => sum + hole.last - hole.first + 1, 0);
+  const credit = grantCredit(state, to, missingCount);
+  effects.send.push({ to, message: { type: 'ack', serial, upTo: contiguousUpTo(held), missing, credit } });
+}

@@ -1,0 +1,137 @@
+// The messages of window delivery (P6), which travel on a stream of their own and never pass through the core.
+// Nodes send windows to voters (sender.ts, intake.ts), and voters replicate each other's batch logs (replication.ts).
+
+import type { NodeId, WindowFrame } from '../core/messages.ts';
+
+export interface NodeWindow {
+  readonly node: NodeId;
+  readonly frame: WindowFrame;
+}
+
+/** Windows that count entirely or not at all, because merging moved series between them. Their order matters. */
+export type WindowGroup = readonly NodeWindow[];
+
+/** Both ends are included. */
+export interface Range {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Names one batch log: a voter and its incarnation. A voter that lost the tail of its log never reuses a batch number. */
+export type Origin = string;
+
+/** The number of batches, by origin. Batches are numbered from 1 without gaps. */
+export type BatchVector = Readonly<Record<Origin, number>>;
+
+export interface Batch {
+  readonly origin: Origin;
+  readonly seq: number;
+  readonly groups: readonly WindowGroup[];
+}
+
+/** A node's own windows. A message without frames only asks for an acknowledgement. */
+export interface WindowsMessage {
+  readonly type: 'windows';
+  /** Rises with each message of the sender. */
+  readonly serial: number;
+  /** The highest number in the sender's spool. */
+  readonly last: number;
+  /** True only the first time that a window is sent. Only such a window may be merged. */
+  readonly isFirstOffer: boolean;
+  readonly frames: readonly WindowFrame[];
+}
+
+export interface AckMessage {
+  readonly type: 'ack';
+  /** Every message up to this serial is either on the voter's disk or lost. */
+  readonly serial: number;
+  /** The voter has counted every window of the sender up to this number. */
+  readonly upTo: number;
+  /** The first ranges that the coordinator lacks. Other voters leave this empty. */
+  readonly missing: readonly Range[];
+  /** How many retransmitted windows may be in flight. */
+  readonly credit: number;
+}
+
+/** Between replicas: an acknowledgement, a subscription and a sign of life in one. */
+export interface ProgressMessage {
+  readonly type: 'progress';
+  /** The log to which the sender appends. */
+  readonly origin: Origin;
+  readonly have: BatchVector;
+  /** The origins whose batches the receiver should send. */
+  readonly want: readonly Origin[];
+  /** A new value makes the receiver start again from `have`. */
+  readonly request: number;
+  /** The receiver's `request` that is being served, and the batches that were sent for it before this message. */
+  readonly serving: number;
+  readonly sent: BatchVector;
+  /** Nodes whose windows keep spoiling merged groups. Aggregators obey the coordinator's list. */
+  readonly unmergeable: readonly NodeId[];
+}
+
+export interface BatchesMessage {
+  readonly type: 'batches';
+  readonly batches: readonly Batch[];
+}
+
+export type ReplicaMessage = WindowsMessage | ProgressMessage | BatchesMessage;
+export type DeliveryMessage = ReplicaMessage | AckMessage;
+
+/** What delivery needs to know of the swarm; view.ts derives it from the core's state. */
+export interface DeliveryView {
+  readonly coordinator: NodeId | null;
+  /** The voters to which this node offers new windows, in order of preference. */
+  readonly aggregators: readonly NodeId[];
+  /** The nodes that keep a copy of every batch: the voters, and the witnesses of a small swarm. */
+  readonly replicas: readonly NodeId[];
+  /** Present and former voters. Batches of other nodes are refused (P7). */
+  readonly sources: readonly NodeId[];
+  readonly isMerging: boolean;
+}
+
+export const EMPTY_VIEW: DeliveryView = { coordinator: null, aggregators: [], replicas: [], sources: [], isMerging: false };
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+export const DELIVERY_BOUNDS = {
+  /** A merged group, and a window, must fit in one mesh message of 4 MiB with their envelope. */
+  groupBytesMax: 4 * MIB - 64 * KIB,
+  windowBytesMax: 4 * MIB - 128 * KIB,
+  framesPerMessageMax: 256,
+  /** A message or a batch is closed at this size, unless it holds only one group. Larger ones would delay heartbeats. */
+  messageBytes: 256 * KIB,
+  /** Windows in one group, one batch or one credit. */
+  windowsMax: 4096,
+  rangesPerAckMax: 32,
+  /** Voters times their restarts. */
+  originsMax: 1024,
+  unmergeableMax: 256,
+} as const;
+
+/** An upper bound of what a node id, a number and their framing add to a payload. */
+const WINDOW_OVERHEAD_BYTES = 96;
+
+export const frameBytes = ({ payload }: WindowFrame): number => payload.byteLength + WINDOW_OVERHEAD_BYTES;
+export const groupBytes = (group: readonly NodeWindow[]): number => group.reduce((sum, { frame }) => sum + frameBytes(frame), 0);
+export const batchBytes = ({ groups }: Batch): number => groups.reduce((sum, group) => sum + groupBytes(group), 0);
+
+/** Splits `items`, in order, into parts that each fit in one message. */
+export function splitBySize<T>(items: readonly T[], bytesOf: (item: T) => number): T[][] {
+  const parts: T[][] = [];
+  let partBytes = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    const bytes = bytesOf(item);
+    if (partBytes + bytes > DELIVERY_BOUNDS.messageBytes) {
+      parts.push([]);
+      partBytes = 0;
+    }
+    parts.at(-1)?.push(item);
+    partBytes += bytes;
+  }
+  return parts;
+}
+
+export const splitFrames = (frames: readonly WindowFrame[]): WindowFrame[][] =>
+  splitBySize(frames, (frame) => Math.max(frameBytes(frame), DELIVERY_BOUNDS.messageBytes / DELIVERY_BOUNDS.framesPerMessageMax));

@@ -1,0 +1,114 @@
+// The state and the effects of a replica: a voter, or a witness that keeps a copy of the voters' batch logs.
+// replica.ts steps it; intake.ts and replication.ts each own the part that is named after them.
+
+import type { NumberSet } from '../base/number-set.ts';
+import type { NodeId } from '../core/messages.ts';
+import type { AckMessage, Batch, BatchVector, DeliveryView, NodeWindow, Origin, ProgressMessage, WindowGroup } from './messages.ts';
+
+export interface ReplicaConfig {
+  readonly self: NodeId;
+  readonly incarnation: number;
+  /** Returns every input exactly once, in groups that count entirely or not at all. */
+  readonly merge: (windows: readonly NodeWindow[]) => readonly WindowGroup[];
+}
+
+export interface OriginLog {
+  /** `endBytes[n]` is the size of the first n batches. It covers the batches that are on disk. */
+  readonly endBytes: number[];
+  /** Includes the batches that wait for the disk. */
+  received: number;
+}
+
+/** A node that sends its windows to this replica. */
+export interface Author {
+  /** The windows that wait for the disk, by number, and their size. */
+  readonly pending: Set<number>;
+  pendingBytes: number;
+  /** The size of its latest window, which converts a credit in bytes to windows. */
+  windowBytes: number;
+  /** A token bucket in bytes. */
+  allowanceBytes: number;
+  refilledMs: number;
+}
+
+export interface AckDue {
+  readonly serial: number;
+  readonly last: number;
+}
+
+export interface Intake {
+  readonly authors: Map<NodeId, Author>;
+  mergeable: NodeWindow[];
+  raw: NodeWindow[];
+  /** The windows of the write that is under way. */
+  readonly closed: { readonly node: NodeId; readonly number: number; readonly bytes: number }[];
+  acksDue: Map<NodeId, AckDue>;
+  pendingBytes: number;
+  /** When the waiting windows become a batch. */
+  closeAtMs: number;
+  /** Credit for retransmissions, oldest first. */
+  readonly grants: Map<NodeId, { readonly bytes: number; readonly untilMs: number }>;
+  grantedBytes: number;
+}
+
+export interface Peer {
+  heardMs: number;
+  /** Its latest progress message; null before the first. */
+  progress: ProgressMessage | null;
+  /** By origin, the last batch that was sent for its present request. */
+  readonly sent: Map<Origin, number>;
+  pushAtMs: number;
+  /** What this replica asks of it. */
+  want: readonly Origin[];
+  request: number;
+  unacknowledgedBytes: number;
+  progressAtMs: number;
+}
+
+export interface ReplicaState {
+  readonly config: ReplicaConfig;
+  readonly origin: Origin;
+  view: DeliveryView;
+  nowMs: number;
+  wakeAtMs: number;
+  /** The windows that count, by author. */
+  readonly held: Map<NodeId, NumberSet>;
+  readonly logs: Map<Origin, OriginLog>;
+  readonly intake: Intake;
+  readonly peers: Map<NodeId, Peer>;
+  /** Batches of other origins that wait for the next write, and the size of all that are not on disk. */
+  copies: Batch[];
+  copyBytes: number;
+  /** The one write that is under way, with the acknowledgements that wait for it. */
+  writing: { readonly batches: readonly Batch[]; readonly acksDue: ReadonlyMap<NodeId, AckDue> } | null;
+  /** Until then other replicas may still supply what is missing, so no node is asked to retransmit it. */
+  catchingUpUntilMs: number;
+  /** By node, how often a window that was already held spoiled a merged group. */
+  readonly conflicts: Map<NodeId, { readonly count: number; readonly atMs: number }>;
+}
+
+export interface ReplicaEffects {
+  /** Append these to the log with one sync, then send the event 'written'. */
+  write: readonly Batch[];
+  /** Windows for the statistics. Each (node, number) appears once in the life of the log. */
+  readonly count: WindowGroup[];
+  readonly send: { readonly to: NodeId; readonly message: AckMessage | ProgressMessage }[];
+  /** Read these batches from the log and send them as one message, before `send`. */
+  readonly sendBatches: { readonly to: NodeId; readonly origin: Origin; readonly first: number; readonly last: number }[];
+  /** Reasons for which input was dropped. */
+  readonly refused: string[];
+}
+
+export function logOf({ logs }: ReplicaState, origin: Origin): OriginLog {
+  const log = logs.get(origin) ?? { endBytes: [0], received: 0 };
+  logs.set(origin, log);
+  return log;
+}
+
+export const storedCount = ({ logs }: ReplicaState, origin: Origin): number => (logs.get(origin)?.endBytes.length ?? 1) - 1;
+
+export const vectorOf = (state: ReplicaState): BatchVector =>
+  Object.fromEntries([...state.logs.keys()].map((origin) => [origin, storedCount(state, origin)]));
+
+export const isCoordinator = ({ view, config }: ReplicaState): boolean => view.coordinator === config.self;
+export const isReplica = ({ view, config }: ReplicaState): boolean => view.replicas.includes(config.self);

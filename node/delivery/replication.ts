@@ -1,0 +1,190 @@
+// Replicas copy each other's batch logs by version vector, so that a successor already has the history. A replica
+// subscribes to each origin at one peer: the origin itself while it responds, otherwise a peer that has more of
+// it. That peer pushes batches within a window of unacknowledged bytes, as a Raft leader does for a follower.
+
+import type { NodeId } from '../core/messages.ts';
+import { type Batch, batchBytes, DELIVERY_BOUNDS, type Origin, type ProgressMessage } from './messages.ts';
+import {
+  isCoordinator,
+  isReplica,
+  logOf,
+  type Peer,
+  type ReplicaEffects,
+  type ReplicaState,
+  storedCount,
+  vectorOf,
+} from './replica-state.ts';
+
+const MIB = 1024 * 1024;
+
+const PROGRESS_MS = 1000;
+/** A peer that was not heard for this long is no longer a source, and nobody waits for it. */
+const SILENT_MS = 2500;
+/** Batches that are written within this time share one message. */
+const PUSH_MS = 100;
+/** To one peer. More would not be faster over TCP, and would delay the heartbeats on the same connection. */
+const IN_FLIGHT_BYTES_MAX = 4 * MIB;
+/** Copies that wait for the disk: more than all honest peers can have in flight. */
+const COPY_BYTES_MAX = 64 * MIB;
+/** The time that a replica needs to hear from its peers and receive what they have. */
+export const CATCH_UP_MS = 2000;
+/** A node is no longer merged after it spoiled groups on this many occasions. One stalled aggregator is one occasion. */
+export const CONFLICTS_MAX = 3;
+
+const isHeard = ({ nowMs }: ReplicaState, peer: Peer): boolean => nowMs - peer.heardMs < SILENT_MS;
+const countAt = (peer: Peer, origin: Origin): number => peer.progress?.have[origin] ?? 0;
+
+function peerOf(state: ReplicaState, node: NodeId): Peer {
+  const peer = state.peers.get(node) ?? {
+    heardMs: Number.NEGATIVE_INFINITY,
+    progress: null,
+    sent: new Map(),
+    pushAtMs: state.nowMs,
+    want: [],
+    // Differs from every request of an earlier process of this node.
+    request: state.config.incarnation * 2 ** 32,
+    unacknowledgedBytes: 0,
+    progressAtMs: state.nowMs,
+  };
+  state.peers.set(node, peer);
+  return peer;
+}
+
+const heardSources = (state: ReplicaState): Peer[] =>
+  [...state.peers].flatMap(([node, peer]) => (isHeard(state, peer) && state.view.sources.includes(node) ? [peer] : []));
+
+/** Chooses the peer from which each origin is copied, and tells the peers whose part changed. */
+export function subscribe(state: ReplicaState): void {
+  const chosen = new Map<Origin, { peer: Peer; rank: number }>();
+  for (const peer of isReplica(state) ? heardSources(state) : []) {
+    for (const [origin, count] of Object.entries(peer.progress?.have ?? {})) {
+      if (origin === state.origin) continue;
+      const isAhead = count > (state.logs.get(origin)?.received ?? 0);
+      // The present source is preferred among equals, because a change repeats what is in flight.
+      const rank = origin === peer.progress?.origin ? 4 : 2 * Number(isAhead) + Number(peer.want.includes(origin));
+      if (rank > (chosen.get(origin)?.rank ?? -1)) chosen.set(origin, { peer, rank });
+    }
+  }
+  for (const peer of state.peers.values()) {
+    const want = [...chosen].flatMap(([origin, source]) => (source.peer === peer ? [origin] : [])).slice(0, DELIVERY_BOUNDS.originsMax);
+    if (want.length === peer.want.length && want.every((origin) => peer.want.includes(origin))) continue;
+    peer.want = want;
+    peer.progressAtMs = state.nowMs;
+  }
+}
+
+export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: NodeId, progress: ProgressMessage): void {
+  const { sources, replicas } = state.view;
+  if (!sources.includes(from) && !replicas.includes(from)) return void effects.refused.push('progress-of-a-non-voter');
+  const peer = peerOf(state, from);
+  if (progress.request !== peer.progress?.request) peer.sent.clear();
+  for (const origin of peer.sent.keys()) if (!progress.want.includes(origin)) peer.sent.delete(origin);
+  if (!isHeard(state, peer)) peer.progressAtMs = state.nowMs;
+  peer.progress = progress;
+  peer.heardMs = state.nowMs;
+  peer.pushAtMs = Math.min(peer.pushAtMs, state.nowMs);
+  // The stream keeps its order, so a batch that was sent before this message and is not here was lost.
+  const isLost = (origin: Origin): boolean => (progress.sent[origin] ?? 0) > (state.logs.get(origin)?.received ?? 0);
+  if (progress.serving === peer.request && peer.want.some(isLost)) {
+    peer.request += 1;
+    peer.progressAtMs = state.nowMs;
+  }
+  subscribe(state);
+}
+
+export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: NodeId, batches: readonly Batch[]): void {
+  if (!state.view.sources.includes(from)) return void effects.refused.push('batches-of-a-non-voter');
+  const peer = peerOf(state, from);
+  peer.heardMs = state.nowMs;
+  for (const batch of batches) {
+    const { origin, seq } = batch;
+    if (!peer.want.includes(origin) || seq !== (state.logs.get(origin)?.received ?? 0) + 1) continue;
+    const isFull = state.copyBytes > COPY_BYTES_MAX || (!state.logs.has(origin) && state.logs.size >= DELIVERY_BOUNDS.originsMax);
+    if (isFull) return void effects.refused.push('batches-over-limit');
+    logOf(state, origin).received = seq;
+    state.copies.push(batch);
+    const bytes = batchBytes(batch);
+    state.copyBytes += bytes;
+    peer.unacknowledgedBytes += bytes;
+    if (countAt(peer, origin) > seq) state.catchingUpUntilMs = state.nowMs + CATCH_UP_MS;
+  }
+}
+
+/** More batches are on disk: peers whose window is filling get their acknowledgement early. */
+export function acknowledgeCopies(state: ReplicaState): void {
+  for (const peer of state.peers.values()) if (peer.unacknowledgedBytes >= IN_FLIGHT_BYTES_MAX / 8) peer.progressAtMs = state.nowMs;
+}
+
+/** Sends what the peer wants and its window allows. Returns whether there was anything to send. */
+function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: Peer): boolean {
+  const cursors = (peer.progress?.want ?? []).flatMap((origin) => {
+    const endBytes = state.logs.get(origin)?.endBytes ?? [0];
+    const acknowledged = countAt(peer, origin);
+    const sent = Math.max(acknowledged, peer.sent.get(origin) ?? 0);
+    return acknowledged < endBytes.length - 1 ? [{ origin, endBytes, acknowledged, sent }] : [];
+  });
+  const count = effects.sendBatches.length;
+  for (const { origin, endBytes, acknowledged, sent } of cursors) {
+    const bytesAfter = (from: number, to: number): number => (endBytes[to] ?? Number.POSITIVE_INFINITY) - (endBytes[from] ?? 0);
+    for (let last = sent; last < endBytes.length - 1 && bytesAfter(acknowledged, last) < IN_FLIGHT_BYTES_MAX / cursors.length; ) {
+      const first = last + 1;
+      last = first;
+      while (bytesAfter(first - 1, last + 1) <= DELIVERY_BOUNDS.messageBytes) last += 1;
+      effects.sendBatches.push({ to, origin, first, last });
+      peer.sent.set(origin, last);
+    }
+  }
+  return effects.sendBatches.length > count;
+}
+
+function progressFor(state: ReplicaState, peer: Peer): ProgressMessage {
+  const spoilers = isCoordinator(state) ? [...state.conflicts].filter(([, { count }]) => count >= CONFLICTS_MAX) : [];
+  return {
+    type: 'progress',
+    origin: state.origin,
+    have: vectorOf(state),
+    want: peer.want,
+    request: peer.request,
+    serving: peer.progress?.request ?? 0,
+    sent: Object.fromEntries(peer.sent),
+    unmergeable: spoilers.slice(0, DELIVERY_BOUNDS.unmergeableMax).map(([node]) => node),
+  };
+}
+
+/** Whether no responding voter has a batch that this replica lacks. */
+export const isCaughtUp = (state: ReplicaState): boolean =>
+  heardSources(state).every((peer) =>
+    Object.entries(peer.progress?.have ?? {}).every(([origin, count]) => count <= storedCount(state, origin)),
+  );
+
+/** Whether the coordinator is another node and has everything that this one holds, so that this one may leave. */
+export function isHandedOver(state: ReplicaState): boolean {
+  const { coordinator } = state.view;
+  const peer = coordinator === null ? undefined : state.peers.get(coordinator);
+  const isCopied = [...state.logs].every(([origin, { received }]) => received <= (peer === undefined ? 0 : countAt(peer, origin)));
+  return isCopied && state.intake.pendingBytes === 0;
+}
+
+/** Pushes batches and sends progress messages that are due. Returns when it wants to be called next. */
+export function replicationTick(state: ReplicaState, effects: ReplicaEffects): number {
+  const { view, config, nowMs } = state;
+  // A former voter copies nothing, and stays in touch only until the coordinator has its batches.
+  const isActive = isReplica(state) || !isHandedOver(state);
+  if (isActive) for (const node of view.replicas) if (node !== config.self) peerOf(state, node);
+  let wakeAtMs = Number.POSITIVE_INFINITY;
+  for (const [node, peer] of state.peers) {
+    const isListed = view.replicas.includes(node);
+    if (isListed && isHeard(state, peer)) {
+      if (nowMs < peer.pushAtMs) wakeAtMs = Math.min(wakeAtMs, peer.pushAtMs);
+      else if (push(state, effects, node, peer)) peer.pushAtMs = nowMs + PUSH_MS;
+    }
+    if (!isActive || !(isListed || isHeard(state, peer))) continue;
+    if (nowMs >= peer.progressAtMs) {
+      effects.send.push({ to: node, message: progressFor(state, peer) });
+      peer.progressAtMs = nowMs + PROGRESS_MS;
+      peer.unacknowledgedBytes = 0;
+    }
+    wakeAtMs = Math.min(wakeAtMs, peer.progressAtMs);
+  }
+  return wakeAtMs;
+}

@@ -1,0 +1,70 @@
+// Runs the sender state machine (delivery/sender.ts) with the node's spool and a timer.
+
+import type { NodeId, WindowFrame } from '../core/messages.ts';
+import { type AckMessage, DELIVERY_BOUNDS, type DeliveryView, splitFrames } from '../delivery/messages.ts';
+import { createSender, type SenderEvent, stepSender, type Transmission } from '../delivery/sender.ts';
+import { encodeDelivery } from '../wire/delivery-codec.ts';
+import type { RuntimeClock } from './components.ts';
+
+export interface WindowSenderInit {
+  readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
+  /** The highest number in the spool. */
+  readonly windowLast: number;
+  readonly readSpool: (first: number, last: number) => Promise<readonly WindowFrame[]>;
+  readonly send: (to: NodeId, bytes: Uint8Array) => void;
+  /** `coordinator` has counted this node's windows up to `upTo`. */
+  readonly onConfirmed: (coordinator: NodeId, upTo: number) => void;
+  readonly onFailure: (message: string) => void;
+}
+
+export interface WindowSender {
+  view(view: DeliveryView): void;
+  /** The window is in the spool. */
+  closed(frame: WindowFrame): void;
+  ack(from: NodeId, ack: AckMessage): void;
+  stop(): void;
+}
+
+export function createWindowSender(init: WindowSenderInit): WindowSender {
+  const { clock } = init;
+  const state = createSender(init.windowLast, clock.nowMs());
+  let sending: Promise<void> = Promise.resolve();
+  let cancelTimer: () => void = () => {};
+  let isStopped = false;
+
+  const transmit = async ({ to, header, ranges }: Transmission, fresh: WindowFrame | undefined): Promise<void> => {
+    const frames = header.isFirstOffer && fresh !== undefined ? [fresh] : [];
+    if (frames.length === 0) for (const { first, last } of ranges) frames.push(...(await init.readSpool(first, last)));
+    // An oversized window stays a gap in the report, and does not hold up the others.
+    const parts = splitFrames(frames.filter(({ payload }) => payload.byteLength <= DELIVERY_BOUNDS.windowBytesMax));
+    const final = parts.pop() ?? [];
+    // Only the last part carries the serial, because its acknowledgement must cover all of them.
+    for (const part of parts) init.send(to, encodeDelivery({ ...header, serial: header.serial - 1, frames: part }));
+    init.send(to, encodeDelivery({ ...header, frames: final }));
+  };
+
+  const step = (event: SenderEvent, fresh?: WindowFrame): void => {
+    if (isStopped) return;
+    for (const transmission of stepSender(state, event, clock.nowMs())) {
+      sending = sending
+        .then(() => (isStopped ? undefined : transmit(transmission, fresh)))
+        .catch((error) => init.onFailure(`the spool cannot be read: ${(error as Error).message}`));
+    }
+    cancelTimer();
+    if (Number.isFinite(state.wakeAtMs))
+      cancelTimer = clock.after(Math.max(1, state.wakeAtMs - clock.nowMs()), () => step({ type: 'tick' }));
+  };
+
+  return {
+    view: (view) => step({ type: 'view', view }),
+    closed: (frame) => step({ type: 'window-closed', number: frame.number }, frame),
+    ack(from, ack) {
+      step({ type: 'ack', from, ack });
+      if (from === state.view.coordinator) init.onConfirmed(from, state.confirmed);
+    },
+    stop() {
+      isStopped = true;
+      cancelTimer();
+    },
+  };
+}

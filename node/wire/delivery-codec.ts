@@ -1,0 +1,148 @@
+// Delivery messages and batches as bytes. The first byte names the type, so a message can be routed or refused without
+// decoding it. Windows have a fixed binary layout whose decoding cost does not depend on their content, because any
+// member may send them; the other types are dag-cbor. Decoding is strict and never throws. Payloads are views of the input.
+
+import { encode as encodeCbor } from '@ipld/dag-cbor';
+import type { WindowFrame } from '../core/messages.ts';
+import {
+  type AckMessage,
+  type Batch,
+  DELIVERY_BOUNDS,
+  type DeliveryMessage,
+  groupBytes,
+  type NodeWindow,
+  type ProgressMessage,
+  type Range,
+  type WindowsMessage,
+} from '../delivery/messages.ts';
+import { decodeCbor } from '../report/plain-cbor.ts';
+import { countShape, nodeShape } from './entry-shapes.ts';
+import { bytesOf, fields, integerOf, listOf, oneOf, recordOf, type Shape, textOf } from './shape-check.ts';
+
+const TYPES = ['windows', 'ack', 'progress', 'batches'] as const;
+/** Type, first-offer flag, serial and last number. */
+const HEADER_BYTES = 1 + 1 + 8 + 8;
+/** Number and payload length. */
+const FRAME_HEADER_BYTES = 8 + 4;
+/** Bounds what decoding an acknowledgement or a progress message can cost. */
+const BYTES_MAX = { ack: 2048, progress: 512 * 1024 } as const;
+
+const tupleOf =
+  (...shapes: readonly Shape[]): Shape =>
+  (value) =>
+    Array.isArray(value) && value.length === shapes.length && shapes.every((shape, index) => shape(value[index]));
+
+const positiveShape = integerOf(1, 2 ** 52);
+const originShape = textOf(160);
+const vectorShape = recordOf(countShape, DELIVERY_BOUNDS.originsMax);
+const rangeFields = fields<Range>({ first: positiveShape, last: positiveShape });
+const rangeShape: Shape = (value) => rangeFields(value) && (value as Range).first <= (value as Range).last;
+const ackShape = fields<AckMessage>({
+  type: oneOf('ack'),
+  serial: countShape,
+  upTo: countShape,
+  missing: listOf(rangeShape, DELIVERY_BOUNDS.rangesPerAckMax),
+  credit: integerOf(0, DELIVERY_BOUNDS.windowsMax),
+});
+const progressShape = fields<ProgressMessage>({
+  type: oneOf('progress'),
+  origin: originShape,
+  have: vectorShape,
+  want: listOf(originShape, DELIVERY_BOUNDS.originsMax),
+  request: countShape,
+  serving: countShape,
+  sent: vectorShape,
+  unmergeable: listOf(nodeShape, DELIVERY_BOUNDS.unmergeableMax),
+});
+const groupShape = listOf(tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_BOUNDS.groupBytesMax)), DELIVERY_BOUNDS.windowsMax);
+const batchShape = tupleOf(originShape, positiveShape, listOf(groupShape, DELIVERY_BOUNDS.windowsMax));
+const batchListShape = listOf(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_BOUNDS.windowsMax);
+
+type BatchRow = [origin: string, seq: number, groups: [node: string, number: number, payload: Uint8Array][][]];
+
+export const deliveryTypeOf = (bytes: Uint8Array): DeliveryMessage['type'] | undefined => TYPES[bytes[0] ?? -1];
+
+function decodeAs<T>(bytes: Uint8Array, shape: Shape): T | null {
+  try {
+    const value = decodeCbor(bytes);
+    return shape(value) ? (value as T) : null;
+  } catch {
+    return null;
+  }
+}
+
+function tagged(type: DeliveryMessage['type'], value: unknown): Uint8Array {
+  const body = encodeCbor(value);
+  const bytes = new Uint8Array(1 + body.byteLength);
+  bytes[0] = TYPES.indexOf(type);
+  bytes.set(body, 1);
+  return bytes;
+}
+
+export const encodeBatch = ({ origin, seq, groups }: Batch): Uint8Array =>
+  encodeCbor([origin, seq, groups.map((group) => group.map(({ node, frame }) => [node, frame.number, frame.payload]))]);
+
+export function decodeBatch(bytes: Uint8Array): Batch | null {
+  const row = decodeAs<BatchRow>(bytes, batchShape);
+  if (row === null) return null;
+  const groups = row[2].map((group) => group.map(([node, number, payload]): NodeWindow => ({ node, frame: { number, payload } })));
+  const isDistinct = (group: readonly NodeWindow[]): boolean =>
+    group.length === 1 || new Set(group.map(({ node, frame }) => `${frame.number} ${node}`)).size === group.length;
+  const isValid = (group: readonly NodeWindow[]): boolean =>
+    group.length > 0 && groupBytes(group) <= DELIVERY_BOUNDS.groupBytesMax && isDistinct(group);
+  return groups.length > 0 && groups.every(isValid) ? { origin: row[0], seq: row[1], groups } : null;
+}
+
+/** A `batches` message of batches that are already encoded, as they are in the log. */
+export const encodeBatches = (batches: readonly Uint8Array[]): Uint8Array => tagged('batches', batches);
+
+function encodeWindows({ serial, last, isFirstOffer, frames }: WindowsMessage): Uint8Array {
+  const bytes = new Uint8Array(frames.reduce((sum, { payload }) => sum + FRAME_HEADER_BYTES + payload.byteLength, HEADER_BYTES));
+  const view = new DataView(bytes.buffer);
+  view.setUint8(0, TYPES.indexOf('windows'));
+  view.setUint8(1, Number(isFirstOffer));
+  view.setFloat64(2, serial);
+  view.setFloat64(10, last);
+  let at = HEADER_BYTES;
+  for (const { number, payload } of frames) {
+    view.setFloat64(at, number);
+    view.setUint32(at + 8, payload.byteLength);
+    bytes.set(payload, at + FRAME_HEADER_BYTES);
+    at += FRAME_HEADER_BYTES + payload.byteLength;
+  }
+  return bytes;
+}
+
+function decodeWindows(bytes: Uint8Array): WindowsMessage | null {
+  if (bytes.byteLength < HEADER_BYTES) return null;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const [flag, serial, last] = [view.getUint8(1), view.getFloat64(2), view.getFloat64(10)];
+  if (flag > 1 || !countShape(serial) || !countShape(last)) return null;
+  const frames: WindowFrame[] = [];
+  for (let at = HEADER_BYTES; at < bytes.byteLength; ) {
+    const start = at + FRAME_HEADER_BYTES;
+    if (start > bytes.byteLength || frames.length === DELIVERY_BOUNDS.framesPerMessageMax) return null;
+    const number = view.getFloat64(at);
+    const length = view.getUint32(at + 8);
+    at = start + length;
+    if (!positiveShape(number) || number > last || at > bytes.byteLength || length > DELIVERY_BOUNDS.windowBytesMax) return null;
+    frames.push({ number, payload: bytes.subarray(start, at) });
+  }
+  return { type: 'windows', serial, last, isFirstOffer: flag === 1, frames };
+}
+
+export function encodeDelivery(message: DeliveryMessage): Uint8Array {
+  if (message.type === 'windows') return encodeWindows(message);
+  return message.type === 'batches' ? encodeBatches(message.batches.map(encodeBatch)) : tagged(message.type, message);
+}
+
+/** Returns null for anything that is not exactly a message of its type. */
+export function decodeDelivery(bytes: Uint8Array): DeliveryMessage | null {
+  const type = deliveryTypeOf(bytes);
+  if (type === undefined) return null;
+  if (type === 'windows') return decodeWindows(bytes);
+  const body = bytes.subarray(1);
+  if (type !== 'batches') return bytes.byteLength > BYTES_MAX[type] ? null : decodeAs(body, type === 'ack' ? ackShape : progressShape);
+  const batches = decodeAs<Uint8Array[]>(body, batchListShape)?.map(decodeBatch);
+  return batches?.every((batch) => batch !== null) ? { type, batches } : null;
+}

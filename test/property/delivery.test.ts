@@ -1,0 +1,234 @@
+// Window delivery (P6, P7) under seeded faults, and its costs in the cases that decide whether a large swarm survives.
+
+import { describe, expect, it } from 'vitest';
+import { hasNumber } from '../../node/base/number-set.ts';
+import type { NodeId } from '../../node/core/messages.ts';
+import type { DeliveryView } from '../../node/delivery/messages.ts';
+import { DeliveryWorld, type Member, windowKey } from '../support/delivery-world.ts';
+
+const names = (prefix: string, count: number): NodeId[] => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
+
+interface Committee {
+  readonly coordinator: NodeId;
+  readonly voters: readonly NodeId[];
+  readonly former?: readonly NodeId[];
+  readonly isMerging: boolean;
+}
+
+/** Each member learns of the committee at a time of its own. */
+function announce(world: DeliveryWorld, { coordinator, voters, former = [], isMerging }: Committee, spreadMs = 0): void {
+  const others = voters.filter((voter) => voter !== coordinator);
+  for (const [index, id] of [...world.members.keys()].entries()) {
+    const rotated = others.map((_, offset) => others[(index + offset) % others.length]!);
+    const aggregators = isMerging && others.length > 0 ? rotated : [coordinator];
+    const view: DeliveryView = { coordinator, aggregators, replicas: voters, sources: [...voters, ...former], isMerging };
+    world.agenda.after(world.chance.between(0, spreadMs), () => world.setView(id, view));
+  }
+  world.runFor(0);
+}
+
+function runLoad(world: DeliveryWorld, nodes: readonly NodeId[], seconds: number): void {
+  for (let second = 0; second < seconds; second++) {
+    for (const [index, id] of nodes.entries()) world.agenda.after((index * 1000) / nodes.length, () => world.closeWindow(id));
+    world.runFor(1000);
+  }
+}
+
+const missingAt = (judge: Member, { id, spooled }: Member): number[] =>
+  Array.from({ length: spooled }, (_, index) => index + 1).filter((number) => !judge.samples.has(windowKey(id, number)));
+
+function expectComplete(world: DeliveryWorld, judge: NodeId, nodes: readonly NodeId[]): void {
+  expect(nodes.flatMap((id) => missingAt(world.member(judge), world.member(id)).map((number) => windowKey(id, number)))).toEqual([]);
+}
+
+/** The samples that a replica counted are exactly those of the windows that it says it holds, each once. */
+function expectExactlyOnce({ samples, replica }: Member): void {
+  const held = [...replica.held].flatMap(([node, { intervals }]) =>
+    intervals.flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, index) => windowKey(node, first + index))),
+  );
+  expect([...samples].filter(([, count]) => count !== 1)).toEqual([]);
+  expect([...samples.keys()].sort().join()).toBe(held.sort().join());
+}
+
+/** A member that repeats its own windows to every voter as first offers, and forges everything else. */
+function attack(world: DeliveryWorld, voters: readonly NodeId[]): void {
+  const number = ++world.member('hostile').spooled;
+  const forged = { node: 'n0', frame: { number: world.member('n0').spooled + 1, payload: new TextEncoder().encode('forged') } };
+  for (const voter of voters) {
+    world.send('hostile', voter, {
+      type: 'windows',
+      serial: 1,
+      last: number,
+      isFirstOffer: true,
+      frames: [world.frameOf('hostile', number)],
+    });
+    world.send('hostile', voter, { type: 'batches', batches: [{ origin: 'hostile/1', seq: 1, groups: [[forged]] }] });
+  }
+  world.send('hostile', 'n0', { type: 'ack', serial: 2 ** 40, upTo: 2 ** 40, missing: [], credit: 0 });
+}
+
+function injectFault(world: DeliveryWorld, committee: Committee, lost: Set<NodeId>): Committee {
+  const { chance } = world;
+  const alive = [...world.members.keys()].filter((id) => !lost.has(id) && id !== 'hostile');
+  const voter = chance.pick(committee.voters);
+  const anyone = chance.pick(alive);
+  const restart = (id: NodeId): void => {
+    world.member(id).isUp = false;
+    world.agenda.after(chance.between(100, 6000), () => lost.has(id) || world.start(id));
+  };
+  const spare = alive.find((id) => id.startsWith('v') && !committee.voters.includes(id) && !committee.former?.includes(id));
+  const fault = chance.pick(['restart', 'restart voter', 'stall', 'cut', 'elect', 'replace', 'lose']);
+  if (fault === 'restart') restart(anyone);
+  if (fault === 'restart voter') restart(voter);
+  if (fault === 'stall') world.stall(voter, chance.between(500, 20_000));
+  if (fault === 'cut') for (const other of alive) if (chance.yes(0.5)) world.cut.add(`${voter}>${other}`);
+  if (fault === 'elect') return { ...committee, coordinator: voter };
+  const victim = fault === 'replace' && spare !== undefined ? voter : fault === 'lose' && anyone.startsWith('n') ? anyone : null;
+  if (victim === null) return committee;
+  if (victim !== voter || chance.yes(0.7)) {
+    lost.add(victim);
+    world.member(victim).isUp = false;
+  }
+  if (victim !== voter) return committee;
+  const voters = committee.voters.map((id) => (id === voter ? spare! : id));
+  const coordinator = voter === committee.coordinator ? chance.pick(voters) : committee.coordinator;
+  return { ...committee, voters, coordinator, former: [...(committee.former ?? []), voter] };
+}
+
+describe('under faults', () => {
+  it.each(Array.from({ length: 40 }, (_, seed) => seed))('every window counts once at the final coordinator, seed %i', (seed) => {
+    const nodes = [...names('n', 6), 'v1'];
+    const world = new DeliveryWorld(seed, [...names('v', 8), ...names('n', 6), 'hostile']);
+    const { chance } = world;
+    const lost = new Set<NodeId>();
+    const isAttacked = chance.yes(0.3);
+    let committee: Committee = { coordinator: 'v0', voters: names('v', chance.pick([1, 3, 5])), isMerging: chance.yes(0.7) };
+    Object.assign(world.link, { loss: chance.pick([0, 0.02, 0.2]), delayMs: chance.between(1, 200) });
+    announce(world, committee);
+    for (let round = 0; round < 15; round++) {
+      if (isAttacked) attack(world, committee.voters);
+      if (chance.yes(0.3)) world.cut.clear();
+      committee = injectFault(world, committee, lost);
+      announce(world, committee, 1900);
+      runLoad(world, nodes, 2);
+    }
+    world.cut.clear();
+    world.link.loss = 0;
+    world.runFor(35_000);
+
+    const survivors = [...world.members.values()].filter(({ isUp }) => isUp);
+    const judge = world.member(committee.coordinator);
+    for (const member of survivors) expectExactlyOnce(member);
+    const senders = nodes.filter((id) => !lost.has(id));
+    expectComplete(world, judge.id, senders);
+    for (const id of senders) expect(world.member(id).sender.confirmed).toBe(world.member(id).spooled);
+    // Of a lost node, everything on a surviving disk counts, unless it was merged with a window that took another path.
+    const isHeld = (node: NodeId, number: number): boolean => hasNumber(judge.replica.held.get(node) ?? { intervals: [] }, number);
+    for (const group of survivors.flatMap(({ log }) => log.flatMap(({ groups }) => groups))) {
+      expect(group.some(({ node, frame }) => isHeld(node, frame.number))).toBe(true);
+    }
+    const batchCount = (member: Member): number => member.log.length;
+    expect(committee.voters.map((id) => batchCount(world.member(id)))).toEqual(committee.voters.map(() => batchCount(judge)));
+  });
+});
+
+describe.each([
+  ['a small swarm', false],
+  ['a large swarm', true],
+])('in %s', (_name, isMerging) => {
+  const voters = names('v', 5);
+  const nodes = names('n', 12);
+  function loaded(): DeliveryWorld {
+    const world = new DeliveryWorld(1, [...voters, ...nodes, 'hostile']);
+    world.link.delayMs = 150;
+    announce(world, { coordinator: 'v0', voters, isMerging });
+    runLoad(world, nodes, 30);
+    world.runFor(2000);
+    return world;
+  }
+
+  it('a successor and a last surviving voter have the history without any retransmission', () => {
+    const world = loaded();
+    for (const id of voters.slice(0, -1)) world.member(id).isUp = false;
+    expectComplete(world, 'v4', nodes);
+    announce(world, { coordinator: 'v4', voters, isMerging });
+    world.runFor(15_000);
+    expect(world.totals.retransmitted).toBe(0);
+    expect(nodes.map((id) => world.member(id).sender.confirmed)).toEqual(nodes.map(() => 30));
+  });
+
+  it('a stalled voter is sent a bounded number of windows, and the rest follow when it wakes up', () => {
+    const world = loaded();
+    const stalled = isMerging ? 'v1' : 'v0';
+    world.stall(stalled, 12_000);
+    runLoad(world, nodes, 11);
+    for (const id of nodes) expect(world.member(id).sender.offers.filter(({ to }) => to === stalled)).toEqual([]);
+    runLoad(world, nodes, 4);
+    world.runFor(5000);
+    expectComplete(world, 'v0', nodes);
+    expectExactlyOnce(world.member('v0'));
+  });
+});
+
+it('merges a second of windows into one batch and one sync at each aggregator', () => {
+  const nodes = names('n', 100);
+  const world = new DeliveryWorld(1, [...names('v', 3), ...nodes]);
+  announce(world, { coordinator: 'v0', voters: names('v', 3), isMerging: true });
+  runLoad(world, nodes, 10);
+  world.runFor(2000);
+  expectComplete(world, 'v0', nodes);
+  expect(world.member('v0').log.length).toBeLessThanOrEqual(2 * 10);
+  expect(world.totals.syncs).toBeLessThanOrEqual(3 * 2 * 10);
+});
+
+it('stops merging the windows of a member that keeps spoiling groups', () => {
+  const [voters, nodes] = [names('v', 3), names('n', 8)];
+  const world = new DeliveryWorld(1, [...voters, ...nodes, 'hostile']);
+  announce(world, { coordinator: 'v0', voters, isMerging: true });
+  const retransmittedIn = (seconds: number): number => {
+    const before = world.totals.retransmitted;
+    for (let second = 0; second < seconds; second++) {
+      attack(world, voters);
+      runLoad(world, nodes, 1);
+    }
+    return world.totals.retransmitted - before;
+  };
+  expect(retransmittedIn(45)).toBeGreaterThan(0);
+  expect(retransmittedIn(30)).toBe(0);
+  world.runFor(5000);
+  expectComplete(world, 'v0', nodes);
+  expect(world.refused.get('batches-of-a-non-voter')).toBe(75 * voters.length);
+});
+
+it('bounds what a flood of windows stores', () => {
+  const world = new DeliveryWorld(1, ['v0', 'n0', 'hostile']);
+  announce(world, { coordinator: 'v0', voters: ['v0'], isMerging: false });
+  for (let serial = 1; serial <= 2000; serial++) {
+    const frames = Array.from({ length: 10 }, (_, index) => world.frameOf('hostile', serial * 100 + index * 2));
+    world.agenda.after(serial, () => world.send('hostile', 'v0', { type: 'windows', serial, last: 2 ** 40, isFirstOffer: false, frames }));
+  }
+  runLoad(world, ['n0'], 3);
+  expectComplete(world, 'v0', ['n0']);
+  expect(world.refused.get('delivery-over-limit')).toBeGreaterThan(500);
+  expect(world.member('v0').samples.size).toBeLessThan(400);
+});
+
+it('catches up on three hours at the speed of the link, from a spool and from a voter', () => {
+  const [windows, windowBytes, bytesPerMs] = [10_800, 2000, 2500];
+  const transferMs = (windows * windowBytes) / bytesPerMs;
+  const world = new DeliveryWorld(1, ['v0', 'v1', 'n0']);
+  Object.assign(world.link, { delayMs: 150, bytesPerMs });
+  world.windowBytes = windowBytes;
+  world.member('n0').spooled = windows;
+  world.start('n0');
+  announce(world, { coordinator: 'v0', voters: ['v0'], isMerging: false });
+  world.runFor(transferMs + 2000);
+  expectComplete(world, 'v0', ['n0']);
+  expect(world.totals.retransmitted).toBe(windows);
+
+  announce(world, { coordinator: 'v1', voters: ['v0', 'v1'], isMerging: false });
+  world.runFor(transferMs + 2000);
+  expectComplete(world, 'v1', ['n0']);
+  expect(world.totals.retransmitted).toBe(windows);
+  expect(world.totals.batchBytes).toBeLessThan(1.02 * windows * windowBytes);
+});

@@ -1,0 +1,201 @@
+// The delivery state machines on a virtual clock, with ordered lossy links of limited bandwidth and a disk that takes
+// time. Every message passes through the real codec and gate. A payload is a list of the windows whose samples it
+// carries, and merging moves all samples of a group into its first window, as the real merge does.
+
+import type { NodeId, WindowFrame } from '../../node/core/messages.ts';
+import { checkArrival, type Gate } from '../../node/delivery/gate.ts';
+import {
+  type Batch,
+  type DeliveryMessage,
+  type DeliveryView,
+  EMPTY_VIEW,
+  type NodeWindow,
+  splitFrames,
+  type WindowGroup,
+} from '../../node/delivery/messages.ts';
+import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/delivery/replica.ts';
+import type { ReplicaState } from '../../node/delivery/replica-state.ts';
+import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/delivery/sender.ts';
+import { decodeDelivery, deliveryTypeOf, encodeDelivery } from '../../node/wire/delivery-codec.ts';
+import { createAgenda } from '../../tools/sim/agenda.ts';
+import { type Chance, createChance } from '../../tools/sim/chance.ts';
+
+export const windowKey = (node: NodeId, number: number): string => `${node}#${number}`;
+const samplesOf = ({ payload }: WindowFrame): string[] => new TextDecoder().decode(payload).match(/\S+/g) ?? [];
+
+function merge(windows: readonly NodeWindow[]): NodeWindow[][] {
+  const carried = new TextEncoder().encode(windows.flatMap(({ frame }) => samplesOf(frame)).join(' '));
+  return [windows.map(({ node, frame }, index) => ({ node, frame: { ...frame, payload: index === 0 ? carried : new Uint8Array(0) } }))];
+}
+
+export interface Member {
+  readonly id: NodeId;
+  /** These two survive a crash. */
+  spooled: number;
+  readonly log: Batch[];
+  incarnation: number;
+  isUp: boolean;
+  stalledUntilMs: number;
+  readonly backlog: (() => void)[];
+  view: DeliveryView;
+  gate: Gate;
+  sender: SenderState;
+  replica: ReplicaState;
+  timerAtMs: number;
+  /** How often the samples of each window were counted here. */
+  samples: Map<string, number>;
+}
+
+export class DeliveryWorld {
+  readonly agenda = createAgenda();
+  readonly chance: Chance;
+  readonly members = new Map<NodeId, Member>();
+  readonly refused = new Map<string, number>();
+  readonly link = { loss: 0, delayMs: 20, bytesPerMs: 100_000 };
+  readonly totals = { retransmitted: 0, syncs: 0, batchBytes: 0 };
+  /** Pairs `from>to` between which nothing passes. */
+  readonly cut = new Set<string>();
+  windowBytes = 0;
+  readonly #freeAtMs = new Map<string, number>();
+
+  constructor(seed: number, ids: readonly NodeId[]) {
+    this.chance = createChance(seed, 1);
+    for (const id of ids)
+      this.members.set(id, { id, spooled: 0, log: [], incarnation: 0, view: EMPTY_VIEW, backlog: [] } as unknown as Member);
+    for (const id of ids) this.start(id);
+  }
+
+  member(id: NodeId): Member {
+    return this.members.get(id)!;
+  }
+
+  runFor(ms: number): void {
+    const untilMs = this.agenda.nowMs + ms;
+    this.agenda.at(untilMs, () => {});
+    while (this.agenda.runNext(untilMs));
+  }
+
+  /** Starts a new process with what is on the member's disk. */
+  start(id: NodeId): void {
+    const member = this.member(id);
+    const { nowMs } = this.agenda;
+    member.incarnation += 1;
+    member.backlog.length = 0;
+    Object.assign(member, { isUp: true, stalledUntilMs: 0, gate: new Map(), samples: new Map(), timerAtMs: Number.POSITIVE_INFINITY });
+    member.sender = createSender(member.spooled, nowMs);
+    member.replica = createReplica({ self: id, incarnation: member.incarnation, merge }, nowMs);
+    for (const batch of member.log) this.#count(member, applyBatch(member.replica, batch));
+    this.setView(id, member.view);
+  }
+
+  stall(id: NodeId, forMs: number): void {
+    const member = this.member(id);
+    member.stalledUntilMs = Math.max(member.stalledUntilMs, this.agenda.nowMs + forMs);
+    this.#after(member, forMs + 0.001, () => {});
+  }
+
+  setView(id: NodeId, view: DeliveryView): void {
+    const member = this.member(id);
+    member.view = view;
+    this.#after(member, 0, () => {
+      this.#stepSender(member, { type: 'view', view });
+      this.#stepReplica(member, { type: 'view', view });
+    });
+  }
+
+  closeWindow(id: NodeId): void {
+    const member = this.member(id);
+    if (!member.isUp || this.agenda.nowMs < member.stalledUntilMs) return;
+    member.spooled += 1;
+    this.#stepSender(member, { type: 'window-closed', number: member.spooled });
+  }
+
+  frameOf(id: NodeId, number: number): WindowFrame {
+    return { number, payload: new TextEncoder().encode(windowKey(id, number).padEnd(this.windowBytes)) };
+  }
+
+  send(from: NodeId, to: NodeId, message: DeliveryMessage): void {
+    const pair = `${from}>${to}`;
+    if (from !== to && (this.cut.has(pair) || this.chance.yes(this.link.loss))) return;
+    const bytes = encodeDelivery(message);
+    if (message.type === 'batches') this.totals.batchBytes += bytes.byteLength;
+    const sentMs = Math.max(this.agenda.nowMs, this.#freeAtMs.get(pair) ?? 0) + bytes.byteLength / this.link.bytesPerMs;
+    this.#freeAtMs.set(pair, sentMs);
+    const member = this.member(to);
+    this.#after(member, sentMs - this.agenda.nowMs + this.link.delayMs, () => this.#receive(member, from, bytes));
+  }
+
+  #receive(member: Member, from: NodeId, bytes: Uint8Array): void {
+    const arrival = { from, isMember: true, type: deliveryTypeOf(bytes), bytes: bytes.byteLength };
+    const refusal = checkArrival(member.gate, member.view, arrival, this.agenda.nowMs);
+    if (refusal !== null) return this.#refuse(refusal);
+    const message = decodeDelivery(bytes);
+    if (message === null) throw new Error(`${from} sent a message that does not decode`);
+    if (message.type === 'ack') this.#stepSender(member, { type: 'ack', from, ack: message });
+    else this.#stepReplica(member, { type: 'message', from, message });
+  }
+
+  #refuse(reason: string): void {
+    this.refused.set(reason, (this.refused.get(reason) ?? 0) + 1);
+  }
+
+  /** Runs `run` in the member's present process, after everything that waited for a stall to end. */
+  #after(member: Member, delayMs: number, run: () => void): void {
+    const { incarnation } = member;
+    this.agenda.after(delayMs, () => {
+      if (!member.isUp || member.incarnation !== incarnation) return;
+      member.backlog.push(run);
+      if (this.agenda.nowMs >= member.stalledUntilMs) for (const waiting of member.backlog.splice(0)) waiting();
+    });
+  }
+
+  #schedule(member: Member): void {
+    const atMs = Math.min(member.sender.wakeAtMs, member.replica.wakeAtMs);
+    if (atMs >= member.timerAtMs) return;
+    member.timerAtMs = atMs;
+    this.#after(member, Math.max(0, atMs - this.agenda.nowMs) + 0.01, () => {
+      if (member.timerAtMs !== atMs) return;
+      this.#stepSender(member, { type: 'tick' });
+      member.timerAtMs = Number.POSITIVE_INFINITY;
+      this.#stepReplica(member, { type: 'tick' });
+    });
+  }
+
+  #stepSender(member: Member, event: SenderEvent): void {
+    for (const { to, header, ranges } of stepSender(member.sender, event, this.agenda.nowMs)) {
+      const numbers = ranges.flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, index) => first + index));
+      if (!header.isFirstOffer) this.totals.retransmitted += numbers.length;
+      const parts = splitFrames(numbers.map((number) => this.frameOf(member.id, number)));
+      const final = parts.pop() ?? [];
+      for (const frames of parts) this.send(member.id, to, { ...header, serial: header.serial - 1, frames });
+      this.send(member.id, to, { ...header, frames: final });
+    }
+    this.#schedule(member);
+  }
+
+  #stepReplica(member: Member, event: ReplicaEvent): void {
+    const effects = stepReplica(member.replica, event, this.agenda.nowMs);
+    if (effects.write.length > 0) {
+      this.totals.syncs += 1;
+      // A crash before the sync may leave any beginning of the write.
+      const early = this.chance.whole(0, effects.write.length);
+      member.log.push(...effects.write.slice(0, early));
+      this.#after(member, 5, () => {
+        member.log.push(...effects.write.slice(early));
+        this.#stepReplica(member, { type: 'written' });
+      });
+    }
+    for (const { to, origin, first, last } of effects.sendBatches) {
+      const batches = member.log.filter((batch) => batch.origin === origin).slice(first - 1, last);
+      this.send(member.id, to, { type: 'batches', batches });
+    }
+    for (const { to, message } of effects.send) this.send(member.id, to, message);
+    for (const reason of effects.refused) this.#refuse(reason);
+    this.#count(member, effects.count);
+    this.#schedule(member);
+  }
+
+  #count(member: Member, groups: readonly WindowGroup[]): void {
+    for (const { frame } of groups.flat()) for (const key of samplesOf(frame)) member.samples.set(key, (member.samples.get(key) ?? 0) + 1);
+  }
+}
