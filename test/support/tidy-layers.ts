@@ -15,7 +15,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^scenarios\/schema[^/]*\.ts$/, level: 0, name: 'scenario schema' },
   { pattern: /^bootstrap\/(cloud-init|kill-timer)\.ts$/, level: 0, name: 'cloud-init' },
   { pattern: /^node\/(endpoints\/endpoint|faults\/fault|metrics\/metric|worker\/protocol)\.ts$/, level: 1, name: 'contract' },
-  { pattern: /^bootstrap\/(cloud|own-tags|ticket|prices)\.ts$/, level: 1, name: 'contract' },
+  { pattern: /^bootstrap\/(cloud|disk-size|own-tags|ticket|prices)\.ts$/, level: 1, name: 'contract' },
   { pattern: /^bootstrap\/(prices\/|cheapest-mix\.ts$)/, level: 1, name: 'prices' },
   { pattern: /^scenarios\//, level: 1, name: 'scenario reading' },
   { pattern: /^node\/media\//, level: 1, name: 'packet engine' },
