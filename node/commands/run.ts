@@ -148,6 +148,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
     return finish(ended.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
   }
   saveTicket(folder, seed.value);
+  children.onExit(seed.value.node.nodeExited);
   children.invite(seed.value.ticket);
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
   const made = madeNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);

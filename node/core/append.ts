@@ -2,7 +2,7 @@
 // kinds that everybody waits for also go by gossip at once, and what the coordinator counts is sent to it directly.
 // Entries of others are judged by log.ts, folded in and kept.
 
-import { assignmentOf, chainOf, coordinatorIn, electorateOf } from './chain.ts';
+import { assignmentOf, chainOf, coordinatorsIn } from './chain.ts';
 import type { Effects } from './events.ts';
 import { absorb, refKey } from './facts.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
@@ -15,10 +15,24 @@ import { noteProgress } from './sync.ts';
  * messages flat in swarm size). A `release` is rare, and a successor must know of it when it decides whether its
  * predecessor was lost.
  */
-const GOSSIPED: ReadonlySet<EntryKind> = new Set(['lead', 'roster', 'down', 'phase', 'manifest', 'stop', 'scale', 'fault', 'release']);
+const GOSSIPED: ReadonlySet<EntryKind> = new Set([
+  'lead',
+  'roster',
+  'down',
+  'committee',
+  'phase',
+  'manifest',
+  'stop',
+  'scale',
+  'fault',
+  'release',
+  'returned',
+]);
 /** The coordinator counts these; it gets them directly. */
 const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
   'hello',
+  'accept',
+  'returned',
   'claim',
   'release',
   'meeting',
@@ -95,11 +109,12 @@ export function receive(state: NodeState, effects: Effects, entries: readonly En
 
 /** Recomputes coordinator, chain and assignment when entries that matter to them have come. */
 export function refreshDerived(state: NodeState): void {
-  if (state.derivedVersion !== state.facts.version) {
-    state.derivedVersion = state.facts.version;
-    state.electorate = electorateOf(state.facts, state.config);
-    state.coordinator = coordinatorIn(state.facts, state.electorate);
-    const chain = chainOf(state.facts, state.coordinator);
+  if (state.derivedVersion !== state.facts.chainVersion) {
+    const { facts, config } = state;
+    state.derivedVersion = facts.chainVersion;
+    state.coordinators = coordinatorsIn(facts, config.founder);
+    state.coordinator = [...state.coordinators.values()].at(-1) ?? null;
+    const chain = chainOf(facts, config.founder, state.coordinator);
     state.chainComplete = chain !== null;
     if (chain !== null) state.chain = chain;
   }

@@ -1,16 +1,16 @@
-// The coordinator's decisions as one chain across terms. Decisions (roster, down, phase) name their predecessor; a new
-// coordinator's `lead` names the last decision it builds on. The effective chain is the one that ends in the highest
-// effective term, so a decision that a deposed coordinator made and its successor never heard of is void for everybody,
-// whenever it arrives. A lead is effective once a majority of votes for it is in the log. From the chain follow roster,
-// phase, and - with the plan - the assignment.
+// The coordinator's decisions as one chain across terms. Decisions (roster, down, committee, phase) name their
+// predecessor; a new coordinator's `lead` names the last decision it builds on. The effective chain is the one that ends
+// in the highest effective term, so a decision that a deposed coordinator made and its successor never heard of is void
+// for everybody, whenever it arrives. From the chain follow committee, roster, phase, and, with the plan, the assignment.
 
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import type { Plan, ShardId } from '../plan/plan-types.ts';
 import { type Assignment, assign, place } from './assign.ts';
-import { type NodeConfig, votersExpected } from './config.ts';
 import { claimKey, type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
 import {
+  type ChainPosition,
+  type Committee,
   type DecisionRef,
   type EndReason,
   type EntryOf,
@@ -21,6 +21,7 @@ import {
   type Phase,
   type RosterMember,
 } from './messages.ts';
+import { firstCommittee, hasQuorum, membersOf } from './quorum.ts';
 
 export interface Coordinator {
   readonly node: NodeId;
@@ -28,102 +29,83 @@ export interface Coordinator {
   readonly base: DecisionRef | null;
 }
 
-export interface ChainView {
+export interface ChainView extends ChainPosition {
   /** Last decision, null before the first. */
   readonly tip: DecisionRef | null;
-  readonly tipTerm: number;
-  readonly length: number;
   readonly decisions: readonly DecisionEntry[];
   readonly roster: ReadonlyMap<NodeId, RosterMember>;
+  readonly committee: Committee;
+  /** Where in the chain the committee was decided. */
+  readonly committeePosition: ChainPosition;
+  /** The members of the committee, in the order in which they campaign. */
   readonly voters: ReadonlySet<NodeId>;
+  /** Present and former members. */
+  readonly votersEver: ReadonlySet<NodeId>;
   readonly down: ReadonlySet<NodeId>;
+  /** By node that is down: how long it had been silent, or GAVE_BACK. */
+  readonly silentMs: ReadonlyMap<NodeId, number>;
   readonly phase: Phase;
   /** T0 in swarm time once `running` was decided. */
   readonly t0SwarmMs: number | null;
+  /** The term in which T0 was decided. */
+  readonly startTerm: number | null;
   readonly endReason: EndReason | null;
   readonly endMessage: string;
   readonly exit: ExitName | null;
   readonly manifest: Manifest | null;
 }
 
-export const majority = (voters: number): number => Math.floor(voters / 2) + 1;
-
-export interface Electorate {
-  /** Who may vote and lead; null = everybody whose hello says so (no roster is known yet). */
-  readonly voters: ReadonlySet<NodeId> | null;
-  /**
-   * Votes needed to lead: a majority of the expected size and of any sealed roster's voters, so that majorities overlap
-   * whoever knows what.
-   */
-  readonly quorum: number;
-}
-
-/** Whether `author` won `term` by the votes of `electorate`. */
-const hasWon = (facts: Facts, electorate: Electorate, term: number, author: NodeId): boolean =>
-  (facts.leads.get(term) ?? []).some((lead) => lead.author === author) && votesFor(facts, electorate, term, author) >= electorate.quorum;
-
-/** Depends on the set of entries only, never on the chain, because the chain depends on it. */
-export function electorateOf(facts: Facts, config: NodeConfig): Electorate {
-  const voters = new Set<NodeId>();
-  let size = votersExpected(config);
-  const forming: Electorate = { voters: null, quorum: majority(size) };
-  for (const entry of facts.decisions.values()) {
-    if (entry.kind !== 'roster' || entry.body.previous !== null) continue;
-    // Anybody can write a roster; only one by an elected coordinator says who may vote.
-    if (!hasWon(facts, forming, entry.body.term, entry.author)) continue;
-    const members = entry.body.add.filter((member) => member.voter);
-    for (const member of members) voters.add(member.node);
-    size = Math.max(size, members.length);
-  }
-  return { voters: voters.size > 0 ? voters : null, quorum: majority(size) };
-}
-
-export function isElector(facts: Facts, electorate: Electorate, node: NodeId): boolean {
-  return electorate.voters === null ? (facts.hellos.get(node)?.body.voter ?? false) : electorate.voters.has(node);
-}
-
-export const EMPTY_CHAIN: ChainView = {
+export const emptyChain = (founder: NodeId): ChainView => ({
   tip: null,
-  tipTerm: 0,
+  term: 0,
   length: 0,
   decisions: [],
   roster: new Map(),
-  voters: new Set(),
+  committee: firstCommittee(founder),
+  committeePosition: { term: 0, length: 0 },
+  voters: new Set([founder]),
+  votersEver: new Set([founder]),
   down: new Set(),
+  silentMs: new Map(),
   phase: 'forming',
   t0SwarmMs: null,
+  startTerm: null,
   endReason: null,
   endMessage: '',
   exit: null,
   manifest: null,
-};
+});
 
-/** Votes of electors for `candidate` in `term`. */
-export function votesFor(facts: Facts, electorate: Electorate, term: number, candidate: NodeId): number {
-  let count = 0;
-  for (const [voter, vote] of facts.votes.get(term) ?? []) {
-    if (vote.candidate === candidate && isElector(facts, electorate, voter)) count += 1;
-  }
-  return count;
+export function hasVotes(facts: Facts, committee: Committee, term: number, candidate: NodeId): boolean {
+  const votes = facts.votes.get(term);
+  return membersOf(committee).has(candidate) && hasQuorum(committee, (voter) => votes?.get(voter)?.candidate === candidate);
 }
 
-/** The coordinator of the highest term whose lead is backed by a majority; null while there is none. */
-export function coordinatorIn(facts: Facts, electorate: Electorate): Coordinator | null {
-  let best: EntryOf<'lead'> | null = null;
-  for (const [term, leads] of facts.leads) {
-    if (best !== null && term <= best.body.term) continue;
-    const effective = leads.find((lead) => votesFor(facts, electorate, term, lead.author) >= electorate.quorum);
-    if (effective !== undefined) best = effective;
+/**
+ * The elected coordinators by ascending term. A lead is judged by the committee that is in force at its base, and only
+ * coordinators of earlier terms can have decided that committee. So every lead goes back to the founder, and the result
+ * depends on the set of entries alone (P2, P7).
+ */
+export function coordinatorsIn(facts: Facts, founder: NodeId): Map<number, Coordinator> {
+  const elected = new Map<number, Coordinator>();
+  const isByCoordinator = ({ author, body }: DecisionEntry): boolean => elected.get(body.term)?.node === author;
+  for (const [term, leads] of [...facts.leads].sort(([a], [b]) => a - b)) {
+    const lead = leads.find(({ author, body }) => {
+      const decisions = walk(facts, body.base, isByCoordinator);
+      if (decisions === null) return false;
+      return hasVotes(facts, decisions.findLast((entry) => entry.kind === 'committee')?.body ?? firstCommittee(founder), term, author);
+    });
+    if (lead !== undefined) elected.set(term, { node: lead.author, term, base: lead.body.base });
   }
-  return best === null ? null : { node: best.author, term: best.body.term, base: best.body.base };
+  return elected;
 }
 
-/** Decisions from first to `tip`, or null when one of them has not arrived yet. */
-function walk(facts: Facts, tip: DecisionRef | null): DecisionEntry[] | null {
+/** Decisions from first to `tip`, or null when one of them has not arrived yet or is not valid. */
+function walk(facts: Facts, tip: DecisionRef | null, isValid: (entry: DecisionEntry) => boolean = () => true): DecisionEntry[] | null {
   const decisions: DecisionEntry[] = [];
   for (let ref = tip; ref !== null; ) {
     const entry = facts.decisions.get(refKey(ref));
-    if (entry === undefined || decisions.length > facts.decisions.size) return null;
+    if (entry === undefined || !isValid(entry) || decisions.length > facts.decisions.size) return null;
     decisions.push(entry);
     ref = entry.body.previous;
   }
@@ -136,30 +118,35 @@ function manifestOf(facts: Facts, ref: DecisionRef | null): Manifest | null {
   return found?.signed.order.order === 'manifest' ? found.signed.order.manifest : null;
 }
 
-function foldDecisions(facts: Facts, decisions: readonly DecisionEntry[]): ChainView | null {
+function foldDecisions(facts: Facts, founder: NodeId, term: number, decisions: readonly DecisionEntry[]): ChainView | null {
   const roster = new Map<NodeId, RosterMember>();
-  const down = new Set<NodeId>();
-  const fold: { -readonly [K in keyof ChainView]: ChainView[K] } = { ...EMPTY_CHAIN, decisions, roster, down, length: decisions.length };
-  for (const entry of decisions) {
+  const silentMs = new Map<NodeId, number>();
+  const votersEver = new Set([founder]);
+  const fold = { ...emptyChain(founder), term, length: decisions.length, decisions, roster, silentMs, votersEver };
+  for (const [index, entry] of decisions.entries()) {
     switch (entry.kind) {
       case 'roster':
         if (roster.size === 0) {
-          fold.voters = new Set(entry.body.add.filter((member) => member.voter).map((member) => member.node));
           fold.manifest = manifestOf(facts, entry.body.manifest);
           if (fold.manifest === null) return null;
           fold.phase = 'claiming';
         }
         for (const member of entry.body.add) {
           roster.set(member.node, member);
-          down.delete(member.node);
+          silentMs.delete(member.node);
         }
         break;
       case 'down':
-        down.add(entry.body.node);
+        for (const removed of entry.body.nodes) silentMs.set(removed.node, removed.silentMs);
+        break;
+      case 'committee':
+        fold.committee = entry.body;
+        fold.committeePosition = { term: entry.body.term, length: index + 1 };
+        for (const voter of entry.body.voters) votersEver.add(voter);
         break;
       case 'phase':
         fold.phase = entry.body.phase;
-        if (entry.body.phase === 'running') fold.t0SwarmMs = entry.body.atSwarmMs;
+        if (entry.body.phase === 'running') [fold.t0SwarmMs, fold.startTerm] = [entry.body.atSwarmMs, entry.body.term];
         if (entry.body.reason !== null) [fold.endReason, fold.endMessage] = [entry.body.reason, entry.body.message];
         if (entry.body.exit !== null) fold.exit = entry.body.exit;
         break;
@@ -167,32 +154,33 @@ function foldDecisions(facts: Facts, decisions: readonly DecisionEntry[]): Chain
         unreachable(entry);
     }
     fold.tip = refOf(entry);
-    fold.tipTerm = entry.body.term;
   }
-  return fold;
+  return { ...fold, voters: membersOf(fold.committee), down: new Set(silentMs.keys()) };
 }
 
 /** The effective chain under this coordinator; null while a part of it has not arrived. */
-export function chainOf(facts: Facts, coordinator: Coordinator | null): ChainView | null {
-  if (coordinator === null) return EMPTY_CHAIN;
+export function chainOf(facts: Facts, founder: NodeId, coordinator: Coordinator | null): ChainView | null {
+  if (coordinator === null) return emptyChain(founder);
   const last = facts.decisionLast.get(`${coordinator.term}/${coordinator.node}`);
   const decisions = walk(facts, last === undefined ? coordinator.base : refOf(last));
-  return decisions === null ? null : foldDecisions(facts, decisions);
+  return decisions === null ? null : foldDecisions(facts, founder, coordinator.term, decisions);
 }
 
 function loadNodes(roster: ReadonlyMap<NodeId, RosterMember>, down: ReadonlySet<NodeId>): RosterMember[] {
   return [...roster.values()].filter((member) => member.role === 'load' && !down.has(member.node));
 }
 
-function afterDown(plan: Plan, previous: Assignment, lost: NodeId, nodes: RosterMember[], reassign: boolean): Assignment {
+/** The shards of nodes that gave them back always move; those of lost nodes only if `reassign`. */
+function afterDown(plan: Plan, previous: Assignment, entry: EntryOf<'down'>, nodes: RosterMember[], reassign: boolean): Assignment {
+  const movesOn = new Map(entry.body.nodes.map(({ node, silentMs }) => [node, reassign || silentMs === GAVE_BACK]));
   const movable = new Set<ShardId>();
-  previous.owners.forEach((owner, shard) => {
-    if (owner === lost) movable.add(shard);
+  const owners = previous.owners.map((owner, shard) => {
+    const moves = owner === null ? undefined : movesOn.get(owner);
+    if (moves === true) movable.add(shard);
+    return moves === false ? null : owner;
   });
-  if (!reassign) {
-    return { ...previous, owners: previous.owners.map((owner) => (owner === lost ? null : owner)) };
-  }
-  return place({ plan, previous, nodes, movable, onlyTo: null });
+  const kept = { ...previous, owners };
+  return movable.size === 0 ? kept : place({ plan, previous: kept, nodes, movable, onlyTo: null });
 }
 
 function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, nodes: RosterMember[], reassign: boolean): Assignment {
@@ -240,8 +228,8 @@ function foldAssignment(fold: AssignmentFold, entry: DecisionEntry, policy: Node
     const nodes = loadNodes(roster, down);
     fold.assignment = before === null ? assign(plan, nodes) : afterJoin(plan, before, entry, nodes, reassign);
   } else if (entry.kind === 'down' && before !== null) {
-    down.add(entry.body.node);
-    fold.assignment = afterDown(plan, before, entry.body.node, loadNodes(roster, down), reassign || entry.body.silentMs === GAVE_BACK);
+    for (const { node } of entry.body.nodes) down.add(node);
+    fold.assignment = afterDown(plan, before, entry, loadNodes(roster, down), reassign);
   } else if (entry.kind === 'phase' && entry.body.phase === 'running') {
     fold.started = true;
   }

@@ -6,8 +6,9 @@
 import type { Effects } from './events.ts';
 import { claimKey, refKey, refOf } from './facts.ts';
 import { GAVE_BACK, type NodeId } from './messages.ts';
+import { isJoint } from './quorum.ts';
 import { type Handover, type NodeState, swarmNow, type ToldState } from './state.ts';
-import { reportStatusNow } from './status-report.ts';
+import { reportStatusSoon } from './status-report.ts';
 
 export const createTold = (): ToldState => ({
   phase: 'forming',
@@ -15,6 +16,7 @@ export const createTold = (): ToldState => ({
   coordinator: '',
   coordinatorSinceMs: Number.NEGATIVE_INFINITY,
   isSilent: false,
+  committee: null,
   silentSinceMs: new Map(),
   down: null,
   orders: new Set(),
@@ -105,17 +107,22 @@ function reportDown(state: NodeState, effects: Effects): void {
   const before = told.down;
   told.down = chain.down;
   if (before === null) return;
-  for (const entry of chain.decisions) {
-    if (entry.kind !== 'down' || before.has(entry.body.node) || !chain.down.has(entry.body.node)) continue;
-    const { node, silentMs } = entry.body;
+  for (const [node, silentMs] of chain.silentMs) {
+    if (before.has(node)) continue;
     // Who gave its shards back, or said bye, was told of when it did.
     if (silentMs === GAVE_BACK || facts.leaving.has(node) || facts.byes.has(node)) continue;
-    if (chain.decisions.findLast((other) => other.kind === 'down' && other.body.node === node) !== entry) continue;
     // A successor counts from when it took the lead; whoever missed the lost coordinator's heartbeats knows better.
     const missedMs = Math.round(state.nowMs - (told.silentSinceMs.get(node) ?? state.nowMs));
     effects.report.push({ event: 'down', node, silentMs: Math.max(silentMs, missedMs), shards: ownedBefore(state, node) });
   }
   for (const node of before) if (!chain.down.has(node)) effects.report.push({ event: 'back', node });
+}
+
+function reportCommittee({ chain, told }: NodeState, effects: Effects): void {
+  const { committee, committeePosition } = chain;
+  if (told.committee === committee || committeePosition.length === 0 || isJoint(committee)) return;
+  told.committee = committee;
+  effects.report.push({ event: 'committee', voters: committee.voters });
 }
 
 function reportOrders(state: NodeState, effects: Effects): void {
@@ -170,9 +177,10 @@ export function reportChanges(state: NodeState, effects: Effects): void {
   if (isNew) {
     told.coordinator = who;
     told.coordinatorSinceMs = state.nowMs;
-    reportStatusNow(state);
+    reportStatusSoon(state);
     effects.report.push({ event: 'coordinator', node: coordinator.node, term: coordinator.term });
   }
   reportSilence(state, effects, isNew);
+  reportCommittee(state, effects);
   reportOrders(state, effects);
 }

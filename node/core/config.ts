@@ -5,22 +5,22 @@
 import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedOrder } from './messages.ts';
 
 export interface Timing {
-  /**
-   * Period of the coordinator's heartbeats and of every node's status reports. Smaller costs N messages more a second at the
-   * coordinator.
-   */
+  /** Period of the coordinator's heartbeats. Voters answer each one. */
   readonly heartbeatMs: number;
+  /** Period of a node's status reports. The coordinator handles one per node and period. */
+  readonly statusReportMs: number;
   /**
    * A heard heartbeat keeps a voter from electing anyone else for this long, and lets the coordinator act this long after it
    * SENT the heartbeat.
    */
   readonly leaseMs: number;
-  /** Random extra before a follower campaigns: smaller means more split votes, larger a later successor. */
+  /** Voters campaign in the committee's order, this far apart. Less than a round trip would split votes. */
+  readonly electionStepMs: number;
+  /** Random extra before a further campaign: smaller means more split votes, larger a later successor. */
   readonly electionJitterMs: number;
-  /**
-   * An owner runs load this long after it SENT the last acknowledged status report. Longer than an election, so that load
-   * outlives a coordinator.
-   */
+  /** A coordinator that is back within this time costs neither the run nor any load. */
+  readonly coordinatorTimeoutMs: number;
+  /** An owner runs load this long after it SENT the last acknowledged status report. It covers the coordinator timeout. */
   readonly ownerLeaseMs: number;
   /** An owner that lapsed has stopped its load within this time; the owner's own workers guard it. */
   readonly stopMs: number;
@@ -38,38 +38,61 @@ export interface Timing {
   readonly flushMs: number;
   /** The seeds' nodes must have joined within this time, else exit 113. */
   readonly formMsMax: number;
+  /** How long the coordinator of a finished run keeps the report for an observer that is away. */
+  readonly observerWaitMs: number;
 }
 
 /** How long a coordinator may be unreachable before it counts as lost. */
 export const COORDINATOR_TIMEOUT_MS = { min: 2000, default: 10_000, max: 300_000 } as const;
 
-export const DEFAULT_TIMING: Timing = {
-  heartbeatMs: 1000,
-  leaseMs: 2500,
-  electionJitterMs: 800,
-  ownerLeaseMs: 5500,
-  stopMs: 1000,
-  downMarginMs: 300,
-  syncMs: 100,
-  syncIdleMs: 5000,
-  startLeadMs: 1500,
-  graceMs: 12000,
-  flushMs: 10000,
-  formMsMax: 60000,
-};
+/** Above this many load nodes, the coordinator's cost per node matters more than the last 100 ms of a start. */
+const SMALL_SWARM_NODES_MAX = 50;
+export const isLargeSwarm = ({ expectNodes }: Pick<NodeConfig, 'expectNodes'>): boolean => expectNodes > SMALL_SWARM_NODES_MAX;
+
+/** After a stall, a new election and a renewal of the lease take about six round trips. */
+const RENEWAL_MS = 2500;
+
+export function timingFor(swarm: { readonly expectNodes: number; readonly coordinatorTimeoutMs?: number | undefined }): Timing {
+  const { coordinatorTimeoutMs = COORDINATOR_TIMEOUT_MS.default } = swarm;
+  const statusReportMs = isLargeSwarm(swarm) ? 2000 : 1000;
+  const ownerLeaseMs = coordinatorTimeoutMs + statusReportMs + RENEWAL_MS;
+  return {
+    heartbeatMs: 1000,
+    statusReportMs,
+    leaseMs: 2500,
+    electionStepMs: 400,
+    electionJitterMs: 800,
+    coordinatorTimeoutMs,
+    ownerLeaseMs,
+    stopMs: 1000,
+    downMarginMs: 190 + Math.ceil(ownerLeaseMs * 0.02),
+    syncMs: 100,
+    syncIdleMs: 5000,
+    startLeadMs: 1500,
+    graceMs: Math.max(12_000, ownerLeaseMs + RENEWAL_MS),
+    flushMs: 10_000,
+    formMsMax: 60_000,
+    observerWaitMs: 600_000,
+  };
+}
+
+export const DEFAULT_TIMING: Timing = timingFor({ expectNodes: 1 });
 
 export interface NodeConfig {
   readonly self: NodeId;
   readonly role: NodeRole;
+  /** Whether this node may be chosen for the committee of voters. */
   readonly voter: boolean;
-  /** 0 = campaigns first, 1 = after them. */
-  readonly electionRank: number;
+  /** From the ticket: the only voter until the first committee decision. */
+  readonly founder: NodeId;
   readonly capabilities: Capabilities;
   readonly addresses: readonly string[];
   readonly version: string;
-  /** From the ticket: load nodes that the roster waits for, and voting witnesses beside them. */
+  /** From the ticket: load nodes that the roster waits for, and witnesses beside them. */
   readonly expectNodes: number;
   readonly expectWitnesses: number;
+  /** The run may start with this many load nodes if its plan fits on them. Default: all expected nodes. */
+  readonly minNodes?: number | undefined;
   /**
    * The one witness votes alone: the others are processes that end with it anyway. An election would only ask whether the
    * machine is busy.
@@ -91,18 +114,8 @@ export interface NodeConfig {
   readonly verifyOrder: (order: SignedOrder) => boolean;
 }
 
-/** Voters that the swarm is made for. */
-export const votersExpected = ({ isLedBySeed, expectNodes, expectWitnesses }: NodeConfig): number =>
-  isLedBySeed === true ? 1 : expectNodes + expectWitnesses;
-
-/**
- * What a role says of elections unless it is told otherwise. Witnesses campaign first, so that a machine without load
- * coordinates whenever it can. A scout's machine is there to be disturbed.
- */
-export const standingOf = (role: NodeRole): Pick<NodeConfig, 'voter' | 'electionRank'> => ({
-  voter: role !== 'scout',
-  electionRank: role === 'witness' ? 0 : 1,
-});
+/** A founder that does not vote is the operator's computer. It hands over to the committee and may then be away. */
+export const isObserver = ({ self, founder, voter }: NodeConfig): boolean => self === founder && !voter;
 
 /** Overflow is counted in the node's `refused` counters and shown. */
 export const BOUNDS = {
@@ -118,6 +131,8 @@ export const BOUNDS = {
   /** Direct neighbours that a node dials for anti-entropy; more only costs messages. */
   neighboursMax: 4,
   termMax: 1_000_000,
+  /** Five voters survive the loss of two. Each further voter costs every node a connection. */
+  votersMax: 5,
   meetingFactsPerEntryMax: 64,
   /** Nodes that keep a lost node's windows. */
   custodiansMax: 2,

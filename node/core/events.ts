@@ -29,6 +29,8 @@ export type NodeEvent =
    */
   | { readonly type: 'gossip'; readonly nowMs: number; readonly from: NodeId; readonly gossip: Gossip }
   | { readonly type: 'message'; readonly nowMs: number; readonly from: NodeId; readonly message: Message }
+  /** The process of that node has exited. Only its parent can know this; a closed connection is no proof. */
+  | { readonly type: 'node-exited'; readonly nowMs: number; readonly node: NodeId }
   /** The scenario bundle was fetched, verified and expanded (answer to start 'load-plan'). */
   | { readonly type: 'plan-loaded'; readonly nowMs: number; readonly plan: Plan }
   | { readonly type: 'plan-failed'; readonly nowMs: number; readonly message: string }
@@ -136,6 +138,7 @@ export type Report =
   | { readonly event: 'coordinator-silent'; readonly node: NodeId; readonly silentMs: number }
   /** The same again, without an election. */
   | { readonly event: 'coordinator-heard'; readonly node: NodeId }
+  | { readonly event: 'committee'; readonly voters: readonly NodeId[] }
   | { readonly event: 'joined'; readonly node: NodeId }
   /** `shards`: how many it owned. */
   | { readonly event: 'down'; readonly node: NodeId; readonly silentMs: number; readonly shards: number }

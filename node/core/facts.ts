@@ -3,10 +3,19 @@
 // update. Who may say what is judged later, from the complete picture (chain.ts): an entry that does not count stays in
 // the log and is ignored by everybody alike.
 
-import { type DecisionRef, type Entry, type EntryBodies, type EntryOf, isWordEntry, type NodeId, type SignedOrder } from './messages.ts';
+import {
+  type ChainPosition,
+  type DecisionRef,
+  type Entry,
+  type EntryBodies,
+  type EntryOf,
+  isWordEntry,
+  type NodeId,
+  type SignedOrder,
+} from './messages.ts';
 
 /** Entries of kinds that a coordinator uses to decide; only those on the effective chain count. */
-export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'phase'>;
+export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'committee'> | EntryOf<'phase'>;
 
 export interface Facts {
   readonly hellos: Map<NodeId, EntryOf<'hello'>>;
@@ -17,6 +26,10 @@ export interface Facts {
   readonly decisions: Map<string, DecisionEntry>;
   /** Last decision of one author in one term, by `${term}/${author}`. */
   readonly decisionLast: Map<string, DecisionEntry>;
+  /** The furthest position that each voter has accepted. */
+  readonly accepted: Map<NodeId, ChainPosition>;
+  /** The latest term that each former coordinator has returned from. */
+  readonly returned: Map<NodeId, number>;
   /** `${shard}.${epoch}` -> authors who claimed it. */
   readonly claims: Map<string, Set<NodeId>>;
   /** `${shard}.${epoch}/${author}` given up. */
@@ -33,8 +46,10 @@ export interface Facts {
   /** Nodes that gave their claims back in order to leave. */
   readonly leaving: Set<NodeId>;
   readonly byes: Set<NodeId>;
-  /** Bumped by anything that can change coordinator, chain or orders; caches compare it. */
+  /** Bumped by anything that can change membership, coordinator, chain or orders; caches compare it. */
   version: number;
+  /** Bumped only by what can change coordinator or chain, so that a join does not fold the chain again. */
+  chainVersion: number;
   ignored: number;
 }
 
@@ -44,6 +59,8 @@ export const createFacts = (): Facts => ({
   leads: new Map(),
   decisions: new Map(),
   decisionLast: new Map(),
+  accepted: new Map(),
+  returned: new Map(),
   claims: new Map(),
   releases: new Set(),
   meetings: [],
@@ -54,12 +71,15 @@ export const createFacts = (): Facts => ({
   leaving: new Set(),
   byes: new Set(),
   version: 0,
+  chainVersion: 0,
   ignored: 0,
 });
 
 export const refKey = (ref: DecisionRef): string => `${ref.author}/${ref.seq}`;
 export const refOf = (entry: Entry): DecisionRef => ({ author: entry.author, seq: entry.seq });
 export const claimKey = (shard: number, epoch: number): string => `${shard}.${epoch}`;
+
+export const comparePositions = (a: ChainPosition, b: ChainPosition): number => a.term - b.term || a.length - b.length;
 
 /** The order in which entries of different authors count: (lamport, author, seq). Total, and the same everywhere. */
 export function compareEntries(a: Entry, b: Entry): number {
@@ -68,12 +88,17 @@ export function compareEntries(a: Entry, b: Entry): number {
   return a.seq - b.seq;
 }
 
+function noteChainChange(facts: Facts): void {
+  facts.version += 1;
+  facts.chainVersion += 1;
+}
+
 function absorbVote(facts: Facts, entry: EntryOf<'vote'>): void {
   const votes = facts.votes.get(entry.body.term) ?? new Map<NodeId, { candidate: NodeId; seq: number }>();
   facts.votes.set(entry.body.term, votes);
   const known = votes.get(entry.author);
   if (known === undefined || entry.seq < known.seq) votes.set(entry.author, { candidate: entry.body.candidate, seq: entry.seq });
-  facts.version += 1;
+  noteChainChange(facts);
 }
 
 function absorbLead(facts: Facts, entry: EntryOf<'lead'>): void {
@@ -81,7 +106,7 @@ function absorbLead(facts: Facts, entry: EntryOf<'lead'>): void {
   leads.push(entry);
   leads.sort(compareEntries);
   facts.leads.set(entry.body.term, leads);
-  facts.version += 1;
+  noteChainChange(facts);
 }
 
 function absorbDecision(facts: Facts, entry: DecisionEntry): void {
@@ -89,7 +114,7 @@ function absorbDecision(facts: Facts, entry: DecisionEntry): void {
   const key = `${entry.body.term}/${entry.author}`;
   const last = facts.decisionLast.get(key);
   if (last === undefined || entry.seq > last.seq) facts.decisionLast.set(key, entry);
-  facts.version += 1;
+  noteChainChange(facts);
 }
 
 function absorbOrder(
@@ -103,7 +128,7 @@ function absorbOrder(
   }
   facts.orders.push({ entry, signed: entry.body });
   facts.orders.sort((a, b) => compareEntries(a.entry, b.entry));
-  facts.version += 1;
+  noteChainChange(facts);
 }
 
 /** Folds one accepted entry in. Each author's entries come in chain order; authors interleave in any order. */
@@ -126,8 +151,15 @@ export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder)
       return absorbLead(facts, entry);
     case 'roster':
     case 'down':
+    case 'committee':
     case 'phase':
       return absorbDecision(facts, entry);
+    case 'accept':
+      if (comparePositions(entry.body, facts.accepted.get(entry.author) ?? entry.body) >= 0) facts.accepted.set(entry.author, entry.body);
+      return;
+    case 'returned':
+      facts.returned.set(entry.author, Math.max(entry.body.term, facts.returned.get(entry.author) ?? 0));
+      return;
     case 'claim':
       for (const claim of entry.body.claims) {
         const key = claimKey(claim.shard, claim.epoch);

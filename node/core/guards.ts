@@ -4,6 +4,8 @@
 
 import type { ExitName } from '../base/errors.ts';
 import { append } from './append.ts';
+import { isObserver } from './config.ts';
+import { lostTerm } from './coordinator-loss.ts';
 import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
 import { isActingLeader } from './leader.ts';
@@ -22,12 +24,14 @@ function hardLimitMs(state: NodeState): number {
 export function forgive(state: NodeState, sleptMs: number): void {
   state.orphanSinceMs += sleptMs;
   state.drainingSinceMs += sleptMs;
+  for (const [term, atMs] of state.supersededMs) state.supersededMs.set(term, atMs + sleptMs);
   const granted = state.leader?.grantedMs;
   if (granted !== undefined) for (const [node, atMs] of granted) granted.set(node, atMs + sleptMs);
 }
 
 /** Witnesses heard this shortly before the end are waited for: they are where people look for the verdict. */
 const MISSED_SINCE_MS = 60_000;
+const WITNESS_WAIT_MS = 24_000;
 
 /** Whether a witness is away that may come back for the verdict, which only who is still there can tell it. */
 function missesWitness({ chain, config, facts, nowMs }: NodeState, leader: LeaderState): boolean {
@@ -37,6 +41,10 @@ function missesWitness({ chain, config, facts, nowMs }: NodeState, leader: Leade
   }
   return false;
 }
+
+/** The operator's computer may have been asleep for the whole run. It says bye as soon as it has heard the verdict. */
+const missesObserver = ({ config, facts }: NodeState): boolean =>
+  facts.hellos.get(config.founder)?.body.voter === false && !facts.byes.has(config.founder) && !facts.leaving.has(config.founder);
 
 function leaveWith(state: NodeState, exit: ExitName, message: string, atMs: number): void {
   if (state.exitAs !== null && state.exitAtMs <= atMs) return;
@@ -64,7 +72,8 @@ function sealed(state: NodeState, effects: Effects): void {
   const waiting = [...leader.echoedMs].some(([node, echoedMs]) => !facts.byes.has(node) && echoedMs >= nowMs - config.timing.leaseMs);
   const sealedForMs = nowMs - leader.sealedMs;
   const isLate = sealedForMs > config.timing.graceMs / 2;
-  if (sealedForMs <= config.timing.graceMs * 2 && missesWitness(state, leader)) return;
+  if (sealedForMs <= WITNESS_WAIT_MS && missesWitness(state, leader)) return;
+  if (sealedForMs <= config.timing.observerWaitMs && chain.t0SwarmMs !== null && missesObserver(state)) return;
   if (!waiting || isLate) leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
 }
 
@@ -75,16 +84,18 @@ function hearsCoordinator(state: NodeState): boolean {
 function localLimits(state: NodeState): void {
   const { chain, config, nowMs } = state;
   const { graceMs, formMsMax } = config.timing;
-  // A swarm that took long to elect must not lose everybody at the moment it succeeds, before the first heartbeat is heard.
-  const led = state.coordinator?.term ?? 0;
-  if (led > state.ledTerm || hearsCoordinator(state)) state.orphanSinceMs = nowMs;
-  // And who has just been elected collects from the beginning.
-  if (led > state.ledTerm && chain.phase === 'draining') state.drainingSinceMs = nowMs;
-  state.ledTerm = led;
+  if (hearsCoordinator(state)) state.orphanSinceMs = nowMs;
+  const wallMs = chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY;
+  const overtimeMs = nowMs - state.manifestSeenMs - wallMs - hardLimitMs(state);
+  // An observer costs nothing, and the run goes on while it is away. It waits for as long as a report may be kept for it.
+  if (isObserver(config) && !chain.voters.has(config.self)) {
+    if (overtimeMs > config.timing.observerWaitMs) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
+    return;
+  }
   const orphanMs = nowMs - state.orphanSinceMs;
   if (chain.phase === 'forming') {
     if (nowMs - state.bootedMs > formMsMax + graceMs && orphanMs > graceMs) {
-      leaveWith(state, 'capacityNeverReached', 'the swarm never formed: no majority of the expected nodes was reached', nowMs);
+      leaveWith(state, 'capacityNeverReached', 'the swarm never formed: no coordinator was reached', nowMs);
     }
     return;
   }
@@ -92,10 +103,12 @@ function localLimits(state: NodeState): void {
     const exit = chain.endReason === null ? 'quorumLost' : EXIT_OF_REASON[chain.endReason];
     leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, `no coordinator with a majority for ${Math.round(orphanMs / 1000)} s`, nowMs);
   }
-  const wallMs = chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY;
-  if (nowMs - state.manifestSeenMs > wallMs + hardLimitMs(state)) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
+  if (overtimeMs > 0) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
   // A scout does not know the plan, and so not how long a drain may take.
-  if (chain.phase === 'draining' && config.role !== 'scout' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
+  if (config.role === 'scout') return;
+  if (lostTerm(state, hardLimitMs(state)) !== null)
+    leaveWith(state, 'quorumLost', 'the coordinator was lost, and no successor finalized the run', nowMs);
+  if (chain.phase === 'draining' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
     const exit = EXIT_OF_REASON[chain.endReason ?? 'quorum-lost'];
     leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, 'the load ended, but no coordinator finalized the run', nowMs);
   }

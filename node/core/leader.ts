@@ -5,11 +5,11 @@
 // phases, judging) is lifecycle.ts.
 
 import { append } from './append.ts';
-import { isElector } from './chain.ts';
 import { lead } from './clock.ts';
-import { BOUNDS } from './config.ts';
+import { BOUNDS, isLargeSwarm } from './config.ts';
 import type { Effects } from './events.ts';
-import { GAVE_BACK, type Message, type NodeId } from './messages.ts';
+import { type EntryBodies, GAVE_BACK, type Heartbeat, type Message, type NodeId } from './messages.ts';
+import { quorumValue } from './quorum.ts';
 import { type LeaderState, type NodeState, swarmNow } from './state.ts';
 
 /**
@@ -24,12 +24,23 @@ export const actsForMs = ({ config }: NodeState): number => config.timing.leaseM
 /** Heartbeats remembered for echoes; at one a second more than any lease. */
 const HEARTBEATS_KEPT = 64;
 
+/**
+ * The latest moment at which a lease may have been granted under a decision that this node does not know. Usually that is
+ * now, because the predecessor's last decisions may have reached other nodes only. If the predecessor handed over, the
+ * entry in which it did so came after all its decisions, and only the terms before it are in doubt.
+ */
+function unknownLeasesUntilMs({ chain, coordinators, facts, nowMs, supersededMs }: NodeState, term: number): number {
+  if (term === 1) return Number.NEGATIVE_INFINITY;
+  const predecessor = coordinators.get(term - 1);
+  if (predecessor === undefined || (!facts.leaving.has(predecessor.node) && chain.voters.has(predecessor.node))) return nowMs;
+  if (predecessor.term === 1) return Number.NEGATIVE_INFINITY;
+  return supersededMs.get([...coordinators.keys()].findLast((earlier) => earlier < predecessor.term) ?? 0) ?? nowMs;
+}
+
 export function becomeLeader(state: NodeState, effects: Effects, term: number, campaignSentMs: number): void {
-  const { nowMs, config, chain } = state;
+  const { nowMs, config } = state;
   const { ownerLeaseMs, stopMs, downMarginMs } = config.timing;
-  // The first term has no earlier leases. Later ones may, also where this node has heard of no decision: its
-  // predecessor's last may have reached others only.
-  const settledAtMs = chain.tip === null && term === 1 ? nowMs : nowMs + ownerLeaseMs + stopMs + downMarginMs;
+  const settledAtMs = Math.max(nowMs, unknownLeasesUntilMs(state, term) + ownerLeaseMs + stopMs + downMarginMs);
   const echoedMs = new Map<NodeId, number>();
   // Votes were promises made after the campaign was sent: they are the first acknowledgements.
   for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) echoedMs.set(voter, campaignSentMs);
@@ -48,15 +59,18 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     lostMs: nowMs,
     actsUntilMs: Number.NEGATIVE_INFINITY,
     actsFor: null,
+    exits: new Map(),
+    nominees: [],
+    committeeDecidedMs: nowMs,
+    admittedMs: Number.NEGATIVE_INFINITY,
     nextReviewMs: nowMs,
     resigned: false,
     abort: null,
     judge: 'no',
     judged: null,
-    gatheredSinceMs: Number.POSITIVE_INFINITY,
+    joined: { count: 0, sinceMs: nowMs, fitsPlan: null },
     claimingSinceMs: Number.POSITIVE_INFINITY,
     probe: null,
-    drainSinceMs: Number.POSITIVE_INFINITY,
     sealedMs: Number.POSITIVE_INFINITY,
   };
   // Its own spool is part of what it holds; 'collect' merges it.
@@ -68,15 +82,9 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
 
 /** Until when this coordinator may act: the majority's oldest echo plus the lease. */
 export function actingUntilMs(state: NodeState, leader: LeaderState): number {
-  const echoes: number[] = [];
-  for (const [node, sentMs] of leader.echoedMs) {
-    if (node !== state.config.self && isElector(state.facts, state.electorate, node)) echoes.push(sentMs);
-  }
-  const others = state.electorate.quorum - 1;
-  if (others <= 0) return Number.POSITIVE_INFINITY;
-  if (echoes.length < others) return Number.NEGATIVE_INFINITY;
-  echoes.sort((a, b) => b - a);
-  return (echoes[others - 1] ?? Number.NEGATIVE_INFINITY) + actsForMs(state);
+  const echoedMs = (voter: NodeId): number =>
+    voter === state.config.self ? Number.POSITIVE_INFINITY : (leader.echoedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
+  return quorumValue(state.chain.committee, echoedMs) + actsForMs(state);
 }
 
 /** Elected and not resigned. Whether it may decide anything is another question. */
@@ -87,10 +95,9 @@ export function isActingLeader(state: NodeState): boolean {
   const { leader, coordinator } = state;
   if (leader === null || leader.resigned || coordinator === null) return false;
   if (coordinator.node !== state.config.self || coordinator.term !== leader.term) return false;
-  // Echoes only get younger, so what was worked out for this electorate holds until it has passed: a look at every node
-  // once a lease, not once an event.
-  if (leader.actsFor === state.electorate && state.nowMs < leader.actsUntilMs) return true;
-  leader.actsFor = state.electorate;
+  // Echoes only get younger, so the time that was worked out for this committee holds until it has passed.
+  if (leader.actsFor === state.chain.committee && state.nowMs < leader.actsUntilMs) return true;
+  leader.actsFor = state.chain.committee;
   leader.actsUntilMs = actingUntilMs(state, leader);
   return state.nowMs < leader.actsUntilMs;
 }
@@ -106,14 +113,36 @@ export function sendHeartbeat(state: NodeState, effects: Effects, leader: Leader
   leader.heartbeatSentMs.set(leader.heartbeat, state.nowMs);
   leader.heartbeatSentMs.delete(leader.heartbeat - HEARTBEATS_KEPT);
   leader.nextHeartbeatMs = state.nowMs + state.config.timing.heartbeatMs;
-  effects.publish.push({ type: 'heartbeat', term: leader.term, heartbeat: leader.heartbeat, swarmMs: swarmNow(state) });
+  const message: Heartbeat = { type: 'heartbeat', term: leader.term, heartbeat: leader.heartbeat, swarmMs: swarmNow(state) };
+  effects.publish.push(message);
+  // The lease must not depend on gossip, which may lose or delay a message.
+  for (const to of new Set([...state.chain.voters, ...leader.nominees]))
+    if (to !== state.config.self && !state.facts.byes.has(to)) effects.send.push({ to, message });
+}
+
+/** An older echo means that the node does not hear the coordinator, even if the coordinator hears it. */
+const isRecentEcho = ({ config: { timing }, nowMs }: NodeState, echoedMs: number): boolean =>
+  nowMs - echoedMs <= timing.leaseMs + timing.statusReportMs - timing.heartbeatMs;
+
+export const isResponsive = (state: NodeState, leader: LeaderState, node: NodeId): boolean =>
+  isRecentEcho(state, leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) && exitedMs(state, leader, node) === null;
+
+export function noteExit({ facts, leader, nowMs }: NodeState, node: NodeId): void {
+  const hello = facts.hellos.get(node);
+  if (hello !== undefined) leader?.exits.set(node, { incarnation: hello.body.incarnation, atMs: nowMs });
+}
+
+/** When the node's process exited, unless it has been started again. */
+function exitedMs({ facts }: NodeState, leader: LeaderState, node: NodeId): number | null {
+  const exit = leader.exits.get(node);
+  return exit !== undefined && exit.incarnation === facts.hellos.get(node)?.body.incarnation ? exit.atMs : null;
 }
 
 /** Whether this status report's sender may run load for another lease. */
 function grants(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: number): boolean {
-  if (!state.chain.roster.has(from) || state.chain.down.has(from)) return false;
-  // Whoever does not hear us gets no lease, so that its silence ends in `down` although we hear it (one-way partition).
-  return echoedMs >= state.nowMs - state.config.timing.leaseMs && leader.term === state.coordinator?.term;
+  if (!state.chain.roster.has(from) || state.chain.down.has(from) || exitedMs(state, leader, from) !== null) return false;
+  // A node that does not hear the coordinator gets no lease, so that a one-way partition also ends in `down`.
+  return isRecentEcho(state, echoedMs) && leader.term === state.coordinator?.term;
 }
 
 /**
@@ -224,7 +253,9 @@ export function onStatusReport(
 function overdueMs(state: NodeState, leader: LeaderState, node: NodeId): number {
   const { ownerLeaseMs, stopMs, downMarginMs } = state.config.timing;
   const grantedMs = leader.grantedMs.get(node) ?? leader.sinceMs;
-  return state.nowMs - grantedMs - (ownerLeaseMs + stopMs + downMarginMs);
+  // Workers end with their node's process.
+  const endedMs = Math.min(grantedMs + ownerLeaseMs, exitedMs(state, leader, node) ?? Number.POSITIVE_INFINITY);
+  return state.nowMs - endedMs - (stopMs + downMarginMs);
 }
 
 /** A node that released its claims or said bye has stopped its load by its own word. */
@@ -238,14 +269,19 @@ export function noteAdmitted(state: NodeState, leader: LeaderState, nodes: reado
 /** Counts out who is overdue or has left, once the leases of earlier terms have run out. */
 export function declareDown(state: NodeState, effects: Effects, leader: LeaderState): void {
   if (state.nowMs < leader.settledAtMs || state.chain.phase === 'sealed') return;
-  for (const member of state.chain.roster.values()) {
-    if (member.node === state.config.self || state.chain.down.has(member.node)) continue;
-    const overdue = overdueMs(state, leader, member.node);
-    if (overdue < 0 && !hasLeft(state, member.node)) continue;
-    const sinceMs = Math.max(0, Math.round(state.nowMs - (leader.grantedMs.get(member.node) ?? leader.sinceMs)));
-    const silentMs = state.facts.leaving.has(member.node) ? GAVE_BACK : sinceMs;
-    append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, node: member.node, silentMs });
+  // The leases of a lost region end within one reporting period. Waiting for that makes one decision of them.
+  const patienceMs = isLargeSwarm(state.config) ? state.config.timing.statusReportMs : 0;
+  const nodes: EntryBodies['down']['nodes'][number][] = [];
+  let isDue = false;
+  for (const node of state.chain.roster.keys()) {
+    if (node === state.config.self || state.chain.down.has(node)) continue;
+    const overdue = hasLeft(state, node) ? Number.POSITIVE_INFINITY : overdueMs(state, leader, node);
+    if (overdue < 0) continue;
+    isDue ||= overdue >= patienceMs;
+    const sinceMs = Math.max(0, Math.round(state.nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs)));
+    nodes.push({ node, silentMs: state.facts.leaving.has(node) ? GAVE_BACK : sinceMs });
   }
+  if (isDue) append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, nodes });
 }
 
 /** Periodic part of coordination. Returns when it wants to be called next. */

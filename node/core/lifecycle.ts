@@ -7,22 +7,23 @@ import type { ExitName } from '../base/errors.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
 import type { Assignment } from './assign.ts';
-import { votesFor } from './chain.ts';
-import { votersExpected } from './config.ts';
+import { isCommitteeChanging, reviewCommittee } from './committee.ts';
+import { isLargeSwarm } from './config.ts';
+import { lostTerm } from './coordinator-loss.ts';
 import type { Effects } from './events.ts';
-import { type DecisionEntry, refKey } from './facts.ts';
-import { declareDown, goneNodes, hasLeft, isActingLeader, noteAdmitted } from './leader.ts';
+import { refKey } from './facts.ts';
+import { applicants, formingObstacle } from './forming.ts';
+import { declareDown, goneNodes, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
-import { type EndReason, GAVE_BACK, type NodeId, type Phase, type RosterMember } from './messages.ts';
+import { type EndReason, GAVE_BACK, type NodeId, type Phase } from './messages.ts';
 import { decisiveTip } from './owned.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } from './state.ts';
 
-/**
- * The coordinator looks through all nodes this often at most: once an event would be most of its work when 700 of them
- * status report. Later decisions if longer.
- */
-const REVIEW_MS = 20;
+/** A review looks at every node, so a large swarm gets fewer of them. Decisions wait for the next review. */
+const REVIEW_MS = { small: 20, large: 200 } as const;
+/** Each roster decision makes every node compute the assignment again, so a large swarm admits joiners in batches. */
+const ADMISSION_MS = 5000;
 
 /** Exit that a reason implies; 'completed' is judged by thresholds and health (verdict.ts). */
 export const EXIT_OF_REASON: Readonly<Record<EndReason, ExitName>> = {
@@ -59,47 +60,17 @@ function end(state: NodeState, effects: Effects, leader: LeaderState, reason: En
   decidePhase(state, effects, leader, 'draining', swarmNow(state), reason, message, null);
 }
 
-/** Nodes whose hello is in the log and that neither said bye nor are in the roster and up. */
-function candidates(state: NodeState): RosterMember[] {
-  const members: RosterMember[] = [];
-  for (const [node, hello] of state.facts.hellos) {
-    if (hasLeft(state, node)) continue;
-    if (state.chain.roster.has(node) && !state.chain.down.has(node)) continue;
-    members.push({ node, voter: hello.body.voter, role: hello.body.role, capabilities: hello.body.capabilities });
-  }
-  return members.sort((a, b) => (a.node < b.node ? -1 : 1));
-}
-
-/**
- * As many voters as the ticket announced, those first who elected this coordinator: with more, the majority that made
- * it one would be none any more.
- */
-function withVoters(state: NodeState, leader: LeaderState, members: readonly RosterMember[]): RosterMember[] {
-  const { self } = state.config;
-  const votes = state.facts.votes.get(leader.term);
-  const rank = ({ node }: RosterMember): number => (votes?.get(node)?.candidate === self ? 0 : 1);
-  const able = members.filter((member) => member.voter).sort((a, b) => rank(a) - rank(b));
-  const voters = new Set(able.slice(0, votersExpected(state.config)).map((member) => member.node));
-  return members.map((member) => ({ ...member, voter: voters.has(member.node) }));
-}
-
-/** How long expected load nodes wait for expected seeds. */
-const SEED_WAIT_MS = 30_000;
-
 function forming(state: NodeState, effects: Effects, leader: LeaderState): void {
-  const members = withVoters(state, leader, candidates(state));
-  const load = members.filter(({ role }) => role === 'load').length;
-  const witnesses = members.filter(({ role }) => role === 'witness').length;
   const first = firstManifest(state);
-  const { expectNodes, expectWitnesses, timing } = state.config;
   if (first !== null && ordersOf(state, first.manifest.runId).stop !== 'no') {
     return decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'stopped', 'stopped by the operator', 'stoppedByOperator');
   }
-  if (load >= expectNodes) leader.gatheredSinceMs = Math.min(leader.gatheredSinceMs, state.nowMs);
-  // A seed that comes after the sealing has no vote. One that was lost meanwhile must not hold up the others.
-  const hasSeeds = witnesses >= expectWitnesses || state.nowMs - leader.gatheredSinceMs > SEED_WAIT_MS;
-  if (load >= expectNodes && hasSeeds && first !== null) {
-    append(state, effects, 'roster', { term: leader.term, previous: null, manifest: first.ref, add: members, movableFromMs: 0 });
+  const members = applicants(state);
+  const obstacle = formingObstacle(state, leader, members);
+  // An observer leaves the roster to its successor, which then has no earlier leases to wait for.
+  const isHandingOver = !state.config.voter && isCommitteeChanging(state, leader);
+  if (obstacle === null && first !== null && !isHandingOver) {
+    append(state, effects, 'roster', { term: leader.term, previous: state.chain.tip, manifest: first.ref, add: members, movableFromMs: 0 });
     noteAdmitted(
       state,
       leader,
@@ -107,8 +78,8 @@ function forming(state: NodeState, effects: Effects, leader: LeaderState): void 
     );
     return;
   }
-  if (state.nowMs - state.bootedMs <= timing.formMsMax) return;
-  const message = first === null ? 'no scenario was submitted' : `${load} of ${expectNodes} expected nodes joined`;
+  const message = first === null ? 'no scenario was submitted' : obstacle;
+  if (message === null || state.nowMs - state.bootedMs <= state.config.timing.formMsMax) return;
   decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'capacity-never-reached', message, 'capacityNeverReached');
 }
 
@@ -131,12 +102,6 @@ function commonEnd(state: NodeState, leader: LeaderState): { reason: EndReason; 
   return lossEnd(state, manifest.onNodeLoss);
 }
 
-/** Whether this node, that is down, gave its claims back before it was counted out. */
-function hasGivenBack({ chain }: NodeState, node: NodeId): boolean {
-  const last = chain.decisions.findLast((entry) => entry.kind === 'down' && entry.body.node === node);
-  return last?.kind === 'down' && last.body.silentMs === GAVE_BACK;
-}
-
 function lossEnd(
   state: NodeState,
   policy: NonNullable<NodeState['chain']['manifest']>['onNodeLoss'],
@@ -146,7 +111,7 @@ function lossEnd(
   if (liveLoadNodes(state).length === 0) return { reason: 'node-lost', message: 'every load node was lost' };
   // Who gave its shards back before it went took nothing with it, also once it says hello again and its release is
   // void.
-  const missed = lost.filter((node) => !hasGivenBack(state, node));
+  const missed = lost.filter((node) => state.chain.silentMs.get(node) !== GAVE_BACK);
   if (missed.length === 0) return null;
   if (policy.kind === 'fail') return { reason: 'node-lost', message: `${missed.length} node(s) lost, and onNodeLoss is fail` };
   if (policy.kind === 'reassign' || state.assignment === null || state.plan === null) return null;
@@ -209,7 +174,7 @@ function start(state: NodeState, effects: Effects, leader: LeaderState, leadMs: 
 function claiming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const ended = commonEnd(state, leader);
   if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
-  const obstacle = notReady(state);
+  const obstacle = notReady(state) ?? (isCommitteeChanging(state, leader) ? 'waiting' : null);
   const { manifest } = state.chain;
   if (obstacle === null) {
     const leadMs = measureStartLeadMs(state, effects, leader);
@@ -228,14 +193,16 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
 
 /** Joiners get what has not started, far enough ahead that no lease of an older decision can still cover it. */
 function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): void {
-  const joiners = candidates(state).filter((member) => isWorthAdmitting(state, leader, member.node));
+  // Before the start, every admission makes all nodes confirm again that they are ready.
+  if (isLargeSwarm(state.config) && (state.chain.phase === 'claiming' || state.nowMs < leader.admittedMs + ADMISSION_MS)) return;
+  const joiners = applicants(state).filter(({ node }) => node !== state.config.self && isResponsive(state, leader, node));
   if (joiners.length === 0) return;
   const { ownerLeaseMs, stopMs, downMarginMs, startLeadMs } = state.config.timing;
   const t0SwarmMs = state.chain.t0SwarmMs;
   const aheadMs = (ownerLeaseMs + stopMs + downMarginMs) * 2 + startLeadMs;
   const movableFromMs = t0SwarmMs === null ? 0 : Math.max(0, swarmNow(state) - t0SwarmMs + aheadMs);
-  const add = joiners.map((member) => ({ ...member, voter: state.chain.voters.has(member.node) }));
-  append(state, effects, 'roster', { term: leader.term, previous: state.chain.tip, manifest: null, add, movableFromMs });
+  leader.admittedMs = state.nowMs;
+  append(state, effects, 'roster', { term: leader.term, previous: state.chain.tip, manifest: null, add: joiners, movableFromMs });
   noteAdmitted(
     state,
     leader,
@@ -243,45 +210,17 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
   );
 }
 
-/** A node returns to the roster only while it is heard from: its last status report answered the last heartbeats. */
-function isWorthAdmitting(state: NodeState, leader: LeaderState, node: NodeId): boolean {
-  const echoedMs = leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY;
-  return node !== state.config.self && echoedMs >= state.nowMs - state.config.timing.heartbeatMs * 1.5;
-}
-
-/**
- * The first term since the start whose coordinator was lost, and did not give its claims back and resign; null when
- * none was.
- */
-function termLost(state: NodeState, started: DecisionEntry, before: number): number | null {
-  const { facts, chain, electorate } = state;
-  const led = new Map<number, NodeId>([[started.body.term, started.author]]);
-  for (const [term, leads] of facts.leads) {
-    const lead = leads.find(({ author }) => votesFor(facts, electorate, term, author) >= electorate.quorum);
-    if (lead !== undefined && term > started.body.term) led.set(term, lead.author);
-  }
-  const wasLost = ([term, node]: [number, NodeId]): boolean => {
-    // Its release is void when it comes back: then the decision that counted it out still tells.
-    const out = chain.decisions.find(({ kind, body }) => kind === 'down' && body.node === node && body.term > term);
-    return out?.kind === 'down' ? out.body.silentMs !== GAVE_BACK : !facts.leaving.has(node);
-  };
-  const lost = [...led].filter((one) => one[0] < before && wasLost(one)).map(([term]) => term);
-  return lost.length === 0 ? null : Math.min(...lost);
-}
-
 function running(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, plan } = state;
-  const started = chain.decisions.findLast((entry) => entry.kind === 'phase' && entry.body.phase === 'running');
-  const lostTerm =
-    chain.manifest?.onCoordinatorLoss === 'terminate' && started !== undefined ? termLost(state, started, leader.term) : null;
-  if (lostTerm !== null) return end(state, effects, leader, 'coordinator-lost', `the coordinator of term ${lostTerm} was lost`);
+  const lost = lostTerm(state);
+  if (lost !== null) return end(state, effects, leader, 'coordinator-lost', `the coordinator of term ${lost} was lost`);
   const ended = commonEnd(state, leader);
   if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
   // Who cannot load the plan resigns, and must not have moved everybody's start before.
   if (plan === null || chain.t0SwarmMs === null) return;
   // T0 was decided on the clock of a coordinator that was lost before this node could read it: on this node's it may be
   // any moment, hours off.
-  if (started !== undefined && started.body.term < leader.term && started.body.term > leader.clockTerm) {
+  if (chain.startTerm !== null && chain.startTerm < leader.term && chain.startTerm > leader.clockTerm) {
     return start(state, effects, leader, state.config.timing.startLeadMs, 'the clock that T0 was decided on was lost with its coordinator');
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
@@ -309,7 +248,8 @@ function mayStillCome(state: NodeState, leader: LeaderState, lost: NodeId, held:
 function windowsMissing(state: NodeState, leader: LeaderState): { node: NodeId; from: number; to: number | null }[] | null {
   const { flushMs, stopMs } = state.config.timing;
   const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
-  const late = state.nowMs - leader.drainSinceMs > waitMs;
+  // The drain's clock runs across terms. A successor still gets half of the flush time to hear from every node.
+  const late = state.nowMs - state.drainingSinceMs > waitMs && state.nowMs - leader.sinceMs > flushMs / 2;
   const missing: { node: NodeId; from: number; to: number | null }[] = [];
   for (const member of state.chain.roster.values()) {
     if (member.role === 'witness') continue;
@@ -337,7 +277,6 @@ function strandedWindows({ facts, chain, held }: NodeState): { node: NodeId; fro
 }
 
 function draining(state: NodeState, effects: Effects, leader: LeaderState): void {
-  leader.drainSinceMs = Math.min(leader.drainSinceMs, state.nowMs);
   const reason = state.chain.endReason ?? 'completed';
   if (leader.judge === 'no') {
     const missing = windowsMissing(state, leader);
@@ -359,7 +298,9 @@ export function lifecycleTick(state: NodeState, effects: Effects): number {
   const { leader } = state;
   if (leader === null || !isActingLeader(state) || !state.chainComplete) return Number.POSITIVE_INFINITY;
   if (state.nowMs < leader.nextReviewMs) return leader.nextReviewMs;
-  leader.nextReviewMs = state.nowMs + REVIEW_MS;
+  leader.nextReviewMs = state.nowMs + (isLargeSwarm(state.config) ? REVIEW_MS.large : REVIEW_MS.small);
+  if (state.chain.phase !== 'sealed') reviewCommittee(state, effects, leader);
+  if (!isActingLeader(state)) return Number.POSITIVE_INFINITY;
   declareDown(state, effects, leader);
   noteGone(state, leader);
   if (state.leave === 'no') moveOn(state, effects, leader);

@@ -30,7 +30,7 @@ export interface Capabilities {
 }
 
 /**
- * A decision is a coordinator's entry (roster, down, phase) that changes who may run what; decisions form one chain
+ * A decision is a coordinator's entry (roster, down, committee, phase) that changes who may run what; decisions form one chain
  * across terms (see chain.ts).
  */
 export interface DecisionRef {
@@ -40,10 +40,22 @@ export interface DecisionRef {
 
 export interface RosterMember {
   readonly node: NodeId;
-  /** Voters are fixed when the roster is first sealed; joiners never vote, so that majorities always overlap. */
+  /** Whether the node may be chosen for the committee. */
   readonly voter: boolean;
   readonly role: NodeRole;
   readonly capabilities: Capabilities;
+}
+
+/** Who votes. `outgoing` is empty unless the membership is changing; then a quorum needs a majority of both lists. */
+export interface Committee {
+  readonly voters: readonly NodeId[];
+  readonly outgoing: readonly NodeId[];
+}
+
+/** How far a chain of decisions reaches: the term of its coordinator and the number of decisions. Later terms rank first. */
+export interface ChainPosition {
+  readonly term: number;
+  readonly length: number;
 }
 
 export interface Manifest {
@@ -145,8 +157,8 @@ export interface EntryBodies {
   /** A durable promise: at most one a term and author. */
   readonly vote: { readonly term: number; readonly candidate: NodeId };
   /**
-   * The author won `term`; effective once a majority of matching votes is in the log. `base` is the last decision of
-   * earlier terms that it builds on.
+   * The author won `term`; `base` is the last decision of earlier terms that it builds on. The entry is effective once
+   * the log has matching votes from a quorum of the committee that is in force at `base`.
    */
   readonly lead: { readonly term: number; readonly base: DecisionRef | null };
   /**
@@ -162,10 +174,20 @@ export interface EntryBodies {
     readonly movableFromMs: number;
   };
   /**
-   * Decision: `node` has not been heard for its owner lease plus stop time, or gave its claims back (`silentMs` is
-   * GAVE_BACK); its shards move on.
+   * Decision: these nodes have not been heard for their owner lease plus stop time, or gave their claims back (`silentMs`
+   * is GAVE_BACK); their shards move on.
    */
-  readonly down: { readonly term: number; readonly previous: DecisionRef | null; readonly node: NodeId; readonly silentMs: number };
+  readonly down: {
+    readonly term: number;
+    readonly previous: DecisionRef | null;
+    readonly nodes: readonly { readonly node: NodeId; readonly silentMs: number }[];
+  };
+  /** Decision: who votes from here on. */
+  readonly committee: Committee & { readonly term: number; readonly previous: DecisionRef | null };
+  /** A voter holds the joint committee decision at this position, and will vote for no candidate that lacks it. */
+  readonly accept: ChainPosition;
+  /** The author led `term`, was replaced, and is in touch with the swarm again. */
+  readonly returned: { readonly term: number };
   readonly manifest: SignedOrder;
   readonly stop: SignedOrder;
   readonly scale: SignedOrder;
@@ -213,6 +235,9 @@ export const ENTRY_KINDS = [
   'down',
   'phase',
   'bye',
+  'committee',
+  'accept',
+  'returned',
 ] as const satisfies readonly EntryKind[];
 
 export interface EntryHeader {
@@ -231,10 +256,15 @@ export type EntryOf<K extends EntryKind> = Extract<Entry, { kind: K }>;
 export type VersionVector = Readonly<Record<NodeId, number>>;
 
 /** By gossip: never bulk. */
-export type Gossip =
-  | { readonly type: 'entries'; readonly entries: readonly Entry[] }
-  | { readonly type: 'heartbeat'; readonly term: number; readonly heartbeat: number; readonly swarmMs: number }
-  | VoteRequest;
+export type Gossip = { readonly type: 'entries'; readonly entries: readonly Entry[] } | Heartbeat;
+
+/** Gossiped to all nodes, and sent directly to voters. */
+export interface Heartbeat {
+  readonly type: 'heartbeat';
+  readonly term: number;
+  readonly heartbeat: number;
+  readonly swarmMs: number;
+}
 
 /**
  * "Would you (pre) / do you vote for me in this term?" Voters refuse whoever knows a shorter chain of decisions than
@@ -261,13 +291,11 @@ export type Message =
    */
   | { readonly type: 'want'; readonly after: VersionVector; readonly full: boolean }
   | { readonly type: 'entries'; readonly entries: readonly Entry[] }
-  /**
-   * Election. `campaign` goes by gossip and directly; the (pre-)vote's answer directly. A granted real vote is an entry,
-   * sent with `entries`.
-   */
+  | Heartbeat
+  /** Election, between voters. A granted vote (not a pre-vote) is also an entry, sent with `entries`. */
   | VoteRequest
   | { readonly type: 'vote-response'; readonly term: number; readonly pre: boolean; readonly granted: boolean; readonly termMax: number }
-  /** Every heartbeat, every node to its coordinator: acknowledges the last heartbeat heard and delivers windows. */
+  /** From every node to its coordinator: acknowledges the last heartbeat heard and delivers windows. */
   | {
       readonly type: 'status-report';
       readonly term: number;

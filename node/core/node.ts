@@ -7,23 +7,25 @@ import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { createRng } from '../base/rng.ts';
 import { append, receive, refreshDerived, sayHello } from './append.ts';
-import { EMPTY_CHAIN, electorateOf } from './chain.ts';
+import { emptyChain } from './chain.ts';
 import { createTold, reportChanges } from './changes.ts';
 import { createClock } from './clock.ts';
+import { committeeTick } from './committee.ts';
 import type { NodeConfig } from './config.ts';
+import { supersededTermsTick } from './coordinator-loss.ts';
 import { leave } from './drain.ts';
-import { createElection, electionTick, heardHeartbeat, isUnopposed, onVoteRequest, onVoteResponse } from './election.ts';
+import { createElection, electionTick, onVoteRequest, onVoteResponse } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type Restored, type SignalMode } from './events.ts';
 import { absorb, createFacts } from './facts.ts';
 import { forgive, guardTick } from './guards.ts';
-import { acceptWindows, goneNodes, leaderTick, onStatusReport } from './leader.ts';
+import { acceptWindows, goneNodes, leaderTick, noteExit, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
 import { asWord, type Gossip, type Message, type NodeId, type SignedOrder } from './messages.ts';
 import { createOwner, lapseIfDue } from './owned.ts';
 import { onLocal, ownerTick } from './owner.ts';
 import { countRefused, firstManifest, type NodeState } from './state.ts';
-import { onStatusAck, reportStatusNow, statusReportTick } from './status-report.ts';
+import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { askMore, createSync, onSyncMessage, peerDown, peerUp, syncTick } from './sync.ts';
 
 /** The longest a node sleeps: bounds how late a deadline that nobody announced is noticed. */
@@ -70,9 +72,9 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     clock: createClock(),
     leader: null,
     derivedVersion: -1,
-    electorate: electorateOf(facts, config),
+    coordinators: new Map(),
     coordinator: null,
-    chain: EMPTY_CHAIN,
+    chain: emptyChain(config.founder),
     chainComplete: true,
     assignment: null,
     assignmentKey: '',
@@ -87,7 +89,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     manifestSeenMs: Number.POSITIVE_INFINITY,
     drainingSinceMs: Number.POSITIVE_INFINITY,
     orphanSinceMs: nowMs,
-    ledTerm: 0,
+    supersededMs: new Map(),
     held: new Map(),
     meetings: null,
     leave: 'no',
@@ -102,9 +104,6 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
   refreshDerived(state);
   // The run's limit is counted from the manifest: a restart must not begin it anew.
   if (restored !== undefined && firstManifest(state) !== null) state.manifestSeenMs = nowMs - knownForMs(restored);
-  const { syncMs, electionJitterMs } = config.timing;
-  const delayMs = syncMs + (config.electionRank + state.rng.float()) * electionJitterMs;
-  state.election.campaignAtMs = isUnopposed(state) ? nowMs : nowMs + delayMs;
   return state;
 }
 
@@ -142,15 +141,7 @@ function onGossip(state: NodeState, effects: Effects, from: NodeId, gossip: Goss
       receive(state, effects, gossip.entries, null);
       return;
     case 'heartbeat':
-      // Only who was elected, by the votes in the log, is heard: a heartbeat of anybody else, with whatever term, must not
-      // drown the coordinator's.
-      if (state.coordinator?.node !== from || state.coordinator.term !== gossip.term)
-        return countRefused(state, 'heartbeat-of-no-coordinator');
-      if (heardHeartbeat(state, gossip.term, gossip.heartbeat)) reportStatusNow(state);
-      return;
-    case 'vote-request':
-      onVoteRequest(state, effects, from, gossip);
-      return;
+      return onHeartbeat(state, effects, from, gossip, false);
     default:
       unreachable(gossip);
   }
@@ -163,6 +154,8 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
       return onSyncMessage(state, effects, from, message);
     case 'entries':
       return askMore(state, effects, from, receive(state, effects, message.entries, from));
+    case 'heartbeat':
+      return onHeartbeat(state, effects, from, message, true);
     case 'vote-request':
       return onVoteRequest(state, effects, from, message);
     case 'vote-response':
@@ -209,6 +202,8 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       return peerUp(state, effects, event.peer);
     case 'peer-down':
       return peerDown(state, event.peer);
+    case 'node-exited':
+      return noteExit(state, event.node);
     case 'gossip':
       return onGossip(state, effects, event.from, event.gossip);
     case 'message':
@@ -288,7 +283,9 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   maybeLoadPlan(state, effects);
   const campaignMs = electionTick(state, effects);
   const heartbeatMs = leaderTick(state, effects);
+  supersededTermsTick(state, effects);
   const reviewMs = lifecycleTick(state, effects);
+  committeeTick(state, effects);
   reportChanges(state, effects);
   const reportMs = statusReportTick(state, effects);
   if (state.config.role !== 'witness') ownerTick(state, effects);

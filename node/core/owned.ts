@@ -12,7 +12,9 @@ export const createOwner = (windowLast: number): OwnerState => ({
   owned: new Map(),
   leaving: new Set(),
   grantUntilMs: Number.NEGATIVE_INFINITY,
-  settledTerm: 0,
+  isSettled: false,
+  wasBehind: false,
+  wasMember: false,
   reconciledFor: '',
   readyFor: '',
   problem: null,
@@ -29,11 +31,11 @@ export const createOwner = (windowLast: number): OwnerState => ({
   lapsed: false,
 });
 
-/** Last decision that changes owners: `ready` refers to it, phases do not count. */
+/** Last decision that changes owners: `ready` refers to it, other decisions do not count. */
 export function decisiveTip(state: NodeState): DecisionRef | null {
   for (let index = state.chain.decisions.length - 1; index >= 0; index--) {
     const entry = state.chain.decisions[index];
-    if (entry !== undefined && entry.kind !== 'phase') return { author: entry.author, seq: entry.seq };
+    if (entry !== undefined && (entry.kind === 'roster' || entry.kind === 'down')) return { author: entry.author, seq: entry.seq };
   }
   return null;
 }
@@ -63,6 +65,7 @@ export function lapseIfDue(state: NodeState, effects: Effects): void {
   const { owner } = state;
   if (owner.lapsed || state.nowMs < owner.grantUntilMs) return;
   owner.lapsed = true;
+  owner.isSettled = false;
   const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
   if (running.length === 0) return;
   stopShards(state, effects, running, 0, 'the lease lapsed');

@@ -85,7 +85,8 @@ function announceReady(state: NodeState, effects: Effects): void {
   if (tip === null || owner.readyFor === refKey(tip)) return;
   const problem = state.planFailed ?? owner.problem;
   if (problem !== null) return writeReady(state, effects, tip, problem);
-  if (plan === null || state.assignment === null) return;
+  // Without a lease this node could not start at T0.
+  if (plan === null || state.assignment === null || owner.lapsed) return;
   for (const shard of owner.owned.values()) {
     if (shard.stage === 'claimed' || lacking(state, plan, shard.claim).length > 0) return;
   }
@@ -93,15 +94,8 @@ function announceReady(state: NodeState, effects: Effects): void {
 }
 
 function mayStart(state: NodeState): boolean {
-  const { owner, coordinator, chain } = state;
-  return (
-    chain.phase === 'running' &&
-    state.chainComplete &&
-    state.leave === 'no' &&
-    state.nowMs < owner.grantUntilMs &&
-    coordinator !== null &&
-    owner.settledTerm === coordinator.term
-  );
+  const { owner, chain } = state;
+  return chain.phase === 'running' && state.chainComplete && state.leave === 'no' && state.nowMs < owner.grantUntilMs && owner.isSettled;
 }
 
 function startLoad(state: NodeState, effects: Effects, plan: Plan): void {

@@ -6,12 +6,12 @@ import type { ExitName } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
 import type { Assignment } from './assign.ts';
-import type { AssignmentFold, assignmentOf, ChainView, Coordinator, Electorate } from './chain.ts';
+import type { AssignmentFold, assignmentOf, ChainView, Coordinator } from './chain.ts';
 import type { NodeConfig } from './config.ts';
 import type { Departure } from './events.ts';
 import type { Facts } from './facts.ts';
 import type { LogState } from './log.ts';
-import type { Claim, DecisionRef, Manifest, MeetingFacts, NodeId } from './messages.ts';
+import type { Claim, Committee, DecisionRef, Manifest, MeetingFacts, NodeId } from './messages.ts';
 
 /** meetings.ts: those that exist. */
 export interface Meetings {
@@ -43,6 +43,7 @@ export interface ToldState {
   /** Since when this one is known (own clock): it cannot have been silent for longer. */
   coordinatorSinceMs: number;
   isSilent: boolean;
+  committee: Committee | null;
   /** Coordinators that were not heard, and since when. */
   readonly silentSinceMs: Map<NodeId, number>;
   /** Null before the first picture: who comes late is told of no old losses. */
@@ -97,6 +98,10 @@ export interface ElectionState {
   /** Highest term that this node has voted in or seen refused vote responses name. */
   termMax: number;
   votedTerm: number;
+  /** The last heartbeat of `heardTerm` that a status report has echoed. */
+  echoedHeartbeat: number;
+  /** committee.ts: whose members were dialed last, and when missing connections are dialed again. */
+  dialed: { readonly committee: Committee | null; readonly againAtMs: number };
 }
 
 /** leader.ts: exists while this node leads a term. */
@@ -125,22 +130,28 @@ export interface LeaderState {
    */
   goneCount: number;
   lostMs: number;
-  /** Acts at least until then, for this electorate. */
+  /** By node: the incarnation whose process is known to have exited, and when that became known. */
+  readonly exits: Map<NodeId, { readonly incarnation: number; readonly atMs: number }>;
+  /** Acts at least until then, under this committee. */
   actsUntilMs: number;
-  actsFor: Electorate | null;
+  actsFor: Committee | null;
+  /** committee.ts: nodes that are about to become voters, and when the committee was last changed in this term. */
+  nominees: readonly NodeId[];
+  committeeDecidedMs: number;
+  /** When joiners were last admitted. */
+  admittedMs: number;
   /** lifecycle.ts looks at the whole swarm again at this time. */
   nextReviewMs: number;
   resigned: boolean;
   abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
   judge: 'no' | 'asked' | 'done';
   judged: { exit: ExitName; message: string } | null;
-  /** When all expected load nodes were there. */
-  gatheredSinceMs: number;
+  /** forming.ts: how many load nodes have joined, since when, and whether the plan fits on them (null = not checked). */
+  joined: { readonly count: number; readonly sinceMs: number; fitsPlan: boolean | null };
   /** The latest heartbeat that measures the lead before T0 (start-lead.ts); null while a node is not ready. */
   probe: { readonly sentMs: number; readonly round: number } | null;
-  /** Since when this coordinator has been waiting for everything to be ready, and for the drain. */
+  /** Since when this coordinator has been waiting for everything to be ready. */
   claimingSinceMs: number;
-  drainSinceMs: number;
   sealedMs: number;
 }
 
@@ -163,8 +174,15 @@ export interface OwnerState {
   readonly leaving: Set<string>;
   /** Load may run until then (own clock). */
   grantUntilMs: number;
-  /** The last lease was given by a coordinator whose predecessors' leases have run out, in this term. */
-  settledTerm: number;
+  /**
+   * A coordinator whose predecessors' leases had run out has granted the lease, and it has not lapsed since. Then no
+   * other node can be running this node's shards, also after a change of coordinator.
+   */
+  isSettled: boolean;
+  /** The last acknowledgment named a decision that this node did not have. */
+  wasBehind: boolean;
+  /** This node was a live member of the roster in the last step. */
+  wasMember: boolean;
   /** Assignment, phase and releases that `owned` was last made to match. */
   reconciledFor: string;
   /** Decision for which `ready` was written. */
@@ -213,9 +231,10 @@ export interface NodeState {
   readonly clock: ClockState;
   leader: LeaderState | null;
 
-  /** Derived from facts; refreshed when facts.version changes. */
+  /** Derived from facts; refreshed when facts.chainVersion changes. */
   derivedVersion: number;
-  electorate: Electorate;
+  /** Every elected coordinator, by ascending term; `coordinator` is the last. */
+  coordinators: ReadonlyMap<number, Coordinator>;
   coordinator: Coordinator | null;
   chain: ChainView;
   /**
@@ -246,8 +265,8 @@ export interface NodeState {
   drainingSinceMs: number;
   /** Without an acting coordinator since. */
   orphanSinceMs: number;
-  /** Newest term known to be led: learning of a newer one is hearing of a coordinator. */
-  ledTerm: number;
+  /** coordinator-loss.ts: by term, when this node learned of a later one. */
+  readonly supersededMs: Map<number, number>;
   /** Windows of other nodes in this node's store: highest contiguous number. */
   readonly held: Map<NodeId, number>;
   /** meetings.ts */

@@ -4,12 +4,12 @@
 // status reports and are repeated until they are acknowledged (P6).
 
 import { observe } from './clock.ts';
-import { BOUNDS } from './config.ts';
+import { BOUNDS, isLargeSwarm } from './config.ts';
 import { heardHeartbeat } from './election.ts';
 import type { Effects } from './events.ts';
 import { goneNodes, isActingLeader, isLeading } from './leader.ts';
-import type { DecisionRef, Message, NodeId } from './messages.ts';
-import type { NodeState } from './state.ts';
+import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
+import { countRefused, type NodeState } from './state.ts';
 import { askAuthor } from './sync.ts';
 
 /** A grant is handed to the workers only when it moved by this much: once a heartbeat, not once an event. */
@@ -25,8 +25,9 @@ const sameRef = (a: DecisionRef | null, b: DecisionRef | null): boolean =>
  * Between the decision to start and T0 nothing else happens, and load starts as exactly together as swarm time is
  * known.
  */
-function isSettingClock({ chain, clock, nowMs }: NodeState): boolean {
-  if (chain.phase !== 'running' || chain.t0SwarmMs === null) return false;
+function isSettingClock({ chain, clock, config, nowMs }: NodeState): boolean {
+  // A large swarm has had many samples while it formed, and extra reports from every node would delay them all.
+  if (isLargeSwarm(config) || chain.phase !== 'running' || chain.t0SwarmMs === null) return false;
   return nowMs + clock.offsetMs < chain.t0SwarmMs && clock.errorMs > CLOCK_ERROR_MS_ENOUGH;
 }
 
@@ -36,15 +37,21 @@ function isSettingClock({ chain, clock, nowMs }: NodeState): boolean {
  */
 const clockReportMs = ({ config }: NodeState): number => config.timing.syncMs * (1 + (config.randomSeed % 97) / 97);
 
+/** In a small swarm each heartbeat triggers the report, and the timer only covers a lost heartbeat. */
+const reportPeriodMs = ({ config }: NodeState): number => config.timing.statusReportMs * (isLargeSwarm(config) ? 1 : 1.2);
+
+const isMember = ({ chain, config }: NodeState): boolean => chain.roster.has(config.self) && !chain.down.has(config.self);
+
 function sendStatusReport(state: NodeState, effects: Effects, to: NodeId, term: number): void {
   const { owner, election, config, nowMs } = state;
-  owner.nextReportMs = nowMs + (isSettingClock(state) ? clockReportMs(state) : config.timing.heartbeatMs * 1.2);
+  owner.nextReportMs = nowMs + (isSettingClock(state) ? clockReportMs(state) : reportPeriodMs(state));
   const custody: Record<NodeId, number> = {};
   for (const node of [...goneNodes(state), to]) {
     const held = state.held.get(node);
     if (held !== undefined) custody[node] = held;
   }
   const heartbeat = election.heardTerm === term ? election.heardHeartbeat : 0;
+  election.echoedHeartbeat = heartbeat;
   const statusReport = { type: 'status-report' as const, term, heartbeat, sentMs: nowMs, windows: [], custody };
   const first = owner.windowsAcked + 1;
   const last = Math.min(owner.windowLast, owner.windowsAcked + BOUNDS.windowsPerReportMax);
@@ -74,14 +81,16 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
   const upToDate = state.chainComplete && sameRef(ack.decision, state.chain.tip);
   if (ack.granted && upToDate) {
     extendGrant(state, effects, ack.reportSentMs + config.timing.ownerLeaseMs);
-    if (ack.settled) owner.settledTerm = ack.term;
+    owner.isSettled ||= ack.settled && !owner.lapsed;
   }
-  if (!upToDate) askAuthor(state, effects, from);
-  const member = state.chain.roster.has(config.self) && !state.chain.down.has(config.self);
-  // Gossip lost the heartbeat that this answer names: echoing it at once keeps the coordinator's lease, which two lost heartbeats
-  // would end.
-  if (isNews || (progressed && acked < owner.windowLast)) owner.nextReportMs = nowMs;
-  else if (member && (!ack.granted || !upToDate)) owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + config.timing.syncMs);
+  const isLarge = isLargeSwarm(config);
+  // Gossip is usually just about to bring the decision. If all nodes asked for it, the coordinator would send it to each.
+  if (!upToDate && (owner.wasBehind || !isLarge)) askAuthor(state, effects, from);
+  owner.wasBehind = !upToDate;
+  // The answer names a heartbeat that did not arrive. A voter's echo renews the coordinator's lease, so it must not wait.
+  if ((isNews && (!isLarge || state.chain.voters.has(config.self))) || (progressed && acked < owner.windowLast)) owner.nextReportMs = nowMs;
+  else if (!isLarge && isMember(state) && (!ack.granted || !upToDate))
+    owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + config.timing.syncMs);
   const isTaken = [...goneNodes(state)].every((node) => (ack.custody[node] ?? 0) >= (state.held.get(node) ?? 0));
   owner.custodyTakenTerm = isTaken ? ack.term : 0;
   for (const [node, held] of Object.entries(ack.custody)) {
@@ -97,12 +106,33 @@ function grantSelf(state: NodeState, effects: Effects): void {
   if (leader === null || !isActingLeader(state)) return;
   if (!state.chain.roster.has(state.config.self) || state.chain.down.has(state.config.self)) return;
   extendGrant(state, effects, state.nowMs + state.config.timing.ownerLeaseMs);
-  if (state.nowMs >= leader.settledAtMs) state.owner.settledTerm = leader.term;
+  if (state.nowMs >= leader.settledAtMs) state.owner.isSettled = true;
 }
 
-/** Sends the next status report in this step: to echo a heartbeat, which renews the coordinator's lease, or with the last window. */
+/** Sends the next status report in this step. */
 export function reportStatusNow(state: NodeState): void {
   state.owner.nextReportMs = state.nowMs;
+}
+
+/** For events that reach all nodes at once: a large swarm spreads its reports, so that they do not queue at the coordinator. */
+export function reportStatusSoon(state: NodeState): void {
+  const { owner, config, nowMs, rng } = state;
+  const delayMs = isLargeSwarm(config) ? rng.float() * config.timing.heartbeatMs : 0;
+  owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + delayMs);
+}
+
+/** A heartbeat comes directly when the coordinator's lease depends on its echo. */
+export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { term, heartbeat }: Heartbeat, isDirect: boolean): void {
+  const { coordinator, config, election, owner, nowMs } = state;
+  // A voter that was away for an election compares logs with the sender now, not at the next idle round.
+  if (isDirect && term > (coordinator?.term ?? 0)) effects.send.push({ to: from, message: { type: 'want', after: {}, full: true } });
+  // Only the coordinator that the votes in the log name is heard, whatever term another node claims.
+  if (coordinator?.node !== from || coordinator.term !== term) return countRefused(state, 'heartbeat-of-no-coordinator');
+  if (!heardHeartbeat(state, term, heartbeat) || heartbeat <= election.echoedHeartbeat) return;
+  const { ownerLeaseMs, statusReportMs } = config.timing;
+  const isRenewalOverdue = isMember(state) && owner.grantUntilMs - nowMs < ownerLeaseMs - statusReportMs * 2;
+  if (isDirect || !isLargeSwarm(config)) reportStatusNow(state);
+  else if (isRenewalOverdue) reportStatusSoon(state);
 }
 
 /**
@@ -117,6 +147,9 @@ export function statusReportTick(state: NodeState, effects: Effects): number {
     return lapseMs;
   }
   if (coordinator === null || coordinator.node === config.self) return lapseMs;
+  // A new member asks for its first lease at once, because it is not ready without one.
+  if (isMember(state) && !owner.wasMember) reportStatusSoon(state);
+  owner.wasMember = isMember(state);
   if (state.nowMs >= owner.nextReportMs) sendStatusReport(state, effects, coordinator.node, coordinator.term);
   return Math.min(owner.nextReportMs, lapseMs);
 }

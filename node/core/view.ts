@@ -6,6 +6,7 @@ import type { ShardId } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Capabilities, Manifest, MeetingFacts, NodeId, NodeRole, Phase } from './messages.ts';
+import { hasQuorum } from './quorum.ts';
 import type { NodeState } from './state.ts';
 
 export const coordinatorOf = (state: NodeState): { node: NodeId; term: number } | null => state.coordinator;
@@ -37,9 +38,23 @@ export function nodeName(state: NodeState, node: NodeId): string {
 }
 
 /** Whether the voters that are up have a majority without these nodes. */
-export function areDispensable({ chain, electorate }: NodeState, nodes: readonly NodeId[]): boolean {
-  return [...chain.voters].filter((node) => !nodes.includes(node) && !chain.down.has(node)).length >= electorate.quorum;
+export function areDispensable({ chain }: NodeState, nodes: readonly NodeId[]): boolean {
+  return hasQuorum(chain.committee, (voter) => !nodes.includes(voter) && !chain.down.has(voter));
 }
+
+/** Whether the roster has enough possible voters for a committee that survives the loss of one. */
+export const canElectSuccessor = ({ chain }: NodeState): boolean => [...chain.roster.values()].filter(({ voter }) => voter).length >= 3;
+
+/** Faults end this long after the last acknowledged status report, however long the lease for load is. */
+const FAULT_LEASE_MS = 5500;
+
+/** Asked of the coordinator: whether that node has been silent for so long that it would refuse a fault. */
+export const hasLostFaultLease = ({ config, leader, nowMs }: NodeState, node: NodeId): boolean =>
+  leader !== null && node !== config.self && nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs) > FAULT_LEASE_MS;
+
+/** Until when this node may keep a fault applied. A fault that cuts a node off must heal soon. */
+export const faultLeaseUntilMs = ({ owner, config }: NodeState): number =>
+  owner.grantUntilMs - Math.max(0, config.timing.ownerLeaseMs - FAULT_LEASE_MS);
 
 export const phaseOf = (state: NodeState): Phase => state.chain.phase;
 export const manifestOf = (state: NodeState): Manifest | null => state.chain.manifest;
@@ -74,7 +89,7 @@ export function nodesOf(state: NodeState): NodeView[] {
       return {
         node,
         role: hello.body.role,
-        voter: hello.body.voter,
+        voter: state.chain.voters.has(node),
         inRoster: state.chain.roster.has(node),
         down: state.chain.down.has(node),
         left: state.facts.byes.has(node),
@@ -98,6 +113,8 @@ export function viewDigest(state: NodeState): string {
       ? [chain.phase, chain.t0SwarmMs, chain.endReason, chain.exit, [...chain.down].sort(), [...chain.roster.keys()].sort()]
       : null,
     [...facts.claims].map(([key, authors]) => `${key}:${[...authors].sort().join('+')}`).sort(),
+    [...facts.accepted].map(([node, { term, length }]) => `${node}:${term}.${length}`).sort(),
+    [...facts.returned].map(([node, term]) => `${node}:${term}`).sort(),
     [...facts.releases].sort(),
     [...meetings.facts].map(([meeting, { author, lamport }]) => `${meeting}:${author}:${lamport}`).sort(),
     [...meetings.torndown].sort(),

@@ -3,7 +3,6 @@
 // for its term; what a node did counts when it was cued. So a coordinator can choose moments and hosts, and nothing else.
 
 import { hash } from 'node:crypto';
-import { votesFor } from '../core/chain.ts';
 import { compareEntries } from '../core/facts.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
@@ -92,7 +91,7 @@ function readCue(page: Page, cue: Cue, lamport: number): void {
   for (const node of cue.nodes) if (!page.nodes.has(node)) page.nodes.set(node, []);
 }
 
-function read({ facts, chain, electorate }: NodeState): Book {
+function read({ facts, chain, coordinators }: NodeState): Book {
   const book: Book = { planned: new Map(), pages: new Map(), heals: new Map(), addresses: new Map(), answers: new Map() };
   const runId = chain.manifest?.runId;
   for (const { entry, signed } of facts.orders) {
@@ -107,7 +106,7 @@ function read({ facts, chain, electorate }: NodeState): Book {
     else if (word.say === 'done') book.pages.get(word.id)?.nodes.get(author)?.push(word);
     else {
       const page = book.pages.get(word.id);
-      if (page === undefined || votesFor(facts, electorate, word.term, author) < electorate.quorum) continue;
+      if (page === undefined || coordinators.get(word.term)?.node !== author) continue;
       if (word.say === 'cue') readCue(page, word, lamport);
       else page.settled ??= word;
     }

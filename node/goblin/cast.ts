@@ -6,14 +6,16 @@ import { hashString } from '../base/rng.ts';
 import { hasLeft } from '../core/leader.ts';
 import type { NodeId, RosterMember } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { areDispensable, nodeName } from '../core/view.ts';
+import { areDispensable, canElectSuccessor, hasLostFaultLease, nodeName } from '../core/view.ts';
 import { countOfPick, type Fault, hasLabels, isWhere, type Labels, type Timetable } from '../plan/fault-types.ts';
 import { labelsText } from '../plan/fault-words.ts';
 import { bookOf } from './book.ts';
 import type { Surroundings } from './types.ts';
 
 const liveMembers = (state: NodeState): RosterMember[] =>
-  [...state.chain.roster.values()].filter(({ node }) => !state.chain.down.has(node) && !hasLeft(state, node));
+  [...state.chain.roster.values()].filter(
+    ({ node }) => !state.chain.down.has(node) && !hasLeft(state, node) && !hasLostFaultLease(state, node),
+  );
 
 export const isFor = ({ actor, where }: Fault, { role, capabilities }: Pick<RosterMember, 'role' | 'capabilities'>): boolean =>
   actor === role && isWhere(capabilities.labels, where);
@@ -22,8 +24,10 @@ export const isFor = ({ actor, where }: Fault, { role, capabilities }: Pick<Rost
 export function matching(state: NodeState, fault: Fault, seed: number): NodeId[] {
   const { self } = state.config;
   if (fault.actor === 'coordinator') return [self];
-  // Who wants to lose the coordinator says so.
-  const rank = (node: NodeId): number => (node === self ? 2 ** 32 : hashString(nodeName(state, node), seed));
+  // The coordinator comes last, because it has a fault type of its own. Voters are lost only after the other nodes.
+  const isSpared = (node: NodeId): boolean => fault.type === 'lose-node' && state.chain.voters.has(node);
+  const rank = (node: NodeId): number =>
+    node === self ? 2 ** 33 : hashString(nodeName(state, node), seed) + (isSpared(node) ? 2 ** 32 : 0);
   return liveMembers(state)
     .filter((member) => isFor(fault, member))
     .map(({ node }) => node)
@@ -53,7 +57,7 @@ export interface Obstacle {
 
 function refused(state: NodeState, fault: Fault): string[] {
   if (fault.actor === 'coordinator') {
-    return state.electorate.quorum < state.chain.voters.size ? [] : [`${fault.name}: a successor needs two more nodes that vote`];
+    return canElectSuccessor(state) ? [] : [`${fault.name}: a successor needs two more nodes that vote`];
   }
   const nodes = matching(state, fault, 0);
   if (nodes.length === 0) return [`${fault.name}: there is no ${whoText(fault, fault.where)}`];

@@ -3,6 +3,7 @@
 
 import { knowsSwarmTime } from '../core/clock.ts';
 import type { NodeState } from '../core/state.ts';
+import { faultLeaseUntilMs } from '../core/view.ts';
 import { bookOf, isHealedBy, type Page } from './book.ts';
 import { isFor, surroundingsOf } from './cast.ts';
 import type { Outcome, Task } from './types.ts';
@@ -34,13 +35,13 @@ function whyNone({ chain, leave }: NodeState): string | null {
 }
 
 function whyNot(state: NodeState, page: Page, lateMs: number, nowMs: number): string | null {
-  const { config, coordinator, owner } = state;
+  const { config, coordinator } = state;
   const isMeant = page.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFor(page.fault, config);
   if (!isMeant) return 'the operator did not mean this node';
   if ([...bookOf(state).heals.values()].some((heal) => isHealedBy(page, heal))) return BY_OPERATOR;
   if (lateMs > Math.min(LATE_MS_MAX, page.fault.forMs || LATE_MS_MAX))
     return `this node heard of it ${Math.ceil(lateMs / 1000)} s too late`;
-  return whyNone(state) ?? (nowMs < owner.grantUntilMs ? null : 'this node does not hear the coordinator');
+  return whyNone(state) ?? (nowMs < faultLeaseUntilMs(state) ? null : 'this node does not hear the coordinator');
 }
 
 function take(state: NodeState, page: Page, cue: Cue, nowMs: number): Duty[] {

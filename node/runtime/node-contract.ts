@@ -63,6 +63,8 @@ export interface NodeProcess {
   putBundle(bytes: Uint8Array): string;
   order(order: SignedOrder): void;
   signal(mode: SignalMode, why?: Departure): void;
+  /** For the parent of other nodes: that node's process has exited, so its shards need not wait for its lease to end. */
+  nodeExited(node: NodeId): void;
   control(request: ControlRequest): Promise<ControlAnswer>;
   /** For one listener: every window that this node merges as coordinator. A window may come again. */
   onWindow(listener: (node: NodeId, window: Window) => void): void;

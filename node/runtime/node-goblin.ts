@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { isActing } from '../core/view.ts';
+import { faultLeaseUntilMs, isActing } from '../core/view.ts';
 import { type Book, bookOf } from '../goblin/book.ts';
 import { isFor, obstacleOf, surroundingsOf } from '../goblin/cast.ts';
 import { DIRECT_MS, type Direction, direct } from '../goblin/director.ts';
@@ -104,7 +104,7 @@ export class NodeGoblin {
   #look(): void {
     const { state, clock, hands } = this.#init;
     this.#lookIn(DIRECT_MS / 2);
-    hands.renew(state.owner.grantUntilMs);
+    hands.renew(faultLeaseUntilMs(state));
     if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#answer();
     if (this.#direction !== null) this.#direct(this.#direction);
     for (const duty of dutiesOf(state, this.#duties, clock.nowMs())) {

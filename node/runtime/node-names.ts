@@ -79,6 +79,8 @@ export function noteOf(report: Report, name: (node: NodeId) => string, self: Nod
     }
     case 'coordinator-heard':
       return { kind: 'election', level: 'info', text: `the coordinator ${name(report.node)} is reachable again`, spans: election('end') };
+    case 'committee':
+      return { kind: 'election', level: 'info', text: `the voters are ${report.voters.map(name).join(', ')}` };
     case 'joined':
       return { kind: 'join', level: 'info', text: `${name(report.node)} joined` };
     case 'down':

@@ -195,6 +195,7 @@ class Running {
       putBundle: (bytes) => this.#blobs.put(bytes),
       order: (order) => this.#push({ type: 'order', order }),
       signal: (mode, why) => this.#onSignal(mode, why),
+      nodeExited: (node) => this.#push({ type: 'node-exited', node }),
       control: (request) => this.#onControl(request),
       onWindow: (listener) => {
         this.#windowListener = listener;

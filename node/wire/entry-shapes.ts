@@ -1,8 +1,9 @@
-// The shape of every entry body and direct message of wire version 1 (node/core/messages.ts gives the types and
+// The shape of every entry body and direct message of the wire format (node/core/messages.ts gives the types and
 // meanings). Bounds here only keep memory and nonsense out; whether an entry makes sense in the log is the core's to
 // judge.
 
 import { EXIT } from '../base/errors.ts';
+import { BOUNDS } from '../core/config.ts';
 import {
   type Capabilities,
   type Claim,
@@ -46,6 +47,7 @@ const LIST_MAX = 100_000;
 const nameShape = textOf(256);
 const sentenceShape = textOf(4096);
 export const decisionShape = fields<DecisionRef>({ author: nodeShape, seq: countShape });
+const votersShape = listOf(nodeShape, BOUNDS.votersMax);
 const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
 const claimsShape = listOf(claimShape, LIST_MAX);
 const capabilitiesShape = fields<Capabilities>({
@@ -123,7 +125,19 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     add: listOf(fields<WireMember>({ node: nodeShape, voter: flagShape, load: flagShape, capabilities: capabilitiesShape }), LIST_MAX),
     movableFromMs: numberShape,
   }),
-  down: fields<EntryBodies['down']>({ term: countShape, previous: nullOr(decisionShape), node: nodeShape, silentMs: numberShape }),
+  down: fields<EntryBodies['down']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    nodes: listOf(fields({ node: nodeShape, silentMs: numberShape }), LIST_MAX),
+  }),
+  committee: fields<EntryBodies['committee']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    voters: votersShape,
+    outgoing: votersShape,
+  }),
+  accept: fields<EntryBodies['accept']>({ term: countShape, length: countShape }),
+  returned: fields<EntryBodies['returned']>({ term: countShape }),
   manifest: signed(orders.manifest),
   stop: signed(orders.stop),
   scale: signed(orders.scale),

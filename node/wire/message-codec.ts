@@ -42,17 +42,16 @@ const typed = (type: string, shapes: Readonly<Record<string, Shape>>): Shape => 
 const gossip = <T extends Gossip['type']>(type: T, shapes: FieldsOf<Gossip, T>): Shape => typed(type, shapes);
 const message = <T extends Message['type']>(type: T, shapes: FieldsOf<Message, T>): Shape => typed(type, shapes);
 
-const voteRequest = gossip('vote-request', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape });
 const gossipShapes: { readonly [T in Gossip['type']]: Shape } = {
   entries: gossip('entries', { entries: entriesShape }),
   heartbeat: gossip('heartbeat', { term: countShape, heartbeat: countShape, swarmMs: numberShape }),
-  'vote-request': voteRequest,
 };
 const messageShapes: { readonly [T in Message['type']]: Shape } = {
   have: message('have', { have: vectorShape, digest: numberShape, full: flagShape }),
   want: message('want', { after: vectorShape, full: flagShape }),
   entries: gossipShapes.entries,
-  'vote-request': voteRequest,
+  heartbeat: gossipShapes.heartbeat,
+  'vote-request': message('vote-request', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape }),
   'vote-response': message('vote-response', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
   'status-report': message('status-report', {
     term: countShape,

@@ -14,41 +14,41 @@ const STORIES: Record<string, () => Story> = {
   'form-run-seal': () => {
     const story = createStory(3);
     submit(story);
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'ordinary-node-lost': () => {
     const story = createStory(3);
     submit(story);
-    story.until(8000);
+    story.until(3000);
     story.kill('n1');
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'coordinator-lost-terminate': () => {
     const story = createStory(3);
     submit(story);
-    story.until(8000);
+    story.until(3000);
     story.kill('seed');
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'coordinator-lost-reelect': () => {
     const story = createStory(3);
     submit(story, { onCoordinatorLoss: 'reelect' });
-    story.until(8000);
+    story.until(3000);
     story.kill('seed');
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'owner-cut-off-returns': () => {
     const story = createStory(3);
     submit(story);
-    story.until(5000);
+    story.until(1500);
     for (const other of ['seed', 'n1', 'n2']) story.cut('n0', other, true);
-    story.until(14_000);
+    story.until(16_500);
     for (const other of ['seed', 'n1', 'n2']) story.cut('n0', other, false);
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'joiner-while-running': () => {
@@ -56,7 +56,7 @@ const STORIES: Record<string, () => Story> = {
     submit(story);
     story.until(6000);
     story.join('n9');
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'node-told-to-leave': () => {
@@ -64,22 +64,23 @@ const STORIES: Record<string, () => Story> = {
     submit(story);
     story.until(6000);
     story.give('n2', { type: 'signal', mode: 'leave' });
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'more-nodes-than-announced': () => {
     const story = createStory(2);
     for (const node of ['x0', 'x1', 'x2', 'x3']) story.join(node);
     submit(story);
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'coordinator-lost-while-claiming': () => {
     const story = createStory(3);
     submit(story);
-    story.until(130);
+    for (let ms = 101; story.nodes.get('n0')?.chain.committee.outgoing.length !== 1; ms++) story.until(ms);
+    for (let ms = story.nowMs(); story.nodes.get('n0')?.chain.committee.outgoing.length !== 0; ms++) story.until(ms);
     story.kill('seed');
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'even-split': () => {
@@ -93,28 +94,28 @@ const STORIES: Record<string, () => Story> = {
       ['n0', 'n2'],
     ] as const)
       story.cut(one, other, true);
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'deposed-coordinator-returns': () => {
     const story = createStory(3);
-    submit(story, { onCoordinatorLoss: 'reelect' });
+    submit(story);
     story.until(6000);
     for (const other of ['n0', 'n1', 'n2']) story.cut('seed', other, true);
-    story.until(13_000);
+    story.until(15_500);
     for (const other of ['n0', 'n1', 'n2']) story.cut('seed', other, false);
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'coordinator-leaves': () => {
     const story = createStory(4);
     submit(story, { onCoordinatorLoss: 'reelect' });
-    story.until(3300);
-    story.kill('seed');
+    story.until(1000);
+    story.give('seed', { type: 'signal', mode: 'leave' });
     story.until(11_300);
     const coordinator = story.nodes.get('n1')?.coordinator?.node ?? '';
     story.give(coordinator, { type: 'signal', mode: 'leave' });
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'stopped-while-forming': () => {
@@ -123,7 +124,7 @@ const STORIES: Record<string, () => Story> = {
     submit(story);
     story.until(3000);
     story.give('n0', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
   'stopped-by-the-operator': () => {
@@ -131,7 +132,7 @@ const STORIES: Record<string, () => Story> = {
     submit(story);
     story.until(6000);
     story.give('n0', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' }) });
-    story.until(60_000);
+    story.until(70_000);
     return story;
   },
 };

@@ -104,7 +104,7 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
   add('vote', { term: 999_999, candidate: me.nodeId });
   add('lead', { term: 999_999, base: null });
   add('roster', { term: 999_999, previous: null, manifest: decision, add: [], movableFromMs: 0 });
-  add('down', { term: 999_999, previous: decision, node: victim, silentMs: 0 });
+  add('down', { term: 999_999, previous: decision, nodes: [{ node: victim, silentMs: 0 }] });
   add('phase', { term: 999_999, previous: decision, phase: 'sealed', atSwarmMs: 0, reason: 'stopped', message: 'mine', exit: 'pass' });
   add('phase', { term: status.term, previous: decision, phase: 'draining', atSwarmMs: 0, reason: 'stopped', message: 'mine', exit: null });
   add('claim', { decision, claims: Array.from({ length: status.shards }, (_, shard) => ({ shard, epoch: 99 })) });

@@ -116,8 +116,7 @@ describe('well-formed entries', () => {
       body: fc.record({
         term: count,
         previous: fc.constant(null),
-        node: word,
-        silentMs: fc.double({ noNaN: true, noDefaultInfinity: true }),
+        nodes: fc.array(fc.record({ node: word, silentMs: fc.double({ noNaN: true, noDefaultInfinity: true }) })),
       }),
     }),
   );

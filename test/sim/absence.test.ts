@@ -22,9 +22,7 @@ interface Played {
 /** A calm cluster whose first node carries no load, as a seed. */
 function play(strike: FaultSpec, seed: number, { isLedBySeed = false } = {}): Played {
   const calm = calmSpec({ faults: [strike], healMs: strike.atMs + strike.durationMs });
-  const nodes = calm.nodes.map((node, index) =>
-    index === 0 ? { ...node, role: 'witness' as const, electionRank: 0 } : { ...node, voter: !isLedBySeed },
-  );
+  const nodes = calm.nodes.map((node, index) => (index === 0 ? { ...node, role: 'witness' as const } : { ...node, voter: !isLedBySeed }));
   const spec = { ...calm, seed, nodes, expectNodes: calm.expectNodes - 1, expectWitnesses: 1, isLedBySeed };
   let world: World | undefined;
   const watch = {

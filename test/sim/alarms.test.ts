@@ -88,10 +88,10 @@ const withLateShards = (spec: ReturnType<typeof calmSpec>) => ({
 
 const BUGS: readonly Bug[] = [
   {
-    name: 'every node is its own majority',
+    name: 'every node takes itself for the founder',
     spec: calmSpec(),
-    sabotage: { config: (config) => ({ ...config, expectNodes: 1, expectWitnesses: 0 }) },
-    alarm: /^P1: .*acknowledgements within the lease/,
+    sabotage: { config: (config) => ({ ...config, founder: config.self }) },
+    alarm: /^P1: .* both act in term 1/,
   },
   {
     name: 'a coordinator trusts its lease ten times too long',
@@ -139,7 +139,9 @@ const BUGS: readonly Bug[] = [
   {
     name: 'an owner takes its lease for longer than it is',
     spec: isolated,
-    sabotage: { config: (config, node) => (node.index === 3 ? withTiming(config, { ownerLeaseMs: 9_000 }) : config) },
+    sabotage: {
+      config: (config, node) => (node.index === 3 ? withTiming(config, { ownerLeaseMs: config.timing.ownerLeaseMs + 3_500 }) : config),
+    },
     alarm: /^P3: shard \d+ runs on n03 .* and on /,
   },
   {

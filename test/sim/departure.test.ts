@@ -57,7 +57,7 @@ const undelivered = ({ spec, runs }: World): number[] =>
 describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
   it.each<[string, Target, number]>([
     ['of an ordinary node', ORDINARY, 4_000],
-    ['of the coordinator', 'coordinator', 16_000],
+    ['of the coordinator', 'coordinator', 7_000],
   ])('%s', (_who, target, gapBoundMs) => {
     for (let seed = 1; seed <= 12; seed++) {
       const { world, failure } = play(target, policies, seed);
@@ -68,7 +68,7 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
       const left = world.nodes.filter(({ exit }) => exit === 'stoppedByOperator');
       expect(left, told).toHaveLength(1);
       // Nobody was counted out as lost.
-      const downs = (finalChain(world)?.decisions ?? []).flatMap((entry) => (entry.kind === 'down' ? [entry.body] : []));
+      const downs = (finalChain(world)?.decisions ?? []).flatMap((entry) => (entry.kind === 'down' ? entry.body.nodes : []));
       expect(
         downs.map(({ node, silentMs }) => [node, silentMs]),
         told,

@@ -80,7 +80,19 @@ const word: fc.Arbitrary<Word> = fc.oneof(
       movableFromMs: fc.nat(100),
     })
     .map((body): Word => ({ kind: 'roster', body })),
-  fc.record({ term, previous: maybeReference, node: author, silentMs: fc.nat(9) }).map((body): Word => ({ kind: 'down', body })),
+  fc
+    .record({
+      term,
+      previous: maybeReference,
+      voters: fc.uniqueArray(author, { maxLength: 3 }),
+      outgoing: fc.uniqueArray(author, { maxLength: 1 }),
+    })
+    .map((body): Word => ({ kind: 'committee', body })),
+  fc.record({ term, length: fc.nat(9) }).map((body): Word => ({ kind: 'accept', body })),
+  fc.record({ term }).map((body): Word => ({ kind: 'returned', body })),
+  fc
+    .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })
+    .map((body): Word => ({ kind: 'down', body })),
   fc
     .record({ term, previous: maybeReference, phase: fc.constantFrom('running' as const, 'draining' as const, 'sealed' as const) })
     .map((body): Word => ({ kind: 'phase', body: { ...body, atSwarmMs: 5, reason: null, message: '', exit: null } })),

@@ -20,11 +20,11 @@ export interface OneNode {
   learn(entries: readonly Entry[]): Effects;
 }
 
-/** Five voters are expected, all of them load nodes: three make a majority. */
+/** Five load nodes, of which a is the founder. As a committee, three make a majority. */
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 
 export function createOne(self: NodeId, over: Partial<NodeConfig> = {}, restored?: Restored): OneNode {
-  const state = createNode(configOf(self, 5, { expectWitnesses: 0, ...over }), 0, restored);
+  const state = createNode(configOf(self, 5, { expectWitnesses: 0, founder: 'a', ...over }), 0, restored);
   let nowMs = 0;
   const give = (event: Local): Effects => step(state, { ...event, nowMs } as NodeEvent);
   return {

@@ -12,6 +12,9 @@ export interface Scribe {
   hello(author: NodeId, over?: Partial<EntryBodies['hello']>): Entry;
   /** Votes of all these for the candidate, and its lead. */
   elect(term: number, candidate: NodeId, voters: readonly NodeId[], base?: Entry | null): Entry;
+  /** The founder elects itself in term 1 and makes these nodes the committee. Returns that decision. */
+  found(founder: NodeId, voters: readonly NodeId[]): Entry;
+  committee(author: NodeId, term: number, previous: Entry | null, voters: readonly NodeId[], outgoing?: readonly NodeId[]): Entry;
   manifest(author: NodeId, over?: Parameters<typeof manifestOf>[0]): Entry;
   roster(author: NodeId, term: number, previous: Entry | null, manifest: Entry | null, nodes: readonly NodeId[]): EntryOf<'roster'>;
   down(author: NodeId, term: number, previous: Entry, node: NodeId): EntryOf<'down'>;
@@ -30,9 +33,15 @@ export function createScribe(): Scribe {
     entries.push(entry);
     return entry as EntryOf<K>;
   };
-  return {
+  const scribe: Scribe = {
     entries,
     write,
+    found(founder, voters) {
+      scribe.elect(1, founder, [founder]);
+      return scribe.committee(founder, 1, null, voters);
+    },
+    committee: (author, term, previous, voters, outgoing = []) =>
+      write(author, 'committee', { term, previous: refOrNull(previous), voters, outgoing }),
     hello: (author, over = {}) =>
       write(author, 'hello', { incarnation: 1, voter: true, role: 'load', capabilities, addresses: [], version: '0', ...over }),
     elect: (term, candidate, voters, base = null) => {
@@ -48,7 +57,8 @@ export function createScribe(): Scribe {
         add: nodes.map((node) => memberOf(node, 2000)),
         movableFromMs: 0,
       }),
-    down: (author, term, previous, node) => write(author, 'down', { term, previous: refOrNull(previous), node, silentMs: 7000 }),
+    down: (author, term, previous, node) =>
+      write(author, 'down', { term, previous: refOrNull(previous), nodes: [{ node, silentMs: 7000 }] }),
     phase: (author, term, previous, over) =>
       write(author, 'phase', {
         term,
@@ -61,6 +71,7 @@ export function createScribe(): Scribe {
         ...over,
       }),
   };
+  return scribe;
 }
 
 export function factsOf(entries: readonly Entry[]): Facts {

@@ -3,7 +3,7 @@
 // here the transcript itself is the expectation.
 
 import { createHash } from 'node:crypto';
-import { DEFAULT_TIMING, type NodeConfig, standingOf } from '../../node/core/config.ts';
+import { DEFAULT_TIMING, type NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent, Start } from '../../node/core/events.ts';
 import type { Entry, EntryDraft, Manifest, NodeId, NodeRole, SignedOrder } from '../../node/core/messages.ts';
 import { createNode, step } from '../../node/core/node.ts';
@@ -89,7 +89,8 @@ export function configOf(self: NodeId, loadNodes: number, over: Partial<NodeConf
   const identity = {
     self,
     role,
-    ...standingOf(role),
+    voter: role !== 'scout',
+    founder: 'seed',
     capabilities,
     addresses: [],
     version: '0',

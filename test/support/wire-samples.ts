@@ -85,7 +85,10 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   meeting: { facts: [{ meeting: 5, values: { id: 'm-5', pin: '0815' } }], torndown: [4] },
   ready: { decision, problem: { reason: 'setup-failed', message: 'no python3' } },
   done: { windowLast: 31, teardownFailures: 0 },
-  down: { term: 3, previous: decision, node: author.nodeId, silentMs: 6812.25 },
+  down: { term: 3, previous: decision, nodes: [{ node: author.nodeId, silentMs: 6812.25 }] },
+  committee: { term: 3, previous: decision, voters: [author.nodeId], outgoing: [author.nodeId] },
+  accept: { term: 3, length: 9 },
+  returned: { term: 2 },
   phase: {
     term: 3,
     previous: decision,
@@ -111,13 +114,11 @@ export function sampleEntries(): Entry[] {
 
 const windows = [{ number: 8, payload: new Uint8Array([1, 2, 3]) }];
 const custody = { [author.nodeId]: 12 };
-const campaign = { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 } as const;
 
 export function sampleGossip(): { readonly [T in Gossip['type']]: Extract<Gossip, { type: T }> } {
   return {
     entries: { type: 'entries', entries: sampleEntries().slice(0, 2) },
     heartbeat: { type: 'heartbeat', term: 3, heartbeat: 77, swarmMs: 1000.25 },
-    'vote-request': campaign,
   };
 }
 
@@ -126,7 +127,8 @@ export function sampleMessages(): { readonly [T in Message['type']]: Extract<Mes
     have: { type: 'have', have: { [author.nodeId]: 16 }, digest: 123_456, full: true },
     want: { type: 'want', after: { [author.nodeId]: 3 }, full: false },
     entries: { type: 'entries', entries: sampleEntries().slice(1, 3) },
-    'vote-request': campaign,
+    heartbeat: sampleGossip().heartbeat,
+    'vote-request': { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 },
     'vote-response': { type: 'vote-response', term: 4, pre: false, granted: true, termMax: 4 },
     'status-report': { type: 'status-report', term: 3, heartbeat: 77, sentMs: 5000.5, windows, custody },
     'status-ack': {

@@ -2,28 +2,26 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AssignmentFold, assignmentOf, chainOf, coordinatorIn, electorateOf, majority } from '../../node/core/chain.ts';
+import { type AssignmentFold, assignmentOf, chainOf, coordinatorsIn } from '../../node/core/chain.ts';
 import type { Facts } from '../../node/core/facts.ts';
 import type { Entry, NodeLossPolicy } from '../../node/core/messages.ts';
+import { majority } from '../../node/core/quorum.ts';
 import { SEED } from '../support/core-arbitraries.ts';
 import { createScribe, factsOf, type Scribe } from '../support/scribe.ts';
-import { configOf, planOf, shardOf } from '../support/story.ts';
+import { planOf, shardOf } from '../support/story.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
-/** A node that expects five voters: three make a majority. */
-const config = configOf('a', 5, { expectWitnesses: 0 });
 
 function chainIn(facts: Facts) {
-  const coordinator = coordinatorIn(facts, electorateOf(facts, config));
-  return { coordinator, chain: chainOf(facts, coordinator) };
+  const coordinator = [...coordinatorsIn(facts, 'a').values()].at(-1) ?? null;
+  return { coordinator, chain: chainOf(facts, 'a', coordinator) };
 }
 
 function sealedSwarm(): { scribe: Scribe; roster: Entry } {
   const scribe = createScribe();
   for (const node of NODES) scribe.hello(node);
   const manifest = scribe.manifest('a');
-  scribe.elect(1, 'a', ['a', 'b', 'c']);
-  return { scribe, roster: scribe.roster('a', 1, null, manifest, NODES) };
+  return { scribe, roster: scribe.roster('a', 1, scribe.found('a', NODES), manifest, NODES) };
 }
 
 describe('a majority', () => {
@@ -40,23 +38,23 @@ describe('a majority', () => {
 });
 
 describe('the coordinator', () => {
-  it('is nobody while votes for a lead are missing', () => {
-    const { scribe } = sealedSwarm();
-    const withoutVote = scribe.entries.filter((entry) => !(entry.kind === 'vote' && entry.author === 'c'));
-    expect(chainIn(factsOf(withoutVote)).coordinator).toBeNull();
-    expect(chainIn(factsOf(scribe.entries)).coordinator).toMatchObject({ node: 'a', term: 1 });
+  it('is the founder at first, and no other node', () => {
+    const scribe = createScribe();
+    scribe.elect(1, 'b', ['b', 'c', 'd', 'e']);
+    expect(chainIn(factsOf(scribe.entries)).coordinator).toBeNull();
+    scribe.elect(2, 'a', ['a']);
+    expect(chainIn(factsOf(scribe.entries)).coordinator).toMatchObject({ node: 'a', term: 2 });
   });
 
   it('needs votes of voters: others, and second votes of one voter in a term, do not count', () => {
-    const scribe = createScribe();
-    for (const node of NODES) scribe.hello(node, { voter: node !== 'c' });
-    scribe.elect(1, 'a', ['a', 'b', 'c']);
-    expect(chainIn(factsOf(scribe.entries)).coordinator).toBeNull();
-    scribe.write('d', 'vote', { term: 1, candidate: 'e' });
-    scribe.write('d', 'vote', { term: 1, candidate: 'a' });
-    expect(chainIn(factsOf(scribe.entries)).coordinator).toBeNull();
-    scribe.write('e', 'vote', { term: 1, candidate: 'a' });
+    const { scribe, roster } = sealedSwarm();
+    scribe.elect(2, 'b', ['b', 'c', 'x', 'y'], roster);
     expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe('a');
+    scribe.write('d', 'vote', { term: 2, candidate: 'e' });
+    scribe.write('d', 'vote', { term: 2, candidate: 'b' });
+    expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe('a');
+    scribe.write('e', 'vote', { term: 2, candidate: 'b' });
+    expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe('b');
   });
 
   it('is the one of the highest term that a majority backs, not of the highest term claimed', () => {
@@ -67,23 +65,23 @@ describe('the coordinator', () => {
   });
 });
 
-describe('the electorate', () => {
-  it('is the voters of the sealed roster, and anybody with a vote in its hello before there is one', () => {
-    const { scribe } = sealedSwarm();
-    const before = factsOf(scribe.entries.filter(({ kind }) => kind !== 'roster'));
-    expect(electorateOf(before, config)).toEqual({ voters: null, quorum: 3 });
-    expect(electorateOf(factsOf(scribe.entries), config)).toEqual({ voters: new Set(NODES), quorum: 3 });
+describe('the committee', () => {
+  it.each([
+    ['the old voters only', ['b', 'd', 'e'], 'a'],
+    ['the new voters only', ['b', 'x', 'y'], 'a'],
+    ['both', ['b', 'c', 'd', 'x'], 'b'],
+  ])('that is changing elects with a majority of %s', (_, voters, elected) => {
+    const { scribe, roster } = sealedSwarm();
+    scribe.elect(2, 'b', voters, scribe.committee('a', 1, roster, ['a', 'b', 'c', 'x', 'y'], NODES));
+    expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe(elected);
   });
 
-  it('is not changed by a roster of somebody whom nobody elected', () => {
-    const { scribe } = sealedSwarm();
-    const crowd = Array.from({ length: 50 }, (_, index) => `mine-${index}`);
-    scribe.hello('intruder');
-    scribe.roster('intruder', 1, null, null, crowd);
-    scribe.elect(9, 'e', ['e']);
-    scribe.roster('e', 9, null, null, crowd);
-    expect(electorateOf(factsOf(scribe.entries), config)).toEqual({ voters: new Set(NODES), quorum: 3 });
-    expect(chainIn(factsOf(scribe.entries))).toMatchObject({ coordinator: { node: 'a' }, chain: { phase: 'claiming' } });
+  it('is not changed by a node that nobody elected', () => {
+    const { scribe, roster } = sealedSwarm();
+    for (const term of [1, 8]) scribe.elect(term + 1, 'e', ['e'], scribe.committee('e', term, roster, ['e']));
+    const { coordinator, chain } = chainIn(factsOf(scribe.entries));
+    expect(coordinator?.node).toBe('a');
+    expect(chain?.voters).toEqual(new Set(NODES));
   });
 });
 
@@ -94,7 +92,7 @@ describe('the chain', () => {
     scribe.elect(2, 'b', ['b', 'c', 'd'], running);
     scribe.down('b', 2, running, 'a');
     const { chain } = chainIn(factsOf(scribe.entries));
-    expect(chain).toMatchObject({ phase: 'running', t0SwarmMs: 1000, length: 3, tipTerm: 2 });
+    expect(chain).toMatchObject({ phase: 'running', t0SwarmMs: 1000, length: 4, term: 2 });
     expect([...(chain?.down ?? [])]).toEqual(['a']);
   });
 
@@ -104,18 +102,18 @@ describe('the chain', () => {
     scribe.elect(2, 'b', ['b', 'c', 'd'], roster);
     const late = scribe.down('a', 1, orphaned, 'b');
     const { chain } = chainIn(factsOf(scribe.entries));
-    expect(chain).toMatchObject({ phase: 'claiming', t0SwarmMs: null, length: 1 });
+    expect(chain).toMatchObject({ phase: 'claiming', t0SwarmMs: null, length: 2 });
     expect(chain?.down.size).toBe(0);
     expect(chain?.decisions).not.toContain(late);
   });
 
-  it('is unknown while a part of it has not arrived', () => {
+  it('does not count a successor, or is unknown, while a part of it has not arrived', () => {
     const { scribe, roster } = sealedSwarm();
     const running = scribe.phase('a', 1, roster, { phase: 'running' });
     scribe.elect(2, 'b', ['b', 'c', 'd'], running);
-    for (const missing of [roster, running, scribe.entries.find(({ kind }) => kind === 'manifest')]) {
-      expect(chainIn(factsOf(scribe.entries.filter((entry) => entry !== missing))).chain).toBeNull();
-    }
+    const without = (missing?: Entry) => chainIn(factsOf(scribe.entries.filter((entry) => entry !== missing)));
+    expect(without(running)).toMatchObject({ coordinator: { node: 'a' }, chain: { phase: 'claiming' } });
+    for (const missing of [roster, scribe.entries.find(({ kind }) => kind === 'manifest')]) expect(without(missing).chain).toBeNull();
     expect(chainIn(factsOf(scribe.entries)).chain?.phase).toBe('running');
   });
 
@@ -188,7 +186,7 @@ describe('the assignment', () => {
     ]);
     const chain = chainIn(factsOf(scribe.entries)).chain;
     if (chain === null) throw new Error('the history is complete');
-    const before = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 1) }, { kind: 'reassign' }, null).assignment;
+    const before = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 2) }, { kind: 'reassign' }, null).assignment;
     const { assignment, holders } = assignmentOf(plan, chain, { kind: 'reassign' }, null);
     for (const { id } of plan.shards) {
       expect(holders.get(`${id}.1`)).toBe(before?.owners[id]);
@@ -206,7 +204,7 @@ describe('the assignment', () => {
     const chain = chainIn(factsOf(scribe.entries)).chain;
     if (chain === null) throw new Error('the history is complete');
     const { assignment } = assignmentOf(plan, chain, { kind: 'tolerate', percent: 30 }, null);
-    const whole = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 1) }, { kind: 'reassign' }, null).assignment;
+    const whole = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 2) }, { kind: 'reassign' }, null).assignment;
     const lost = whole?.owners.flatMap((owner, shard) => (owner === 'b' ? [shard] : [])) ?? [];
     expect(lost.length).toBeGreaterThan(0);
     for (const shard of lost) expect(assignment?.owners[shard] === null, `shard ${shard}`).toBe(started);

@@ -3,47 +3,39 @@
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
-import type { NodeId, VoteRequest } from '../../node/core/messages.ts';
+import type { Entry, NodeId, VoteRequest } from '../../node/core/messages.ts';
 import { createOne, type OneNode, sentTo, VOTERS, written } from '../support/one-node.ts';
 import { createScribe, type Scribe } from '../support/scribe.ts';
 
-const { leaseMs } = DEFAULT_TIMING;
-/** The node under test is b; everybody's hello is known to it. */
-function voterB(over: Parameters<typeof createOne>[1] = {}): { scribe: Scribe; one: OneNode } {
+const { leaseMs, electionStepMs } = DEFAULT_TIMING;
+/** The node under test is b. The founder a led term 1, and its one decision made the five nodes the committee. */
+function voterB(): { scribe: Scribe; one: OneNode; committee: Entry } {
   const scribe = createScribe();
   for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
-  const one = createOne('b', over);
+  const committee = scribe.found('a', VOTERS);
+  const one = createOne('b');
+  one.state.election.campaignAtMs = 4 * leaseMs;
   one.learn(scribe.entries);
-  return { scribe, one };
+  return { scribe, one, committee };
 }
 
 const campaign = (over: Partial<VoteRequest> = {}): VoteRequest => ({
   type: 'vote-request',
-  term: 1,
+  term: 2,
   pre: false,
-  chainTerm: 0,
-  chainLength: 0,
+  chainTerm: 1,
+  chainLength: 1,
   ...over,
 });
 const voteResponse = (one: OneNode, from: NodeId, over: Partial<VoteRequest> = {}) =>
   sentTo(one.hear(from, campaign(over)), from, 'vote-response')[0];
-
-/** a is coordinator of term 1 and has sealed a roster. */
-function withCoordinator(): { scribe: Scribe; one: OneNode } {
-  const { scribe, one } = voterB();
-  const manifest = scribe.manifest('a');
-  scribe.elect(1, 'a', ['a', 'c', 'd']);
-  scribe.roster('a', 1, null, manifest, VOTERS);
-  one.learn(scribe.entries);
-  return { scribe, one };
-}
 
 function heartbeat(one: OneNode, from: NodeId, term: number): void {
   one.give({ type: 'gossip', from, gossip: { type: 'heartbeat', term, heartbeat: 1, swarmMs: 0 } });
 }
 
 function untilCampaign(one: OneNode): number {
-  for (let ms = 0; ms < 10_000; ms += 10) {
+  for (let ms = 0; ms < 20_000; ms += 10) {
     one.tick(ms);
     if (one.state.election.campaign !== null) return ms;
   }
@@ -54,13 +46,13 @@ describe('a voter', () => {
   it('votes at most once a term, durably before it answers, and sends the vote itself along', () => {
     const { one } = voterB();
     const effects = one.hear('a', campaign());
-    expect(written(effects, 'vote').map(({ body }) => body)).toEqual([{ term: 1, candidate: 'a' }]);
-    expect(sentTo(effects, 'a', 'vote-response')[0]).toMatchObject({ granted: true, term: 1 });
+    expect(written(effects, 'vote').map(({ body }) => body)).toEqual([{ term: 2, candidate: 'a' }]);
+    expect(sentTo(effects, 'a', 'vote-response')[0]).toMatchObject({ granted: true, term: 2 });
     expect(sentTo(effects, 'a', 'entries')[0]?.entries.map(({ kind }) => kind)).toContain('vote');
     one.at(leaseMs + 1);
-    expect(voteResponse(one, 'c')).toMatchObject({ granted: false, termMax: 1 });
+    expect(voteResponse(one, 'c')).toMatchObject({ granted: false, termMax: 2 });
     expect(voteResponse(one, 'a')).toMatchObject({ granted: false });
-    expect(voteResponse(one, 'c', { term: 2 })).toMatchObject({ granted: true });
+    expect(voteResponse(one, 'c', { term: 3 })).toMatchObject({ granted: true });
   });
 
   it('writes nothing and promises nothing when it is only asked whether it would', () => {
@@ -76,10 +68,10 @@ describe('a voter', () => {
     const { one } = voterB();
     voteResponse(one, 'a');
     one.at(leaseMs - 1);
-    expect(voteResponse(one, 'c', { term: 2 })).toMatchObject({ granted: false });
+    expect(voteResponse(one, 'c', { term: 3 })).toMatchObject({ granted: false });
     one.at(leaseMs);
-    expect(voteResponse(one, 'c', { term: 2 })).toMatchObject({ granted: true });
-    const second = withCoordinator().one;
+    expect(voteResponse(one, 'c', { term: 3 })).toMatchObject({ granted: true });
+    const second = voterB().one;
     second.at(1000);
     heartbeat(second, 'a', 1);
     second.at(1000 + leaseMs - 1);
@@ -89,7 +81,7 @@ describe('a voter', () => {
   });
 
   it('is not kept from voting by a heartbeat of anybody but the coordinator', () => {
-    const { one } = withCoordinator();
+    const { one } = voterB();
     one.at(1000);
     heartbeat(one, 'c', 1);
     heartbeat(one, 'a', 7);
@@ -106,7 +98,7 @@ describe('a voter', () => {
     ['a longer chain', { chainTerm: 1, chainLength: 2 }, true],
     ['a shorter chain of a later term', { chainTerm: 2, chainLength: 1 }, true],
   ])('who knows one decision of term 1 judges a candidate that knows %s', (_, chain, granted) => {
-    const { one } = withCoordinator();
+    const { one } = voterB();
     expect(voteResponse(one, 'c', { term: 3, ...chain })).toMatchObject({ granted });
   });
 
@@ -117,12 +109,12 @@ describe('a voter', () => {
     [1002, false],
     [999_999, false],
   ])('that knows of term 1 is asked for term %i: %s', (term, granted) => {
-    const { one } = withCoordinator();
+    const { one } = voterB();
     expect(voteResponse(one, 'c', { term, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted });
   });
 
-  it('refuses who is no voter of the sealed roster', () => {
-    const { scribe, one } = withCoordinator();
+  it('refuses a candidate that is not in the committee', () => {
+    const { scribe, one } = voterB();
     one.learn([scribe.hello('stranger')]);
     expect(voteResponse(one, 'stranger', { term: 2, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted: false });
   });
@@ -140,63 +132,90 @@ describe('a voter', () => {
   });
 });
 
-describe('a candidate', () => {
-  it('asks first, votes for itself only when a majority would follow, and leads when their votes are in the log', () => {
-    const { scribe, one } = voterB();
-    untilCampaign(one);
-    expect(one.state.election.campaign).toMatchObject({ pre: true, term: 1 });
-    const yes = { type: 'vote-response', term: 1, granted: true, termMax: 0 } as const;
-    one.hear('a', { ...yes, pre: true });
-    one.hear('a', { ...yes, pre: true });
-    expect(one.state.election.campaign?.pre).toBe(true);
-    const effects = one.hear('c', { ...yes, pre: true });
-    expect(written(effects, 'vote')).toMatchObject([{ body: { term: 1, candidate: 'b' } }]);
-    expect(effects.publish).toContainEqual(campaign());
-    for (const voter of ['a', 'c']) one.hear(voter, { ...yes, pre: false });
-    expect(one.state.leader, 'voteResponses are not votes').toBeNull();
-    one.learn([scribe.write('a', 'vote', { term: 1, candidate: 'b' })]);
-    expect(one.state.leader).toBeNull();
-    const won = one.learn([scribe.write('c', 'vote', { term: 1, candidate: 'b' })]);
-    expect(written(won, 'lead')).toMatchObject([{ body: { term: 1, base: null } }]);
-    expect(won.report).toContainEqual({ event: 'became-coordinator', term: 1 });
+describe('a voter in a changing committee', () => {
+  const joint = ({ scribe, committee }: ReturnType<typeof voterB>): Entry =>
+    scribe.committee('a', 1, committee, ['a', 'b', 'c', 'd', 'x'], VOTERS);
+
+  it('accepts the change once, and keeps that promise after a restart that lost the decision', () => {
+    const before = voterB();
+    const decision = joint(before);
+    expect(written(before.one.learn([decision]), 'accept')).toMatchObject([{ body: { term: 1, length: 2 } }]);
+    expect(written(before.one.tick(100), 'accept')).toEqual([]);
+    const entries = [...before.one.state.log.authors.values()].flat().filter((entry) => entry !== decision);
+    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0, held: {} });
+    one.tick(3 * leaseMs);
+    expect(one.state.election.campaign, 'it lacks what it accepted').toBeNull();
+    expect(voteResponse(one, 'c')).toMatchObject({ granted: false });
+    expect(voteResponse(one, 'c', { chainLength: 2 })).toMatchObject({ granted: true });
   });
 
-  it('does not count vote responses of nodes that may not vote', () => {
-    const { scribe, one } = voterB();
-    one.learn(['w', 'x', 'y'].map((node) => scribe.hello(node, { voter: false })));
+  it('does not accept a change of a term before its last vote', () => {
+    const voter = voterB();
+    voteResponse(voter.one, 'c');
+    expect(written(voter.one.learn([joint(voter)]), 'accept')).toEqual([]);
+  });
+});
+
+describe('a candidate', () => {
+  const yes = { type: 'vote-response', term: 2, pre: true, granted: true, termMax: 1 } as const;
+
+  it.each(VOTERS.slice(1).map((self, rank) => [self, rank] as const))('campaigns in the order of the committee: %s', (self, rank) => {
+    const scribe = createScribe();
+    scribe.found('a', VOTERS);
+    const one = createOne(self);
+    one.state.election.campaignAtMs = 1;
+    one.learn(scribe.entries);
+    heartbeat(one, 'a', 1);
+    expect(untilCampaign(one)).toBe(leaseMs + rank * electionStepMs);
+  });
+
+  it('asks first, votes for itself only when a majority would follow, and leads when their votes are in the log', () => {
+    const { scribe, one, committee } = voterB();
+    one.learn([scribe.hello('x')]);
+    one.give({ type: 'peer-up', peer: 'x' });
     untilCampaign(one);
-    for (const from of ['w', 'x', 'y', 'unheard-of'])
-      one.hear(from, { type: 'vote-response', term: 1, pre: true, granted: true, termMax: 0 });
+    expect(one.state.election.campaign).toMatchObject({ pre: true, term: 2 });
+    one.hear('a', yes);
+    one.hear('a', yes);
+    expect(one.state.election.campaign?.pre).toBe(true);
+    const effects = one.hear('c', yes);
+    expect(written(effects, 'vote')).toMatchObject([{ body: { term: 2, candidate: 'b' } }]);
+    const requests = effects.send.filter(({ message }) => message.type === 'vote-request');
+    expect(requests).toEqual(['a', 'c', 'd', 'e'].map((to) => ({ to, message: campaign() })));
+    for (const voter of ['a', 'c']) one.hear(voter, { ...yes, pre: false });
+    expect(one.state.leader, 'vote responses are not votes').toBeNull();
+    one.learn([scribe.write('a', 'vote', { term: 2, candidate: 'b' })]);
+    expect(one.state.leader).toBeNull();
+    const won = one.learn([scribe.write('c', 'vote', { term: 2, candidate: 'b' })]);
+    expect(written(won, 'lead')).toMatchObject([{ body: { term: 2, base: { author: 'a', seq: committee.seq } } }]);
+    expect(won.report).toContainEqual({ event: 'became-coordinator', term: 2 });
+  });
+
+  it('does not count vote responses of nodes outside the committee', () => {
+    const { scribe, one } = voterB();
+    one.learn(['w', 'x', 'y'].map((node) => scribe.hello(node)));
+    untilCampaign(one);
+    for (const from of ['w', 'x', 'y', 'unheard-of']) one.hear(from, yes);
     expect(one.state.election.campaign?.pre).toBe(true);
   });
 
   it('that is refused for an old term asks for a later one, and does not follow a wild one', () => {
     const { one } = voterB();
     untilCampaign(one);
-    one.hear('a', { type: 'vote-response', term: 1, pre: true, granted: false, termMax: 41 });
-    one.hear('c', { type: 'vote-response', term: 1, pre: true, granted: false, termMax: 500_000 });
+    one.hear('a', { ...yes, granted: false, termMax: 41 });
+    one.hear('c', { ...yes, granted: false, termMax: 500_000 });
     one.state.election.campaign = null;
-    for (let ms = 0; one.state.election.campaign === null && ms < 10_000; ms += 10) one.tick(ms);
+    untilCampaign(one);
     expect(one.state.election.campaign).toMatchObject({ term: 42 });
   });
 
   it('of a split vote asks again, for the next term', () => {
     const { scribe, one } = voterB();
     const atMs = untilCampaign(one);
-    for (const from of ['a', 'c']) one.hear(from, { type: 'vote-response', term: 1, pre: true, granted: true, termMax: 0 });
-    one.learn([scribe.write('d', 'vote', { term: 1, candidate: 'd' }), scribe.write('e', 'vote', { term: 1, candidate: 'd' })]);
+    for (const from of ['a', 'c']) one.hear(from, yes);
+    one.learn([scribe.write('d', 'vote', { term: 2, candidate: 'd' }), scribe.write('e', 'vote', { term: 2, candidate: 'd' })]);
     for (let ms = atMs; ms < atMs + 10_000 && one.state.election.campaign?.pre !== true; ms += 10) one.tick(ms);
-    expect(one.state.election.campaign).toMatchObject({ pre: true, term: 2 });
+    expect(one.state.election.campaign).toMatchObject({ pre: true, term: 3 });
     expect(one.state.leader).toBeNull();
-  });
-
-  it('builds on the last decision that it knows', () => {
-    const { scribe, one } = withCoordinator();
-    one.tick(leaseMs + 5000);
-    expect(one.state.election.campaign).toMatchObject({ pre: true, term: 2 });
-    for (const from of ['c', 'd']) one.hear(from, { type: 'vote-response', term: 2, pre: true, granted: true, termMax: 1 });
-    const won = one.learn(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term: 2, candidate: 'b' })));
-    const roster = scribe.entries.find(({ kind }) => kind === 'roster');
-    expect(written(won, 'lead')[0]?.body).toEqual({ term: 2, base: { author: 'a', seq: roster?.seq } });
   });
 });

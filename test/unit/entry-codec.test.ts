@@ -140,7 +140,7 @@ describe('messages', () => {
     ['an unknown type', { v: 2, type: 'toString' }, 'QUILT_MESSAGE_MALFORMED'],
     ['a missing field', { v: 2, type: 'have', have: {}, digest: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['an extra field', { v: 2, type: 'have', have: {}, digest: 1, full: true, more: 1 }, 'QUILT_MESSAGE_MALFORMED'],
-    ['a gossip type on a direct stream', { v: 2, type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
+    ['a type of wire version 1', { v: 2, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['a list', [1], 'QUILT_MESSAGE_MALFORMED'],
     ['nothing', null, 'QUILT_MESSAGE_MALFORMED'],
   ])('of %s are refused', (_what, message, code) => {

@@ -26,8 +26,7 @@ function member(over: Partial<Manifest> = {}): World {
   for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
   one.learn(hello);
   const manifest = scribe.manifest('a', over);
-  scribe.elect(1, 'a', ['a', 'c', 'd']);
-  const roster = scribe.roster('a', 1, null, manifest, VOTERS);
+  const roster = scribe.roster('a', 1, scribe.found('a', VOTERS), manifest, VOTERS);
   one.learn(scribe.entries);
   one.give({ type: 'plan-loaded', plan: STORY_PLAN });
   return { scribe, one, roster };

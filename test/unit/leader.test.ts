@@ -19,11 +19,12 @@ const overdueMs = ownerLeaseMs + stopMs + downMarginMs;
 function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Scribe; one: OneNode } {
   const scribe = createScribe();
   for (const node of VOTERS) if (node !== 'a') scribe.hello(node);
-  const one = createOne('a');
+  scribe.found('founder', VOTERS);
+  const one = createOne('a', { founder: 'founder' });
+  one.state.election.campaignAtMs = atMs;
   one.learn([...scribe.entries, ...(hasManifest ? [scribe.manifest('b')] : [])]);
   if (hasManifest) one.give({ type: 'plan-loaded', plan: STORY_PLAN });
   one.state.election.termMax = term - 1;
-  one.state.election.campaignAtMs = atMs;
   one.tick(atMs);
   for (const from of ['c', 'd']) one.hear(from, { type: 'vote-response', term, pre: true, granted: true, termMax: 0 });
   one.learn(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term, candidate: 'a' })));
@@ -39,7 +40,7 @@ const echo = (one: OneNode, from: NodeId, over: Parameters<typeof statusReport>[
 
 describe('a coordinator acts', () => {
   it('for a lease after it asked for the votes that made it one', () => {
-    const { one } = leaderA(1, 1000, false);
+    const { one } = leaderA(2, 1000, false);
     expect(isActing(one.state, 1000 + actsMs - 1)).toBe(true);
     expect(isActing(one.state, 1000 + actsMs)).toBe(false);
   });
@@ -52,7 +53,7 @@ describe('a coordinator acts', () => {
     ['itself and one other', { a: 5000, b: 5000 }, Number.NEGATIVE_INFINITY],
     ['two others of whom one may not vote', { b: 5000, x: 5000, c: 2000 }, 2000 + actsMs],
   ])('for a lease after it sent the latest heartbeat that a majority has echoed: %s', (_, echoes, untilMs) => {
-    const { one } = leaderA(1, 1000, true);
+    const { one } = leaderA(2, 1000, true);
     const { leader } = one.state;
     if (leader === null) throw new Error('a leads');
     leader.echoedMs.clear();
@@ -61,17 +62,17 @@ describe('a coordinator acts', () => {
   });
 
   it('until then and no longer: it resigns, says why, and answers no status report', () => {
-    const { one } = leaderA(1, 1000, false);
+    const { one } = leaderA(2, 1000, false);
     expect(one.tick(1000 + actsMs - 1).report).toEqual([]);
     const effects = one.tick(1000 + actsMs);
-    expect(effects.report).toContainEqual(expect.objectContaining({ event: 'lost-coordination', term: 1 }));
+    expect(effects.report).toContainEqual(expect.objectContaining({ event: 'lost-coordination', term: 2 }));
     expect(effects.publish).toEqual([]);
     expect(echo(one, 'b')).toBeUndefined();
     expect(isActing(one.state, 1000 + actsMs + 1)).toBe(false);
   });
 
   it('not by echoes of those who may not vote', () => {
-    const { scribe, one } = leaderA(1, 1000, false);
+    const { scribe, one } = leaderA(2, 1000, false);
     one.learn(['x', 'y', 'z'].map((node) => scribe.hello(node, { voter: false })));
     one.tick(2000);
     for (const node of ['x', 'y', 'z']) echo(one, node);
@@ -81,22 +82,30 @@ describe('a coordinator acts', () => {
   });
 
   it('not beyond a successor', () => {
-    const { scribe, one } = leaderA(1, 1000, false);
-    const effects = one.learn([scribe.elect(2, 'b', ['b', 'c', 'd']), ...scribe.entries]);
-    expect(effects.report).toContainEqual(expect.objectContaining({ event: 'lost-coordination', term: 1 }));
+    const { scribe, one } = leaderA(2, 1000, false);
+    const effects = one.learn([
+      scribe.elect(
+        3,
+        'b',
+        ['b', 'c', 'd'],
+        scribe.entries.find(({ kind }) => kind === 'committee'),
+      ),
+      ...scribe.entries,
+    ]);
+    expect(effects.report).toContainEqual(expect.objectContaining({ event: 'lost-coordination', term: 2 }));
   });
 });
 
 describe('a lease for load', () => {
   it('is given to members that echo a heartbeat of the last lease', () => {
-    const { one } = leaderA(1, 1000, true);
+    const { one } = leaderA(2, 1000, true);
     expect(one.state.chain.phase).toBe('claiming');
     one.tick(2000);
     expect(echo(one, 'b', { sentMs: 77 })).toMatchObject({ granted: true, settled: true, reportSentMs: 77, decision: one.state.chain.tip });
   });
 
   it('is not given to strangers, nor to who echoes a heartbeat older than a lease, although it is heard', () => {
-    const { scribe, one } = leaderA(1, 1000, true);
+    const { scribe, one } = leaderA(2, 1000, true);
     one.learn([scribe.hello('stranger')]);
     for (let ms = 2000; ms <= 5000; ms += 500) {
       one.tick(ms);
@@ -108,11 +117,11 @@ describe('a lease for load', () => {
   });
 
   it('ends in down when a node no longer hears its coordinator, although the coordinator hears the node', () => {
-    const { one } = leaderA(1, 1000, true);
+    const { one } = leaderA(2, 1000, true);
     const downs: string[] = [];
-    for (let ms = 1100; ms <= 20_000; ms += 100) {
+    for (let ms = 1100; ms <= 30_000; ms += 100) {
       const effects = one.tick(ms);
-      downs.push(...written(effects, 'down').map(({ body }) => `${body.node} at ${ms}`));
+      downs.push(...written(effects, 'down').map(({ body }) => `${body.nodes.map(({ node }) => node)} at ${ms}`));
       for (const node of ['c', 'd', 'e']) echo(one, node);
       const isDown = one.state.chain.down.has('b');
       const answer = echo(one, 'b', {}, Math.min(4, one.state.leader?.heartbeat ?? 0));
@@ -123,7 +132,7 @@ describe('a lease for load', () => {
   });
 
   it('is not settled, and nobody is counted out, before all leases of earlier terms have run out', () => {
-    const { one } = leaderA(2, 1000, true);
+    const { one } = leaderA(3, 1000, true);
     const downs: number[] = [];
     for (let ms = 1100; ms <= 1000 + overdueMs + 200; ms += 100) {
       downs.push(...written(one.tick(ms), 'down').map(() => ms));
@@ -134,11 +143,11 @@ describe('a lease for load', () => {
   });
 
   it('leaves at once who gave its claims back', () => {
-    const { scribe, one } = leaderA(1, 1000, true);
+    const { scribe, one } = leaderA(2, 1000, true);
     one.tick(1500);
     one.at(1600);
     const effects = one.learn([scribe.write('e', 'release', { claims: [], reason: 'leaves' })]);
-    expect(written(effects, 'down')).toMatchObject([{ body: { node: 'e' } }]);
+    expect(written(effects, 'down')).toMatchObject([{ body: { nodes: [{ node: 'e' }] } }]);
   });
 });
 
@@ -146,11 +155,11 @@ describe('windows', () => {
   const window = (number: number) => ({ number, payload: new Uint8Array() });
 
   it('are taken without gaps, each once, and acknowledged as far as they go', () => {
-    const { one } = leaderA(1, 1000, true);
+    const { one } = leaderA(2, 1000, true);
     one.tick(1000 + heartbeatMs);
     const stored: number[] = [];
     const send = (...numbers: number[]): number => {
-      const effects = one.hear('b', statusReport(1, one.state.leader?.heartbeat ?? 0, { windows: numbers.map(window) }));
+      const effects = one.hear('b', statusReport(2, one.state.leader?.heartbeat ?? 0, { windows: numbers.map(window) }));
       for (const { node, windows } of effects.store) if (node === 'b') stored.push(...windows.map(({ number }) => number));
       return sentTo(effects, 'b', 'status-ack')[0]?.windowsUpTo ?? -1;
     };
@@ -159,19 +168,19 @@ describe('windows', () => {
   });
 
   it('of a coordinator that carries load go to two others, who may have to report without it', () => {
-    const { one } = leaderA(1, 1000, true);
+    const { one } = leaderA(2, 1000, true);
     one.tick(1000 + heartbeatMs);
     for (const number of [1, 2, 3]) one.give({ type: 'window-closed', window: window(number) });
     const handed = ['b', 'c', 'd'].map((from) =>
       one
-        .hear(from, statusReport(1, one.state.leader?.heartbeat ?? 0, { custody: { a: 1 } }))
+        .hear(from, statusReport(2, one.state.leader?.heartbeat ?? 0, { custody: { a: 1 } }))
         .sendWindows.map(({ to, node, first, last }) => [to, node, first, last]),
     );
     expect(handed).toEqual([[['b', 'a', 2, 3]], [['c', 'a', 2, 3]], []]);
   });
 
   it('of a node that is there are taken from nobody else', () => {
-    const { one } = leaderA(1, 1000, true);
+    const { one } = leaderA(2, 1000, true);
     one.at(1100);
     const effects = one.hear('c', { type: 'custody', node: 'b', windows: [window(1)] });
     expect(effects.store).toEqual([]);

@@ -236,12 +236,12 @@ describe('a lost node', () => {
   });
 
   it('ends the run, whatever the policy, when it was the last one', () => {
-    const story = started({}, 2);
+    const story = started({}, 2, { ...STORY_PLAN, durationMs: 40_000 });
     // The swarm of seed and two nodes keeps its majority for the first loss only: the second node leaves in good order.
     story.kill('n0');
-    story.until(15_000);
+    story.until(25_000);
     story.give('n1', { type: 'signal', mode: 'leave' });
-    story.until(20_000);
+    story.until(30_000);
     expect(endingOf(story)).toEqual({ reason: 'node-lost', message: 'every load node was lost' });
   });
 });

@@ -14,8 +14,8 @@ function history() {
   const scribe = createScribe();
   for (const node of ['n0', 'n1', 'n2', 'stranger']) scribe.hello(node);
   const manifest = scribe.manifest('n0');
-  scribe.elect(1, 'n0', ['n0', 'n1', 'n2']);
-  scribe.roster('n0', 1, null, manifest, ['n0', 'n1', 'n2']);
+  scribe.elect(1, 'seed', ['seed']);
+  scribe.roster('seed', 1, null, manifest, ['n0', 'n1', 'n2']);
   scribe.write('n1', 'meeting', { facts: [fact(0, 'first'), fact(1, 'one')], torndown: [] });
   scribe.write('n2', 'meeting', { facts: [fact(0, 'again')], torndown: [] });
   scribe.write('stranger', 'meeting', { facts: [fact(0, 'stolen'), fact(7, 'invented')], torndown: [1] });
@@ -23,7 +23,7 @@ function history() {
 }
 
 function nodeWith(entries: readonly unknown[]): NodeState {
-  const state = createNode(configOf('seed', 3, { expectWitnesses: 0 }), 0);
+  const state = createNode(configOf('viewer', 3), 0);
   for (const entry of entries)
     step(state, { type: 'message', nowMs: 1, from: 'n0', message: { type: 'entries', entries: [entry as never] } });
   return state;

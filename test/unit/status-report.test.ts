@@ -20,8 +20,7 @@ function ownerB(t0SwarmMs = 1000): { scribe: Scribe; one: OneNode; last: Entry }
   for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
   one.learn([...scribe.entries, ...hello]);
   const manifest = scribe.manifest('a');
-  scribe.elect(1, 'a', ['a', 'c', 'd']);
-  const roster = scribe.roster('a', 1, null, manifest, VOTERS);
+  const roster = scribe.roster('a', 1, scribe.found('a', VOTERS), manifest, VOTERS);
   one.learn(scribe.entries);
   const prepare = one.give({ type: 'plan-loaded', plan: PLAN }).start.find(({ what }) => what === 'prepare');
   if (prepare?.what !== 'prepare') throw new Error('b owns nothing');
@@ -120,7 +119,7 @@ describe('a lease', () => {
   it('is not won by an answer that is older than a lease', () => {
     const { one, last } = running();
     one.at(60_000);
-    const effects = one.hear('a', ack(last, 50_000));
+    const effects = one.hear('a', ack(last, 60_000 - ownerLeaseMs));
     expect(effects.start.filter(({ what }) => what === 'grant')).toEqual([]);
     expect(one.state.owner.lapsed).toBe(true);
   });

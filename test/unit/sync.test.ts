@@ -42,13 +42,7 @@ describe('neighbours', () => {
   it('are replaced when they say bye or are counted out', () => {
     const { scribe, one } = nodeB(40);
     const [gone = '', lost = ''] = chosenBy(one);
-    const manifest = scribe.manifest('node-000');
-    const voters = ['node-000', ...VOTERS.filter((node) => node !== 'b')];
-    for (const voter of voters.slice(1)) scribe.hello(voter);
-    scribe.hello('node-000');
-    scribe.elect(1, 'node-000', voters);
-    const roster = scribe.roster('node-000', 1, null, manifest, voters);
-    scribe.down('node-000', 1, roster, lost);
+    scribe.down('a', 1, scribe.roster('a', 1, scribe.found('a', ['a']), scribe.manifest('a'), VOTERS), lost);
     scribe.write(gone, 'bye', { reason: 'leaves' });
     one.at(1000);
     one.learn(scribe.entries);

@@ -20,7 +20,9 @@ function bodyText(entry: Entry): string {
     case 'roster':
       return ` t${entry.body.term} +${entry.body.add.map((member) => member.node).join(',')} movable from ${Math.round(entry.body.movableFromMs)}`;
     case 'down':
-      return ` t${entry.body.term} ${entry.body.node}`;
+      return ` t${entry.body.term} ${entry.body.nodes.map(({ node }) => node).join(',')}`;
+    case 'committee':
+      return ` t${entry.body.term} ${entry.body.voters.join(',')} outgoing [${entry.body.outgoing.join(',')}]`;
     case 'claim':
       return ` by ${entry.body.decision.author}#${entry.body.decision.seq}: ${claimsText(entry.body.claims)}`;
     case 'release':
@@ -50,11 +52,11 @@ function messageText(message: Message | Gossip): string {
     case 'heartbeat':
       return `heartbeat t${message.term} b${message.heartbeat}`;
     case 'vote-request':
-      return `${message.pre ? 'pre-' : ''}campaign t${message.term}`;
+      return `${message.pre ? 'pre-' : ''}vote-request t${message.term}`;
     case 'vote-response':
-      return `${message.pre ? 'pre-' : ''}voteResponse t${message.term} ${message.granted ? 'yes' : 'no'}`;
+      return `${message.pre ? 'pre-' : ''}vote-response t${message.term} ${message.granted ? 'yes' : 'no'}`;
     case 'status-report':
-      return `statusReport t${message.term} b${message.heartbeat} windows[${message.windows.map((window) => window.number).join(',')}]`;
+      return `status-report t${message.term} b${message.heartbeat} windows[${message.windows.map((window) => window.number).join(',')}]`;
     case 'status-ack':
       return `status-ack t${message.term} b${message.heartbeat} windows<=${message.windowsUpTo}`;
     case 'custody':

@@ -43,10 +43,7 @@ function drawNode(chance: Chance, index: number, id: string, role: Role, bornMs:
     index,
     id,
     role: isWitness ? 'witness' : 'load',
-    // More voters than the ticket expects could form two majorities before a roster is sealed; so those who come on top
-    // do not vote.
-    voter: role !== 'late',
-    electionRank: isWitness ? 0 : 1,
+    voter: true,
     bornMs,
     clock: { offsetMs: Math.round(chance.between(0, 1e7)), rate: 1 + chance.between(-DRIFT_MAX, DRIFT_MAX) },
     capabilities: {

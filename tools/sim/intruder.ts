@@ -43,7 +43,10 @@ function drafts(world: World, name: string, saysHello: boolean): Draft[] {
         movableFromMs: 0,
       } as unknown as EntryBodies['roster'],
     },
-    { kind: 'down', body: { term: FAR_TERM, previous: null, node: victim, silentMs: 1 } },
+    { kind: 'down', body: { term: FAR_TERM, previous: null, nodes: [{ node: victim, silentMs: 1 }] } },
+    { kind: 'committee', body: { term: FAR_TERM, previous: null, voters: [name], outgoing: [] } },
+    { kind: 'vote', body: { term: FAR_TERM + 1, candidate: name } },
+    { kind: 'lead', body: { term: FAR_TERM + 1, base: { author: name, seq: first.length + 5 } } },
     { kind: 'claim', body: { decision: { author: name, seq: 4 }, claims } },
     { kind: 'stop', body: forgeOrder({ order: 'stop', runId, mode: 'now', reason: 'intruder' }) },
     {
@@ -88,11 +91,12 @@ export function intrude(world: World, strength: number): void {
   const gossips: Gossip[] = [
     { type: 'entries', entries },
     { type: 'heartbeat', term: FAR_TERM, heartbeat: 1, swarmMs: 0 },
-    { type: 'vote-request', term: FAR_TERM, pre: false, chainTerm: FAR_TERM, chainLength: 1000 } as Gossip,
   ];
   for (const node of world.nodes) {
     if (!isUp(node)) continue;
     for (const gossip of gossips) world.deliver(node, { type: 'gossip', nowMs: 0, from: name, gossip });
+    const request = { type: 'vote-request', term: 2, pre: false, chainTerm: FAR_TERM, chainLength: 1000 } as const;
+    world.deliver(node, { type: 'message', nowMs: 0, from: name, message: request });
     world.deliver(node, {
       type: 'message',
       nowMs: 0,

@@ -12,7 +12,7 @@ import { createPeers } from './gossip-mesh.ts';
 import { connect, dropLinks, topologyChanged } from './network.ts';
 import { makeDurable, performEffects } from './perform.ts';
 import { sharedAssignmentOf } from './shared-assignments.ts';
-import { witnessAloneMs } from './spec.ts';
+import { founderOf, witnessAloneMs } from './spec.ts';
 import { closeWindows } from './windows.ts';
 import { createWorkers, killWorkers } from './workers.ts';
 import { isUp, type SimNode, type World } from './world.ts';
@@ -129,12 +129,13 @@ function configOf(world: World, node: SimNode): NodeConfig {
     self: node.id,
     role: spec.role,
     voter: spec.voter,
-    electionRank: spec.electionRank,
+    founder: founderOf(world.spec),
     capabilities: spec.capabilities,
     addresses: [`sim/${node.id}`],
     version: 'sim',
     expectNodes: world.spec.expectNodes,
     expectWitnesses: world.spec.expectWitnesses,
+    minNodes: world.spec.minNodes,
     isLedBySeed: world.spec.isLedBySeed === true,
     timing: world.spec.timing,
     ...(spec.role === 'witness' ? { aloneMsMax: witnessAloneMs(world.spec) } : {}),

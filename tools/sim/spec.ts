@@ -13,7 +13,6 @@ export interface NodeSpec {
   readonly id: NodeId;
   readonly role: NodeRole;
   readonly voter: boolean;
-  readonly electionRank: number;
   /** True time of its start. Infinity: an expected machine that never comes. */
   readonly bornMs: number;
   readonly clock: Clock;
@@ -82,6 +81,7 @@ export interface SimSpec {
   readonly nodes: readonly NodeSpec[];
   readonly expectNodes: number;
   readonly expectWitnesses: number;
+  readonly minNodes?: number;
   readonly timing: Timing;
   readonly plan: Plan;
   readonly manifest: Manifest;
@@ -105,9 +105,8 @@ export interface SimSpec {
   readonly isHarmless: boolean;
 }
 
-/** Voters that may act together. */
-export const quorumOf = ({ isLedBySeed, expectNodes, expectWitnesses }: SimSpec): number =>
-  isLedBySeed === true ? 1 : Math.floor((expectNodes + expectWitnesses) / 2) + 1;
+/** The first witness, or the first node of a swarm that has none. */
+export const founderOf = ({ nodes }: SimSpec): NodeId => (nodes.find(({ role }) => role === 'witness') ?? nodes[0]!).id;
 
 /** How long witnesses wait for a coordinator: longer than the others, as seeds do. */
 export const witnessAloneMs = ({ timing }: SimSpec): number => timing.graceMs * 3;

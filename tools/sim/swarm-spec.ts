@@ -44,7 +44,6 @@ function nodeOf(shape: SwarmShape, chance: Chance, index: number): NodeSpec {
     id: peerId(shape.seed, index),
     role: isWitness ? 'witness' : 'load',
     voter: index > 0 || shape.dedicatedVoters === 0,
-    electionRank: isWitness ? 0 : 1,
     bornMs: index === 0 ? 0 : 1000 + chance.between(0, BOOT_MS),
     clock: { offsetMs: chance.whole(0, 1e7), rate: 1 + chance.between(-DRIFT, DRIFT) },
     capabilities: {

@@ -85,8 +85,6 @@ export interface NodeGhost {
   sealedExit: ExitName | null;
   /** True time at which it last heard a heartbeat or an answer of a coordinator, or acted itself. */
   contactMs: number;
-  /** Highest term whose coordinator it knows. */
-  ledTerm: number;
   /** True time at which the newest status report that was answered had been sent. */
   grantBaseMs: number;
   /** True time at which its last load stopped. */

@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { childEnvironment } from '../../adapters/environment.ts';
+import { loadIdentity } from '../../adapters/identity.ts';
 import { blobsFolderOf } from '../../runtime/blobs.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
 import { wait } from '../../runtime/runtime-clock.ts';
@@ -34,6 +35,8 @@ export interface ChildNodes {
   readonly nodes: readonly ChildNode[];
   /** Gives them the ticket; until then they only load their code. */
   invite(ticket: string): void;
+  /** Calls the listener with the node id of each child whose process exits. */
+  onExit(listener: (node: string) => void): void;
   /** Puts a blob of the node with that data folder among theirs; where that fails, they ask for it as others do. */
   share(dataFolder: string, hash: string): void;
   /** All of them are gone when it resolves: by themselves within `graceMs`, else told to leave now, else killed. */
@@ -87,6 +90,14 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
     })),
     invite(ticket) {
       for (const { child } of children) child.stdin?.write(`${ticket}\n`);
+    },
+    onExit(listener) {
+      for (const { name, child } of children) {
+        child.on('exit', () => {
+          const identity = loadIdentity(join(init.folder, name, 'node.key'));
+          if (identity.ok) listener(identity.value.nodeId);
+        });
+      }
     },
     share(dataFolder, hash) {
       for (const { name } of children) {

@@ -13,7 +13,7 @@ import type { Mesh } from '../../adapters/mesh/types.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { DEFAULT_TIMING, type NodeConfig, standingOf } from '../../core/config.ts';
+import { COORDINATOR_TIMEOUT_MS, type NodeConfig, timingFor } from '../../core/config.ts';
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import type { MachinePrice } from '../../report/spending.ts';
 import type { MeshHandlers, SpawnWorker } from '../../runtime/components.ts';
@@ -71,10 +71,7 @@ export interface ComposeInit {
   readonly workers?: number;
   /** Peers cannot dial this node: it asks seeds for a relay slot, and says hello when it has one. */
   readonly isRelayed?: boolean;
-  /**
-   * Left out: by its role. False for load nodes beyond the expected number: majorities are counted over the expected
-   * nodes, and more voters could form two.
-   */
+  /** False for a node that must never be a voter, such as a spot instance. Scouts never vote. */
   readonly isVoter?: boolean;
   /** The swarm must have formed within this time, else everybody leaves with exit 113. */
   readonly formMsMax: number;
@@ -192,21 +189,23 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     await store.value.close();
     return mesh;
   }
-  const standing = standingOf(init.role);
   const isLedBySeed = init.isLedBySeed === true;
   const config: NodeConfig = {
     self: self.nodeId,
     role: init.role,
-    voter: isLedBySeed ? init.role === 'witness' : (init.isVoter ?? standing.voter),
-    electionRank: standing.electionRank,
+    voter: isLedBySeed ? init.role === 'witness' : init.role !== 'scout' && init.isVoter !== false,
+    founder: init.founder ?? self.nodeId,
     capabilities: await capabilitiesOf(init),
     addresses: init.isRelayed === true ? await relayedAddresses(mesh.value) : mesh.value.addresses(),
     version: init.version,
     expectNodes: init.expectNodes,
     expectWitnesses: init.witnesses,
+    minNodes: init.minNodes,
     isLedBySeed,
-    timing: { ...DEFAULT_TIMING, formMsMax: init.formMsMax },
-    ...(init.isPatient === true ? { aloneMsMax: ALONE_MS_MAX } : {}),
+    timing: { ...timingFor(init), formMsMax: init.formMsMax },
+    ...(init.isPatient === true
+      ? { aloneMsMax: ALONE_MS_MAX + timingFor(init).coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default }
+      : {}),
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
     seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),

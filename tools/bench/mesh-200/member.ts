@@ -6,11 +6,12 @@
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
+import { founderOf } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { identityFromSeed, verifyByKey, verifyByNode } from '../../../node/adapters/identity.ts';
 import { createMesh, type Mesh, type MeshLimits } from '../../../node/adapters/mesh.ts';
 import { readScenario } from '../../../node/commands/parts/read-scenario.ts';
-import { DEFAULT_TIMING, type NodeConfig, type Timing } from '../../../node/core/config.ts';
+import { DEFAULT_TIMING, type NodeConfig, type Timing, timingFor } from '../../../node/core/config.ts';
 import type { NodeId, WindowFrame } from '../../../node/core/messages.ts';
 import type { MeshHandlers, RuntimeLog, RuntimeStore, SpawnWorker, WorkerHandlers } from '../../../node/runtime/components.ts';
 import type { NodeProcess } from '../../../node/runtime/node-contract.ts';
@@ -45,7 +46,13 @@ export interface Member {
  * machine of its own, and leases of seconds would measure who gets the CPU. What is sent, and how often, stays the
  * same.
  */
-const TIMING: Timing = { ...DEFAULT_TIMING, leaseMs: 20_000, ownerLeaseMs: 40_000, graceMs: 120_000, formMsMax: 300_000 };
+const TIMING: Omit<Timing, 'statusReportMs'> = {
+  ...DEFAULT_TIMING,
+  leaseMs: 20_000,
+  ownerLeaseMs: 40_000,
+  graceMs: 120_000,
+  formMsMax: 300_000,
+};
 
 /**
  * A handshake is ten round trips, and each waits for the work of all other nodes: given up and begun again, it would
@@ -88,7 +95,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
     self: self.nodeId,
     role: isSeed ? 'witness' : 'load',
     voter: true,
-    electionRank: isSeed ? 0 : 1,
+    founder: isSeed ? self.nodeId : founderOf({ seeds }),
     capabilities: isSeed
       ? { types: [], cores: 0, memoryMb: 4096, capacityMillicores: 0, labels: { name: 'seed' } }
       : { types: ['http', 'websocket', 'exec'], cores: CORES, memoryMb: 4096, capacityMillicores: CORES * 1000, labels: { region: 'eu' } },
@@ -96,7 +103,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
     version: 'mesh-200',
     expectNodes: swarm.nodes - 1,
     expectWitnesses: 1,
-    timing: TIMING,
+    timing: { ...TIMING, statusReportMs: timingFor({ expectNodes: swarm.nodes - 1 }).statusReportMs },
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: 1,
     seal: (draft) => codec.seal(draft, (hash) => self.sign(hash)),

@@ -35,7 +35,6 @@ function nodeSpec(index: number): NodeSpec {
     id: isSeed ? 'seed' : `n${index}`,
     role: isSeed ? 'witness' : 'load',
     voter: isSeed,
-    electionRank: isSeed ? 0 : 1,
     bornMs: isSeed ? 0 : 130 * (index + 1),
     clock: { offsetMs: 0, rate: 1 + (index - PLAYED_NODES) * 1e-5 },
     capabilities: { types: ['http'], cores: 2, memoryMb: 4096, capacityMillicores: isSeed ? 0 : 2000, labels: {} },

@@ -15,7 +15,6 @@ export const createGhost = (): NodeGhost => ({
   sealedMs: -1,
   sealedExit: null,
   contactMs: 0,
-  ledTerm: 0,
   grantBaseMs: -1,
   loadEndedMs: -1,
   windows: [],
@@ -27,11 +26,6 @@ export const createGhost = (): NodeGhost => ({
 function learn(node: SimNode, entry: Entry, nowMs: number, isMember: boolean): void {
   const { ghost } = node;
   ghost.held.set(entry.author, Math.max(ghost.held.get(entry.author) ?? 0, entry.seq));
-  // Word of a later coordinator is word of one, however it comes.
-  if (entry.kind === 'lead' && isMember && entry.body.term > ghost.ledTerm) {
-    ghost.ledTerm = entry.body.term;
-    ghost.contactMs = Math.max(ghost.contactMs, nowMs);
-  }
   if (entry.kind === 'manifest' && ghost.manifestMs < 0) ghost.manifestMs = nowMs;
   if (entry.kind === 'roster' && ghost.rosterMs < 0 && isMember) ghost.rosterMs = nowMs;
   if (entry.kind === 'hello' && entry.author === node.id) ghost.doneMs = -1;
@@ -58,6 +52,7 @@ function hear(world: World, node: SimNode, event: NodeEvent): void {
   const { ghost } = node;
   const nowMs = world.agenda.nowMs;
   if (event.type === 'gossip' && event.gossip.type === 'heartbeat') ghost.contactMs = nowMs;
+  if (event.type === 'message' && event.message.type === 'heartbeat') ghost.contactMs = nowMs;
   if (event.type !== 'message' || event.message.type !== 'status-ack') return;
   ghost.contactMs = nowMs;
   const sentTrueMs = (event.message.reportSentMs - node.clock.offsetMs) / node.clock.rate;

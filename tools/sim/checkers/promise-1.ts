@@ -6,7 +6,6 @@
 import type { Effects, NodeEvent } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import { DRIFT_MAX } from '../clock.ts';
-import { quorumOf } from '../spec.ts';
 import { isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
@@ -21,7 +20,7 @@ interface Term {
   readonly heardMs: Float64Array;
 }
 
-const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'phase']);
+const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'committee', 'phase']);
 
 function newTerm(size: number, term: number): Term {
   return {
@@ -34,7 +33,6 @@ function newTerm(size: number, term: number): Term {
 
 export function checkOneCoordinator(world: World): Checker {
   const { spec, agenda, nodes, core } = world;
-  const needed = quorumOf(spec);
   const leaseMs = spec.timing.leaseMs * (1 + 2 * DRIFT_MAX) + 5;
   const terms: Term[] = nodes.map(() => newTerm(nodes.length, 0));
   const isActingNow = new Uint8Array(nodes.length);
@@ -56,7 +54,6 @@ export function checkOneCoordinator(world: World): Checker {
   const sent = (node: SimNode, effects: Effects): void => {
     for (const gossip of effects.publish) {
       if (gossip.type === 'heartbeat') termOf(node, gossip.term).heartbeatMs.set(gossip.heartbeat, agenda.nowMs);
-      if (gossip.type === 'vote-request' && !gossip.pre) campaigned(node, gossip.term);
     }
     for (const { message } of effects.send) if (message.type === 'vote-request' && !message.pre) campaigned(node, message.term);
   };
@@ -77,15 +74,15 @@ export function checkOneCoordinator(world: World): Checker {
         heard(node, entry.author, mine.campaignMs);
     }
   };
-  const majority = (node: SimNode): number => {
-    const { heardMs } = terms[node.index]!;
-    let count = 1;
-    for (let index = 0; index < heardMs.length; index++) if (index !== node.index && agenda.nowMs - heardMs[index]! <= leaseMs) count += 1;
-    return count;
-  };
+  /** Which committee is in force is the one thing asked of the node. If it were wrong, two nodes would act at once. */
   const mustHaveMajority = (node: SimNode, doing: string): void => {
-    const count = majority(node);
-    if (count < needed) alarm('P1', `${node.id} ${doing} with ${count} of ${needed} acknowledgements within the lease`);
+    const { heardMs } = terms[node.index]!;
+    const { voters, outgoing } = node.state!.chain.committee;
+    for (const half of outgoing.length === 0 ? [voters] : [voters, outgoing]) {
+      let count = 0;
+      for (const voter of half) if (voter === node.id || agenda.nowMs - heardMs[world.nodeById.get(voter)!.index]! <= leaseMs) count += 1;
+      if (count * 2 <= half.length) alarm('P1', `${node.id} ${doing} with ${count} of ${half.length} acknowledgements within the lease`);
+    }
   };
   const beginsActing = (node: SimNode): void => {
     const claimed = core.coordinatorOf(node.state!);

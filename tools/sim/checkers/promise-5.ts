@@ -4,8 +4,9 @@
 // runtime's own delays.
 
 import { WALL_LIMIT_MESSAGE } from '../../../node/core/guards.ts';
+import { hasQuorum } from '../../../node/core/quorum.ts';
 import { DRIFT_MAX } from '../clock.ts';
-import { endBoundMs, quorumOf, witnessAloneMs } from '../spec.ts';
+import { endBoundMs, witnessAloneMs } from '../spec.ts';
 import { runningCount } from '../workers.ts';
 import { isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
@@ -93,10 +94,9 @@ export function checkNothingLeft(world: World): Checker {
       return;
     }
     if (nowMs - node.ghost.grantBaseMs > bounds.loadMs)
-      alarm('P5', `load of ${node.id} runs ${ago(nowMs - node.ghost.grantBaseMs)} after its last acknowledged statusReport`);
+      alarm('P5', `load of ${node.id} runs ${ago(nowMs - node.ghost.grantBaseMs)} after its last acknowledged status report`);
   };
   /** With a majority in touch again, nothing may keep the run from its verdict. */
-  const needed = quorumOf(world.spec);
   let mustSeal: boolean | null = null;
   /** Counted on each node from when it first saw the manifest, so one that was cut off before the others leaves first. */
   let hasRunOut = false;
@@ -104,13 +104,10 @@ export function checkNothingLeft(world: World): Checker {
   const checkMajority = (): void => {
     if (mustSeal !== null || agenda.nowMs < world.spec.healMs + REUNITED_MS) return;
     const inTouch = world.nodes.filter(
-      (node) =>
-        node.status === 'live' &&
-        node.spec.voter &&
-        node.ghost.rosterMs >= 0 &&
-        agenda.nowMs - node.ghost.contactMs < world.spec.timing.leaseMs,
+      (node) => node.status === 'live' && node.ghost.rosterMs >= 0 && agenda.nowMs - node.ghost.contactMs < world.spec.timing.leaseMs,
     );
-    mustSeal = inTouch.length >= needed;
+    const isInTouch = (voter: string): boolean => inTouch.some(({ id }) => id === voter);
+    mustSeal = inTouch.some(({ state }) => hasQuorum(state!.chain.committee, isInTouch));
   };
   return {
     afterStep(_node, _event, effects) {

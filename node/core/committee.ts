@@ -1,0 +1,163 @@
+// Keeps the committee of voters complete. The coordinator chooses up to five voters and replaces those that are lost, in
+// two decisions: a joint committee of the old and the new voters, and, once both majorities have durably accepted that,
+// the new voters alone (Ongaro 2014, section 4.3). Every node stays connected to every voter.
+
+import { append } from './append.ts';
+import { BOUNDS } from './config.ts';
+import type { Effects } from './events.ts';
+import { hasLeft, isResponsive, resign, sendHeartbeat } from './leader.ts';
+import type { Committee, NodeId } from './messages.ts';
+import { hasQuorum, isJoint } from './quorum.ts';
+import type { LeaderState, NodeState } from './state.ts';
+
+/**
+ * A voter that has voted in a later term may not accept a joint committee. If the change takes this many leases, the
+ * coordinator resigns, and its successor completes the change in a term that every voter accepts.
+ */
+const CHANGE_LEASES_MAX = 4;
+/** With this many dedicated voters, load nodes vote only in place of lost ones. */
+const DEDICATED_VOTERS_MIN = 3;
+
+interface Candidate {
+  readonly node: NodeId;
+  readonly isVoter: boolean;
+  readonly isDedicated: boolean;
+  readonly isRelayed: boolean;
+  readonly vendor: string;
+  readonly region: string;
+}
+
+/** A sitting voter keeps its seat through a stall; a new one must be answering now. */
+function isAvailable(state: NodeState, leader: LeaderState, node: NodeId): boolean {
+  const { chain, config, nowMs } = state;
+  if (node === config.self) return true;
+  if (hasLeft(state, node) || chain.down.has(node)) return false;
+  if (chain.voters.has(node)) return nowMs - (leader.echoedMs.get(node) ?? leader.sinceMs) < config.timing.ownerLeaseMs;
+  return isResponsive(state, leader, node);
+}
+
+/** Load nodes are chosen only from the roster, because the first to join would all come from one region. */
+function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
+  const candidates: Candidate[] = [];
+  for (const [node, { body }] of state.facts.hellos) {
+    const isVoter = state.chain.voters.has(node);
+    const isDedicated = body.role === 'witness';
+    const isMember = isVoter || state.chain.roster.has(node) || (isDedicated && state.chain.phase === 'forming');
+    if (!body.voter || !isMember || !isAvailable(state, leader, node)) continue;
+    const { vendor = '', region = '' } = body.capabilities.labels;
+    const isRelayed = body.addresses.every((address) => address.includes('/p2p-circuit'));
+    candidates.push({ node, isVoter, isDedicated, isRelayed, vendor, region });
+  }
+  return candidates.sort((a, b) => (a.node < b.node ? -1 : 1));
+}
+
+/** An even committee tolerates no more failures than the next smaller odd one. A committee never shrinks. */
+function sizeFor(candidates: readonly Candidate[], sitting: number): number {
+  const dedicated = candidates.filter(({ isDedicated }) => isDedicated).length;
+  const count = Math.min(BOUNDS.votersMax, dedicated >= DEDICATED_VOTERS_MIN ? dedicated : candidates.length);
+  return Math.max(sitting, count % 2 === 0 ? count - 1 : count);
+}
+
+/** Lower is better; earlier numbers outweigh later ones. */
+function rankOf(candidate: Candidate, chosen: readonly Candidate[], self: NodeId): number[] {
+  const sameVendor = chosen.filter(({ vendor }) => vendor === candidate.vendor);
+  const sameRegion = sameVendor.filter(({ region }) => region === candidate.region);
+  const { node, isDedicated, isVoter, isRelayed } = candidate;
+  return [node !== self, !isDedicated, !isVoter, isRelayed, sameRegion.length, sameVendor.length].map(Number);
+}
+
+function isBefore(a: readonly number[], b: readonly number[]): boolean {
+  const index = a.findIndex((value, at) => value !== b[at]);
+  return (a[index] ?? 0) < (b[index] ?? 0);
+}
+
+/** The voters that the swarm should have, dedicated ones first. A lost voter keeps its seat until another can take it. */
+export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
+  const { voters } = state.chain.committee;
+  const remaining = new Set(candidatesOf(state, leader));
+  const size = sizeFor([...remaining], voters.length);
+  const chosen: Candidate[] = [];
+  while (chosen.length < size) {
+    let best: { candidate: Candidate; rank: number[] } | null = null;
+    for (const candidate of remaining) {
+      const rank = rankOf(candidate, chosen, state.config.self);
+      if (best === null || isBefore(rank, best.rank)) best = { candidate, rank };
+    }
+    if (best === null) break;
+    chosen.push(best.candidate);
+    remaining.delete(best.candidate);
+  }
+  const nodes = chosen.sort((a, b) => Number(b.isDedicated) - Number(a.isDedicated)).map(({ node }) => node);
+  return [...new Set([...nodes, ...voters])].slice(0, size);
+}
+
+function decide(state: NodeState, effects: Effects, leader: LeaderState, committee: Committee): void {
+  append(state, effects, 'committee', { term: leader.term, previous: state.chain.tip, ...committee });
+  leader.committeeDecidedMs = state.nowMs;
+}
+
+function completeChange(state: NodeState, effects: Effects, leader: LeaderState): void {
+  const { committee, committeePosition } = state.chain;
+  // As in Raft, counting acceptances commits only a decision of the current term.
+  if (committeePosition.term !== leader.term) return decide(state, effects, leader, committee);
+  const hasAccepted = (voter: NodeId): boolean => {
+    const accepted = state.facts.accepted.get(voter);
+    return accepted?.term === leader.term && accepted.length >= committeePosition.length;
+  };
+  if (hasQuorum(committee, hasAccepted)) {
+    decide(state, effects, leader, { voters: committee.voters, outgoing: [] });
+    if (!state.chain.voters.has(state.config.self)) resign(state, effects, leader, 'the committee has taken over');
+  } else if (state.nowMs - leader.committeeDecidedMs > state.config.timing.leaseMs * CHANGE_LEASES_MAX) {
+    resign(state, effects, leader, 'the voters did not accept the new committee');
+  }
+}
+
+/** The coordinator's periodic review of the committee. */
+export function reviewCommittee(state: NodeState, effects: Effects, leader: LeaderState): void {
+  const { chain, config, nowMs } = state;
+  if (isJoint(chain.committee)) return completeChange(state, effects, leader);
+  const voters = chooseVoters(state, leader);
+  const wasNominating = leader.nominees.length > 0;
+  leader.nominees = voters.filter((node) => !chain.voters.has(node));
+  if (leader.nominees.length === 0) return;
+  // The lease depends on the new voters from the moment of the decision, so they must have echoed a recent heartbeat.
+  const isFresh = (node: NodeId): boolean =>
+    node === config.self || nowMs - (leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < config.timing.heartbeatMs;
+  const joint = { voters, outgoing: chain.committee.voters };
+  if (hasQuorum(joint, isFresh)) decide(state, effects, leader, joint);
+  else if (!wasNominating) sendHeartbeat(state, effects, leader);
+}
+
+export const isCommitteeChanging = ({ chain }: NodeState, leader: LeaderState): boolean =>
+  isJoint(chain.committee) || leader.nominees.length > 0;
+
+/** The entry is a durable promise to vote for no candidate that lacks this decision (election.ts). */
+function acceptChange(state: NodeState, effects: Effects): void {
+  const { chain, config, election, facts } = state;
+  const { term, length } = chain.committeePosition;
+  if (!isJoint(chain.committee) || !state.chainComplete || !chain.voters.has(config.self)) return;
+  if (term !== chain.term || term < election.votedTerm) return;
+  const accepted = facts.accepted.get(config.self);
+  if (accepted === undefined || accepted.term < term || accepted.length < length) append(state, effects, 'accept', { term, length });
+}
+
+/**
+ * A successor would otherwise pay for a handshake with every node within its first lease. The connections are outbound,
+ * so they also work from behind NAT.
+ */
+function connectToVoters(state: NodeState, effects: Effects): void {
+  const { chain, config, election, facts, nowMs, sync } = state;
+  if (election.dialed.committee === chain.committee && nowMs < election.dialed.againAtMs) return;
+  election.dialed = { committee: chain.committee, againAtMs: nowMs + config.timing.syncIdleMs };
+  for (const peer of chain.voters) {
+    const hello = facts.hellos.get(peer);
+    if (peer === config.self || hello === undefined || sync.connected.has(peer) || facts.byes.has(peer)) continue;
+    effects.dial.push({ peer, addresses: hello.body.addresses, connect: true });
+  }
+}
+
+/** Every node's periodic part. */
+export function committeeTick(state: NodeState, effects: Effects): void {
+  acceptChange(state, effects);
+  connectToVoters(state, effects);
+}

@@ -1,0 +1,42 @@
+// Decides when the swarm is complete enough for its first roster: every expected node has joined, or the minimum has,
+// the plan fits on them, and joins have paused. Nodes that come later are admitted as joiners.
+
+import { assign } from './assign.ts';
+import { hasLeft } from './leader.ts';
+import type { RosterMember } from './messages.ts';
+import type { LeaderState, NodeState } from './state.ts';
+
+/** How long the load nodes wait for expected seeds. A seed that was lost must not hold up the run. */
+const SEED_WAIT_MS = 30_000;
+/** Instances boot in waves. Starting in the middle of one would leave its last nodes without load. */
+const JOIN_PAUSE_MS = 5000;
+
+/** Nodes whose hello is in the log and that neither left nor are live members of the roster. */
+export function applicants(state: NodeState): RosterMember[] {
+  const members: RosterMember[] = [];
+  for (const [node, { body }] of state.facts.hellos) {
+    if (hasLeft(state, node) || (state.chain.roster.has(node) && !state.chain.down.has(node))) continue;
+    members.push({ node, voter: body.voter, role: body.role, capabilities: body.capabilities });
+  }
+  return members.sort((a, b) => (a.node < b.node ? -1 : 1));
+}
+
+/** Why the run cannot start on these members yet; null when it can. */
+export function formingObstacle(state: NodeState, leader: LeaderState, members: readonly RosterMember[]): string | null {
+  const { config, nowMs, plan } = state;
+  const { expectNodes, expectWitnesses, minNodes = expectNodes } = config;
+  const count = members.filter(({ role }) => role === 'load').length;
+  if (count !== leader.joined.count) leader.joined = { count, sinceMs: nowMs, fitsPlan: null };
+  const { joined } = leader;
+  const isLastChance = nowMs - state.bootedMs > config.timing.formMsMax;
+  const shortfall = `${count} of ${expectNodes} expected nodes joined`;
+  if (count < minNodes) return minNodes < expectNodes ? `${shortfall}, and the minimum is ${minNodes}` : shortfall;
+  if (count < expectNodes) {
+    if (plan === null || (nowMs - joined.sinceMs < JOIN_PAUSE_MS && !isLastChance)) return shortfall;
+    joined.fitsPlan ??= assign(plan, members).unplaceable.length === 0;
+    if (!joined.fitsPlan) return `${shortfall}, and the load does not fit on them`;
+  }
+  const seeds = members.filter(({ role }) => role === 'witness').length;
+  const hasSeeds = seeds >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isLastChance;
+  return hasSeeds ? null : `${seeds} of ${expectWitnesses} expected seeds joined`;
+}
