@@ -11,6 +11,7 @@ import { countOfPick, type Fault, hasLabels, isWhere, type Labels, type Timetabl
 import { labelsText } from '../plan/fault-words.ts';
 import { bookOf } from './book.ts';
 import type { Surroundings } from './types.ts';
+import type { Done } from './words.ts';
 
 const liveMembers = (state: NodeState): RosterMember[] =>
   [...state.chain.roster.values()].filter(
@@ -42,6 +43,20 @@ export const refusalBy = (state: NodeState, node: NodeId, { name }: Fault): stri
 /** Whether the swarm goes on without all that are cued for this play. */
 export const isSurvived = (state: NodeState, id: string): boolean =>
   areDispensable(state, [...(bookOf(state).pages.get(id)?.nodes.keys() ?? [])]);
+
+/**
+ * Nodes that announced their exit for a `lose-node` fault and have been silent since. The coordinator need not wait for
+ * their leases, so the length of the fault does not depend on the coordinator timeout.
+ */
+export function exitedOnPurpose(state: NodeState, nowSwarmMs: number): { readonly id: string; readonly node: NodeId }[] {
+  const isRecentExit = ({ outcome, atSwarmMs }: Done): boolean =>
+    outcome.is === 'applied' && nowSwarmMs - atSwarmMs < state.config.timing.ownerLeaseMs;
+  return [...bookOf(state).pages.values()]
+    .filter(({ fault }) => fault.type === 'lose-node')
+    .flatMap(({ id, nodes }) =>
+      [...nodes].flatMap(([node, said]) => (said.some(isRecentExit) && hasLostFaultLease(state, node) ? { id, node } : [])),
+    );
+}
 
 export function whoText({ actor }: Fault, where: readonly Labels[]): string {
   const labels = where.map(labelsText);

@@ -5,7 +5,7 @@ import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../core/view.ts';
 import { type Book, bookOf } from '../goblin/book.ts';
-import { isFor, obstacleOf, surroundingsOf } from '../goblin/cast.ts';
+import { exitedOnPurpose, isFor, obstacleOf, surroundingsOf } from '../goblin/cast.ts';
 import { DIRECT_MS, type Direction, direct } from '../goblin/director.ts';
 import { createDuties, dutiesOf } from '../goblin/duties.ts';
 import type { Hands } from '../goblin/hands.ts';
@@ -129,6 +129,8 @@ export class NodeGoblin {
     const { state, clock } = this.#init;
     if (state.chain.t0SwarmMs === null) this.#holdStart(direction.timetable);
     if (!isActing(state, clock.nowMs())) return;
+    for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
+      if (this.#isNew(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
     for (const word of direct(direction, this.#swarmNowMs())) if (this.#isNew(`${word.say} ${word.id}`)) this.#say(word);
   }
 

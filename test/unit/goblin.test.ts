@@ -103,6 +103,17 @@ describe('a fault of the timetable', () => {
     expect(swarm.view.chain.endReason).toBe('completed');
   });
 
+  it('that loses a node has it removed after seven seconds, before its lease has ended', async () => {
+    const swarm = goblinStory({ zones: '', faults: [faultOf('lost', { type: 'lose-node', actor: 'load' })] });
+    await swarm.until(10_100);
+    const lost = swarm.deeds[0]!.node;
+    swarm.story.kill(lost);
+    await swarm.until(15_000);
+    expect(swarm.story.nodes.get('seed')?.chain.down).toEqual(new Set());
+    await swarm.until(18_000);
+    expect(swarm.story.nodes.get('seed')?.chain.down).toEqual(new Set([lost]));
+  });
+
   it.each([1, 2, 3, 4, 5, 6, 7, 8])('is played once whenever the coordinator dies (seed %i)', async (seed) => {
     const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 0 } })];
     const swarm = goblinStory({ seed, steady, faults, durationMs: 40_000 });
