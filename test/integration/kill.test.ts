@@ -69,8 +69,8 @@ async function separate(
 
 describe('kill -9', () => {
   it('of an ordinary node moves its shards, and the run passes', { timeout: PATIENCE_MS * 2 }, async () => {
-    // A third of the load is missing for about ten seconds, which must stay below a tenth of the planned load.
-    const scenario = kit.scenario('moves', { holdS: 55 });
+    // A third of the load is missing for about four seconds, which must stay below a tenth of the planned load.
+    const scenario = kit.scenario('moves', { holdS: 30 });
     const { ran, folder } = await running(() => kit.start('run', scenario, '--nodes', '3', '--json'));
     const victim = await ordinaryNode(folder);
     process.kill(kit.pidOf(victim), 'SIGKILL');
@@ -126,8 +126,8 @@ describe('kill -9', () => {
     return joined.map((ran, at) => ({ ran, folder: folders[at]! })).filter((_, at) => at !== index);
   }
 
-  it('a seed that stood still while others elected has the whole report all the same', { timeout: PATIENCE_MS * 2 }, async () => {
-    const { seed, joined, folders } = await separate('reelect', 'stood-still');
+  it('a seed that stalled until the others elected costs neither the run nor its report', { timeout: PATIENCE_MS * 2 }, async () => {
+    const { seed, joined, folders } = await separate('terminate', 'stood-still');
     const first = folders[0] as string;
     const isElsewhere = ({ coordinator, nodes }: StatusView): boolean => nodes.some(({ node, load }) => node === coordinator && load);
     const status = await kit.status(first);

@@ -213,7 +213,7 @@ export function checkFile(file: SourceFile): Violation[] {
 const topLevelAllowed = new Set(
   [
     ['package.json', 'package-lock.json', 'tsconfig.json', 'README.md', 'LICENSE', 'CHANGELOG.md'],
-    ['node', 'bootstrap', 'scenarios', 'tools', 'test'],
+    ['node', 'bootstrap', 'scenarios', 'tools', 'test', 'docs'],
     ['.ci', '.biome.json', '.gitignore', '.gitattributes', '.npmrc'],
   ].flat(),
 );

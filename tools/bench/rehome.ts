@@ -2,7 +2,7 @@
 // drives the embedded target, and the target is the witness: the figure ends with the first request of the last lost
 // shard, counted from the kill. The target also proves that nothing overlapped - no request on a connection of the dead
 // node afterwards, no endpoint on two connections at a time - and so do the claims in the windows. The baseline is the
-// protocol's own arithmetic: the owner's lease, its time to stop, and the margin for drift.
+// protocol's own arithmetic: the time to stop and the margin. `run` sees its child exit, so it does not wait for the lease.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -144,12 +144,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       for (let round = 0; round < (quick ? 1 : 3); round++) each.push(await measure(kit, target, round));
       return each;
     });
-    const { ownerLeaseMs, stopMs, downMarginMs } = DEFAULT_TIMING;
-    out(`median ${(quantile(figures, 0.5) / 1000).toFixed(2)} s; the figure is the worst; the baseline is lease + stop + margin`);
+    const { stopMs, downMarginMs } = DEFAULT_TIMING;
+    out(`median ${(quantile(figures, 0.5) / 1000).toFixed(2)} s; the figure is the worst; the baseline is stop + margin`);
     return {
       figure: Math.max(...figures) / 1000,
       unit: 's',
-      baseline: (ownerLeaseMs + stopMs + downMarginMs) / 1000,
+      baseline: (stopMs + downMarginMs) / 1000,
       reach: 10,
       better: 'lower',
     };
