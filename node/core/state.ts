@@ -77,6 +77,10 @@ export interface SyncState {
   neighboursDirty: boolean;
   /** Chosen, dialled and silent: others are chosen in their place until then. */
   readonly unreachable: Map<NodeId, number>;
+  /** Nodes that asked for the log while this one was full: since when, and whether they have been told of other nodes. */
+  readonly referrals: Map<NodeId, { readonly atMs: number; isSent: boolean }>;
+  /** The earliest time for the next round of announcements. */
+  nextRoundMs: number;
 }
 
 /** election.ts */

@@ -3,11 +3,12 @@
 // for what they miss ("want") and get it once. A digest of the whole set rides along; when digests stay apart with
 // nothing left to tell, whole vectors are exchanged. Messages per node depend on its few neighbours, not on the size of
 // the swarm. Neighbours: the ring's successor, so that the graph is connected, and the best of a rendezvous ranking.
+// A node with many peers, such as a seed, refers newcomers to other nodes instead of sending them the log (peer exchange).
 
 import { hashString } from '../base/rng.ts';
 import { BOUNDS } from './config.ts';
 import type { Effects } from './events.ts';
-import { heldSeq } from './log.ts';
+import { entryAt, heldSeq } from './log.ts';
 import type { Entry, Message, NodeId } from './messages.ts';
 import type { NodeState, PeerSync, SyncState } from './state.ts';
 
@@ -16,11 +17,18 @@ import type { NodeState, PeerSync, SyncState } from './state.ts';
  * everything would come twice.
  */
 const ASK_AGAIN_MS = 1500;
-/**
- * Peers told of news in one round. A seed that hundreds joined through takes turns, so that its messages a second stay
- * bounded.
- */
+/** A node with this many peers refers further ones to other nodes, so that a seed does not send the log to every joiner. */
+const PEERS_MAX = BOUNDS.neighboursMax * 3;
+/** A node with more connections than this is a seed or a voter, and leaves the greeting to the nodes that dial it. */
+const CONNECTED_GREETING_MAX = PEERS_MAX * 2;
+/** Peers told of news in one round. The others wait for the next, so that the message rate stays bounded. */
 const TOLD_PER_ROUND_MAX = BOUNDS.neighboursMax * 2;
+/**
+ * Rounds are one sync period apart for each so many authors, up to ROUND_PERIODS_MAX. In a large swarm every round has
+ * news, and a message costs far more than an entry in it.
+ */
+const AUTHORS_PER_PERIOD = 25;
+const ROUND_PERIODS_MAX = 4;
 /**
  * While a larger swarm gathers, neighbours are chosen among at least half of the expected nodes or this many: chosen at
  * once, all would choose the first few.
@@ -44,6 +52,8 @@ export const createSync = (): SyncState => ({
   idleAtMs: 0,
   neighboursDirty: true,
   unreachable: new Map(),
+  referrals: new Map(),
+  nextRoundMs: 0,
 });
 
 function peerOf(state: NodeState, peer: NodeId): PeerSync {
@@ -62,7 +72,8 @@ export function noteProgress(state: NodeState, author: NodeId, from: NodeId | nu
     if (peer === from) sync.known.set(author, Math.max(seq, sync.known.get(author) ?? 0));
     else if ((sync.known.get(author) ?? 0) < seq) sync.unannounced.add(author);
   }
-  state.sync.announceAtMs = Math.min(state.sync.announceAtMs, state.nowMs + state.config.timing.syncMs);
+  const dueMs = Math.max(state.sync.nextRoundMs, state.nowMs + state.config.timing.syncMs);
+  state.sync.announceAtMs = Math.min(state.sync.announceAtMs, dueMs);
 }
 
 function vectorOf(state: NodeState, authors: Iterable<NodeId>): Record<NodeId, number> {
@@ -78,10 +89,16 @@ function announce(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSy
   sync.lastSentMs = state.nowMs;
 }
 
+/** Sends the digest alone and keeps no state: the receiver answers if it has room for another peer. */
+function greet(state: NodeState, effects: Effects, peer: NodeId): void {
+  effects.send.push({ to: peer, message: { type: 'have', have: {}, digest: state.log.digest, full: false } });
+}
+
+const isGone = (state: NodeState, node: NodeId): boolean => state.facts.byes.has(node) || state.chain.down.has(node);
+
 /** Nodes worth exchanging logs with, sorted. */
 function candidates(state: NodeState): NodeId[] {
-  const isGone = (node: NodeId): boolean => state.facts.byes.has(node) || state.chain.down.has(node);
-  const known = [...state.facts.hellos.keys()].filter((node) => node !== state.config.self && !isGone(node)).sort();
+  const known = [...state.facts.hellos.keys()].filter((node) => node !== state.config.self && !isGone(state, node)).sort();
   // Machines die without a word: with only such neighbours a node would stay cut off among the living.
   const reachable = known.filter((node) => (state.sync.unreachable.get(node) ?? 0) <= state.nowMs);
   return reachable.length > 0 ? reachable : known;
@@ -115,7 +132,8 @@ function canChooseLater(state: NodeState): boolean {
   const { config, sync, facts, chain } = state;
   const expected = config.expectNodes + config.expectWitnesses;
   const isGathering = chain.roster.size === 0 && facts.hellos.size < Math.min(CHOICE_MIN, expected / 2);
-  if (expected > SMALL_SWARM && isGathering) return true;
+  // A node that was referred has nobody to learn more from until it chooses.
+  if (expected > SMALL_SWARM && isGathering && sync.peers.size > 0) return true;
   let live = 0;
   for (const [peer, { chosen }] of sync.peers) if (chosen && !facts.byes.has(peer) && !chain.down.has(peer)) live += 1;
   return live >= BOUNDS.neighboursMax;
@@ -151,18 +169,22 @@ export function peerUp(state: NodeState, effects: Effects, peer: NodeId): void {
   // to say. A peer whose hello is not here may belong to a part of the swarm that has filled its neighbours among
   // itself, as we have: without a word now the two parts would never meet.
   const isStranger = !state.facts.hellos.has(peer);
-  if (state.sync.peers.size < BOUNDS.neighboursMax || state.sync.peers.has(peer) || isStranger)
-    announce(state, effects, peer, peerOf(state, peer), false);
+  const sync = state.sync.peers.get(peer);
+  if (sync !== undefined) announce(state, effects, peer, sync, false);
+  else if (state.sync.peers.size < BOUNDS.neighboursMax || isStranger) {
+    if (state.sync.connected.size <= CONNECTED_GREETING_MAX) greet(state, effects, peer);
+  }
 }
 
 export function peerDown(state: NodeState, peer: NodeId): void {
   state.sync.connected.delete(peer);
+  state.sync.referrals.delete(peer);
   state.sync.peers.delete(peer);
   state.sync.neighboursDirty = true;
 }
 
-/** Asks `peer` for everything it is known to hold beyond ours that nobody else was just asked for. */
-function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): void {
+/** Asks `peer` for everything it is known to hold beyond ours that nobody else was just asked for. Returns whether it asked. */
+function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
   const after: Record<NodeId, number> = {};
   let any = full;
   for (const [author, seq] of sync.known) {
@@ -177,6 +199,7 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
     any = true;
   }
   if (any) effects.send.push({ to: peer, message: { type: 'want', after, full } });
+  return any;
 }
 
 /** Asks `author` itself for what follows its entries here, unless that was just asked for. */
@@ -188,7 +211,49 @@ export function askAuthor(state: NodeState, effects: Effects, author: NodeId): v
   effects.send.push({ to: author, message: { type: 'want', after: { [author]: held }, full: false } });
 }
 
+/**
+ * Sends `peer` the hellos of a few connected nodes, once. They come from the half that connected last,
+ * because otherwise the first joiners would become the neighbors of everybody.
+ */
+function refer(state: NodeState, effects: Effects, peer: NodeId): void {
+  const referral = state.sync.referrals.get(peer);
+  if (referral === undefined || referral.isSent) return;
+  referral.isSent = true;
+  const hellos: Entry[] = [];
+  for (const node of state.sync.connected) {
+    const first = entryAt(state.log, node, 1);
+    if (node !== peer && first?.kind === 'hello' && first.body.addresses.length > 0 && !isGone(state, node)) hellos.push(first);
+  }
+  const recent = hellos.slice(-Math.max(BOUNDS.neighboursMax, hellos.length >> 1));
+  const entries = sample(state, recent);
+  if (entries.length > 0) effects.send.push({ to: peer, message: { type: 'entries', entries } });
+}
+
+/** Removes as many random items as a node has neighbors, and returns them. */
+function sample<T>(state: NodeState, items: T[]): T[] {
+  if (items.length <= BOUNDS.neighboursMax) return items.splice(0);
+  return Array.from({ length: BOUNDS.neighboursMax }).flatMap(() => items.splice(Math.floor(state.rng.float() * items.length), 1));
+}
+
+/**
+ * Whether this node exchanges logs with `peer`. A node that still asks an idle period after its referral has reached
+ * nobody else or has chosen this one, and is accepted beyond the limit: convergence never depends on a referral.
+ */
+function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
+  const { peers, referrals } = state.sync;
+  if (peers.has(peer) || peers.size < PEERS_MAX) return true;
+  const referral = referrals.get(peer);
+  if (referral !== undefined) return state.nowMs - referral.atMs >= state.config.timing.syncIdleMs;
+  if (referrals.size >= BOUNDS.authorsMax) referrals.clear();
+  referrals.set(peer, { atMs: state.nowMs, isSent: false });
+  // The referral follows the joiner's hello. When many join at once, the hellos of the others have arrived by then.
+  if (state.facts.hellos.has(peer)) refer(state, effects, peer);
+  else askAuthor(state, effects, peer);
+  return false;
+}
+
 function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'have' }>): void {
+  if (!admit(state, effects, from)) return;
   const sync = peerOf(state, from);
   sync.lastHeardMs = state.nowMs;
   if (message.full) sync.known.clear();
@@ -198,7 +263,10 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
   }
   const quiet = Object.keys(message.have).length === 0;
   const differs = message.digest !== state.log.digest;
-  ask(state, effects, from, sync, differs && quiet && !message.full);
+  const hasAsked = ask(state, effects, from, sync, differs && quiet && !message.full);
+  // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have nothing to say would take
+  // itself for cut off and turn to the seed.
+  if (!hasAsked && quiet && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
   if (!message.full || !differs) return;
   // The peer told all it has: whatever of ours it lacks has to be announced.
   for (const author of state.log.authors.keys())
@@ -207,9 +275,11 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
 }
 
 function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'want' }>): void {
-  const sync = peerOf(state, from);
-  sync.lastHeardMs = state.nowMs;
-  if (message.full) announce(state, effects, from, sync, true);
+  // A request for single authors is answered without making the sender a peer, because every node may send one to the
+  // coordinator.
+  const sync = message.full && admit(state, effects, from) ? peerOf(state, from) : state.sync.peers.get(from);
+  if (sync !== undefined) sync.lastHeardMs = state.nowMs;
+  if (sync !== undefined && message.full) announce(state, effects, from, sync, true);
   const entries: Entry[] = [];
   for (const [author, after] of Object.entries(message.after)) {
     const held = state.log.authors.get(author) ?? [];
@@ -219,7 +289,7 @@ function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extra
     }
   }
   if (entries.length > 0) effects.send.push({ to: from, message: { type: 'entries', entries } });
-  for (const entry of entries) sync.known.set(entry.author, Math.max(entry.seq, sync.known.get(entry.author) ?? 0));
+  for (const entry of entries) sync?.known.set(entry.author, Math.max(entry.seq, sync.known.get(entry.author) ?? 0));
 }
 
 /** have, want; `entries` is handled by append.receive, followed by `askMore`. */
@@ -240,7 +310,8 @@ export function onSyncMessage(
  */
 export function askMore(state: NodeState, effects: Effects, from: NodeId, news: number): void {
   const sync = state.sync.peers.get(from);
-  if (sync === undefined || news === 0) return;
+  if (sync === undefined) return refer(state, effects, from);
+  if (news === 0) return;
   for (const [author, { seq }] of state.sync.asked)
     if (heldSeq(state.log, author) >= seq || (sync.known.get(author) ?? 0) > heldSeq(state.log, author)) state.sync.asked.delete(author);
   ask(state, effects, from, sync, false);
@@ -250,9 +321,11 @@ export function askMore(state: NodeState, effects: Effects, from: NodeId, news: 
 function tellNews(state: NodeState, effects: Effects): void {
   const { sync, nowMs, config } = state;
   let waiting = [...sync.peers].filter(([, peerSync]) => peerSync.unannounced.size > 0);
+  const periods = Math.min(ROUND_PERIODS_MAX, Math.ceil(state.log.authors.size / AUTHORS_PER_PERIOD));
+  sync.nextRoundMs = nowMs + config.timing.syncMs * Math.max(1, periods);
   if (waiting.length > TOLD_PER_ROUND_MAX) {
     waiting = waiting.sort(([, a], [, b]) => a.lastSentMs - b.lastSentMs).slice(0, TOLD_PER_ROUND_MAX);
-    sync.announceAtMs = nowMs + config.timing.syncMs;
+    sync.announceAtMs = sync.nextRoundMs;
   }
   for (const [peer, peerSync] of waiting) announce(state, effects, peer, peerSync, false);
 }
@@ -261,15 +334,10 @@ function tellNews(state: NodeState, effects: Effects): void {
  * After most of a swarm went without a word, the ring and the ranking name the dead for minutes. Whoever is connected is
  * alive, so a node that no neighbour answers talks to those.
  */
-function greetConnected(state: NodeState): void {
+function greetConnected(state: NodeState, effects: Effects): void {
   const { sync, config } = state;
-  let greeted = 0;
-  for (const peer of sync.connected) {
-    if (greeted >= BOUNDS.neighboursMax) return;
-    if (peer === config.self || sync.peers.has(peer)) continue;
-    peerOf(state, peer);
-    greeted += 1;
-  }
+  const others = [...sync.connected].filter((peer) => peer !== config.self && !sync.peers.has(peer));
+  for (const peer of sample(state, others)) greet(state, effects, peer);
 }
 
 /** Periodic part: neighbours, announcements, idle digests. Returns when it wants to be called next. */
@@ -287,7 +355,7 @@ export function syncTick(state: NodeState, effects: Effects): number {
     const isHeard = [...sync.peers].some(
       ([peer, { chosen, lastHeardMs }]) => chosen && sync.connected.has(peer) && nowMs - lastHeardMs < recentMs,
     );
-    if (!isHeard) greetConnected(state);
+    if (!isHeard) greetConnected(state, effects);
     for (const [peer, peerSync] of sync.peers) {
       const silentMs = nowMs - peerSync.lastHeardMs;
       if (!peerSync.chosen && silentMs > config.timing.syncIdleMs * FORGET_PERIODS) sync.peers.delete(peer);

@@ -118,3 +118,29 @@ describe('messages', () => {
     expect(large.busiest / large.mean).toBeLessThan(5);
   });
 });
+
+describe('a seed', () => {
+  function joined(size: number): SyncNet {
+    const scribe = createScribe();
+    const nodes = Array.from({ length: size }, (_, index) => `node-${index}`);
+    const logs = Object.fromEntries(nodes.map((node) => [node, [scribe.hello(node, { addresses: [`/dns/${node}`] })]]));
+    return createSyncNet(logs, (node) => (node === 'node-0' ? [] : ['node-0']));
+  }
+
+  it('exchanges a bounded amount for each joiner, and the log spreads within two seconds', () => {
+    const [small = 0, large = 0] = [50, 200].map((size) => {
+      const net = joined(size);
+      net.run(2000);
+      expect(digestsOf(net)).toHaveLength(1);
+      net.run(2 * IDLE_MS);
+      return (net.carried.get('node-0') ?? 0) / size;
+    });
+    expect(large / small).toBeLessThan(1.5);
+  });
+
+  it('serves joiners that reach nobody else', () => {
+    const net = joined(30);
+    net.run(5 * IDLE_MS, (from, to) => from !== 'node-0' && to !== 'node-0');
+    expect(digestsOf(net)).toHaveLength(1);
+  });
+});

@@ -15,14 +15,22 @@ export interface SyncNet {
   readonly states: Map<NodeId, NodeState>;
   /** Messages sent so far, by sender and in all; entries carried in them. */
   readonly sent: Map<NodeId, number>;
+  /** Entries and elements of version vectors that each node sent or received. */
+  readonly carried: Map<NodeId, number>;
   readonly counts: { messages: number; entries: number };
   run(ms: number, lose?: (from: NodeId, to: NodeId) => boolean): void;
+}
+
+function elementsOf(message: Message): number {
+  if (message.type === 'entries') return message.entries.length;
+  return Object.keys(message.type === 'have' ? message.have : message.type === 'want' ? message.after : {}).length;
 }
 
 /** `reach`: whom each node is connected with at first; further connections come from its own dialling. */
 export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, reach: (node: NodeId) => readonly NodeId[]): SyncNet {
   const states = new Map<NodeId, NodeState>();
   const sent = new Map<NodeId, number>();
+  const carried = new Map<NodeId, number>();
   const counts = { messages: 0, entries: 0 };
   let mail: { from: NodeId; to: NodeId; message: Message }[] = [];
   let nowMs = 0;
@@ -32,6 +40,7 @@ export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, 
       mail.push({ from, to, message });
       sent.set(from, (sent.get(from) ?? 0) + 1);
       counts.messages += 1;
+      for (const node of [from, to]) carried.set(node, (carried.get(node) ?? 0) + elementsOf(message));
       if (message.type === 'entries') counts.entries += message.entries.length;
     }
   };
@@ -70,5 +79,5 @@ export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, 
       for (const node of states.keys()) act(node, (state, effects) => void syncTick(state, effects));
     }
   };
-  return { states, sent, counts, run };
+  return { states, sent, carried, counts, run };
 }
