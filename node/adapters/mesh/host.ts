@@ -14,7 +14,6 @@
 //   (xsalsa20 1.2: whoever makes its memory grow leaves the others with a view of none).
 
 import { noise } from '@chainsafe/libp2p-noise';
-import { yamux } from '@chainsafe/libp2p-yamux';
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { identify } from '@libp2p/identify';
@@ -24,6 +23,7 @@ import { tcp } from '@libp2p/tcp';
 import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../wire/ed25519.ts';
 import { type GossipService, gossipService } from './gossip.ts';
+import { streamMuxer } from './muxer.ts';
 import type { MeshInit, MeshLimits } from './types.ts';
 
 const KIB = 1024;
@@ -59,7 +59,7 @@ export async function createHost(init: MeshInit, limits: MeshLimits, topics: rea
     ],
     connectionProtector: inParts(preSharedKey({ psk: swarmKeyFile(init.swarmKey) })),
     connectionEncrypters: [noise()],
-    streamMuxers: [yamux(muxerOptions(limits))],
+    streamMuxers: [streamMuxer(muxerOptions(limits))],
     connectionGater: gater,
     connectionManager: connectionManagerOptions(limits),
     connectionMonitor: { enabled: false },
