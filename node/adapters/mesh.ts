@@ -76,7 +76,6 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   } catch (error) {
     return fail(listenProblem(error, init.listen));
   }
-  hearGossip(parts);
   return ok(assemble(parts, direct, delivery));
 }
 
@@ -108,9 +107,9 @@ async function handleProtocols({ init, limits, host, inbound }: Parts): Promise<
   }
 }
 
-function hearGossip({ init, limits, counters, host }: Parts): void {
+function hearGossip({ init, limits, counters, host }: Parts): () => void {
   const topics = new Map(GOSSIP_TOPICS.map((topic) => [topicName(init.swarmId, topic), topic]));
-  wireGossip(host.services.gossip, [...topics.keys()], limits, counters, (from, name, bytes) => {
+  return wireGossip(host.services.gossip, [...topics.keys()], limits, counters, (from, name, bytes) => {
     const topic = topics.get(name);
     if (topic !== undefined) init.handlers.gossip(from, topic, bytes);
   });
@@ -119,10 +118,12 @@ function hearGossip({ init, limits, counters, host }: Parts): void {
 function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
   const { init, limits, counters, host, watch, inbound, book } = parts;
   const self = host.peerId.toString();
+  const sweepGossip = hearGossip(parts);
   const seeds = createSeedKeeper(parts);
   seeds.keep();
   const sweeper = setInterval(() => {
     inbound.sweep();
+    sweepGossip();
     watch.sweep(host.getConnections());
     seeds.keep();
   }, limits.sweepMs);

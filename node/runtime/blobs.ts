@@ -1,10 +1,11 @@
 // Content-addressed bulk of one node: scenario bundles, kept in its data folder and served to peers by the mesh's
 // 'blob' request, which carries the hash and where to go on. They travel piece by piece and from disk to disk: a table
 // of a million users takes neither a node's memory nor its time for anything else. What a peer answers is believed only
-// when it hashes to what was asked for, so any peer will do.
+// when it hashes to what was asked for, so any peer will do. A node uploads a large blob to a few peers at a time and
+// tells the others that it is busy, so they take it from neighbors and the number of sources multiplies.
 
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -14,24 +15,55 @@ export interface Blobs {
   /** Keeps the bytes and answers their hash. */
   put(bytes: Uint8Array): string;
   get(hash: string): Uint8Array | undefined;
-  /** From this node or else from the first of `peers` that has it. */
+  /** From this node or else from the first of `peers` that has it. QUILT_BLOB_BUSY among the problems: ask again later. */
   fetch(hash: string, peers: readonly NodeId[]): Promise<Result<Uint8Array>>;
   /** Answers a peer's request; throws (which refuses it) when the blob is not here. */
-  serve(request: Uint8Array): Uint8Array;
+  serve(from: NodeId, request: Uint8Array): Uint8Array;
 }
 
 type BlobRequest = (peer: NodeId, request: Uint8Array) => Promise<Result<Uint8Array>>;
 
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
-/** The hash, and from which byte on; nodes of the first release say the hash alone, and mean all of it. */
-const REQUEST_PATTERN = /^([0-9a-f]{64})(?: (\d{1,12}))?$/;
+/** The hash, and from which byte on. An empty answer for byte 0 means that the peer is busy. */
+const REQUEST_PATTERN = /^([0-9a-f]{64}) (\d{1,12})$/;
 /** Encrypting a piece keeps the peer's loop for some 20 ms; smaller ones wait for more round trips. */
 export const PIECE_BYTES = 2 * 1024 * 1024;
+
+/** Smaller blobs go to everybody at once: asking around would take longer than sending them. */
+const SMALL_BYTES_MAX = 64 * 1024;
+const UPLOADS_MAX = 4;
+/** An upload holds its slot this long after a request for a piece that is not the last, and after the last. */
+const SLOT_MS = 10_000;
+const LAST_SLOT_MS = 500;
+/** After this many uploads a peer's first request is declined even with a free slot, so that it tries its neighbors. */
+const UPLOADS_UNQUESTIONED = 8;
+const DECLINED_MAX = 8192;
+
+/** Returns whether the peer gets the piece now. */
+function createUploadSlots(nowMs: () => number): (peer: NodeId, isFirst: boolean, isLast: boolean) => boolean {
+  const heldUntilMs = new Map<NodeId, number>();
+  const declined = new Set<NodeId>();
+  let uploads = 0;
+  return (peer, isFirst, isLast) => {
+    for (const [holder, untilMs] of heldUntilMs) if (untilMs <= nowMs()) heldUntilMs.delete(holder);
+    if (isFirst && !heldUntilMs.has(peer)) {
+      if (heldUntilMs.size >= UPLOADS_MAX || (uploads >= UPLOADS_UNQUESTIONED && !declined.has(peer))) {
+        if (declined.size >= DECLINED_MAX) declined.clear();
+        declined.add(peer);
+        return false;
+      }
+      uploads += 1;
+    }
+    heldUntilMs.set(peer, nowMs() + (isLast ? LAST_SLOT_MS : SLOT_MS));
+    return true;
+  };
+}
 
 /** Of the node with that data folder. */
 export const blobsFolderOf = (dataFolder: string): string => join(dataFolder, 'blobs');
 
-export function createBlobs(folder: string, requestBlob: BlobRequest): Blobs {
+export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () => number): Blobs {
+  const mayUpload = createUploadSlots(nowMs);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
 
   const put = (bytes: Uint8Array): string => {
@@ -62,14 +94,13 @@ export function createBlobs(folder: string, requestBlob: BlobRequest): Blobs {
     const digest = createHash('sha256');
     try {
       for (let size = 0; size <= BUNDLE_BYTES_MAX * 2; ) {
-        let piece = await ask(peer, `${hash} ${size}`);
-        const isOld = !piece.ok && size === 0 && piece.problems[0]?.code === 'QUILT_REQUEST_REFUSED';
-        if (isOld) piece = await ask(peer, hash);
+        const piece = await ask(peer, `${hash} ${size}`);
         if (!piece.ok) return piece.problems;
+        if (size === 0 && piece.value.byteLength === 0) return [{ code: 'QUILT_BLOB_BUSY', message: `${peer} is busy with other uploads` }];
         writeSync(file, piece.value);
         digest.update(piece.value);
         size += piece.value.byteLength;
-        if (isOld || piece.value.byteLength < PIECE_BYTES) break;
+        if (piece.value.byteLength < PIECE_BYTES) break;
       }
       if (digest.digest('hex') !== hash) return [{ code: 'QUILT_BLOB_MISMATCH', message: `what ${peer} sent is not ${hash}` }];
       renameSync(part, path);
@@ -95,21 +126,23 @@ export function createBlobs(folder: string, requestBlob: BlobRequest): Blobs {
       }
       return fail({ code: 'QUILT_BLOB_MISSING', message: `no peer has ${hash}` }, ...problems);
     },
-    serve(request) {
-      const [, hash = '', from] = REQUEST_PATTERN.exec(new TextDecoder().decode(request.subarray(0, 128))) ?? [];
-      const bytes = from === undefined ? get(hash) : pieceOf(join(folder, hash), Number(from));
-      if (hash === '' || bytes === undefined) throw new Error('no such blob');
-      return bytes;
+    serve(peer, request) {
+      const [, hash, offset] = REQUEST_PATTERN.exec(new TextDecoder().decode(request.subarray(0, 128))) ?? [];
+      if (hash === undefined || !existsSync(join(folder, hash))) throw new Error('no such blob');
+      const path = join(folder, hash);
+      const { size } = statSync(path);
+      const from = Number(offset);
+      if (size > SMALL_BYTES_MAX && !mayUpload(peer, from === 0, from + PIECE_BYTES > size)) return new Uint8Array(0);
+      return pieceOf(path, from, Math.max(0, Math.min(PIECE_BYTES, size - from)));
     },
   };
 }
 
-function pieceOf(path: string, from: number): Uint8Array | undefined {
-  if (!existsSync(path)) return undefined;
+function pieceOf(path: string, from: number, bytes: number): Uint8Array {
   const file = openSync(path, 'r');
   try {
-    const piece = new Uint8Array(PIECE_BYTES);
-    return piece.subarray(0, readSync(file, piece, 0, PIECE_BYTES, from));
+    const piece = new Uint8Array(bytes);
+    return piece.subarray(0, readSync(file, piece, 0, bytes, from));
   } finally {
     closeSync(file);
   }

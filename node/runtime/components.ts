@@ -33,8 +33,9 @@ export type MeshProtocol = 'control' | 'blob';
 
 export interface MeshHandlers {
   gossip(from: NodeId, topic: MeshTopic, bytes: Uint8Array): void;
-  message(from: NodeId, bytes: Uint8Array): void;
-  delivery?(from: NodeId, bytes: Uint8Array): void;
+  /** Returns false when the sender's queue is full. */
+  message(from: NodeId, bytes: Uint8Array): unknown;
+  delivery?(from: NodeId, bytes: Uint8Array): unknown;
   request(from: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Uint8Array>;
   peerUp(peer: NodeId): void;
   peerDown(peer: NodeId): void;

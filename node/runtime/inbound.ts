@@ -6,18 +6,19 @@
 import type { Entry, NodeId } from '../core/messages.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
 import type { MeshTopic } from './components.ts';
-import type { EventDraft } from './loop.ts';
+import type { Decode, EventDraft, Loop } from './loop.ts';
 
 export interface InboundInit {
   readonly codec: Pick<MessageCodec, 'decodeGossip' | 'decodeMessage'>;
   /** Whether its author signed it. */
   readonly verifyEntry: (entry: Entry) => boolean;
-  readonly push: (event: EventDraft) => boolean;
+  readonly receive: Loop['receive'];
 }
 
 export interface Inbound {
   gossip(from: NodeId, topic: MeshTopic, bytes: Uint8Array): void;
-  message(from: NodeId, bytes: Uint8Array): void;
+  /** False when the sender's queue is full. */
+  message(from: NodeId, bytes: Uint8Array): boolean;
   /** Refused things by peer and reason, `${reason} ${peer}`. */
   refused(): ReadonlyMap<string, number>;
 }
@@ -31,10 +32,11 @@ export function createInbound(init: InboundInit): Inbound {
   const verified = new Set<string>();
   const refused = new Map<string, number>();
 
-  const refuse = (from: NodeId, reason: string, count = 1): void => {
+  const refuse = (from: NodeId, reason: string, count = 1): null => {
     let key = `${reason} ${from}`;
     if (!refused.has(key) && refused.size >= REFUSED_KEYS_MAX) key = `${reason} (others)`;
     refused.set(key, (refused.get(key) ?? 0) + count);
+    return null;
   };
 
   const isGenuine = (entry: Entry): boolean => {
@@ -53,30 +55,36 @@ export function createInbound(init: InboundInit): Inbound {
     return kept;
   };
 
-  const accept = (from: NodeId, event: EventDraft): void => {
-    if (!init.push(event)) refuse(from, 'inbox-full');
+  const decodeGossip = (from: NodeId, topic: MeshTopic, bytes: Uint8Array): EventDraft | null => {
+    const decoded = init.codec.decodeGossip(bytes);
+    if (!decoded.ok) return refuse(from, 'malformed-gossip');
+    const { message: gossip, refusedEntries } = decoded.value;
+    if (refusedEntries > 0) refuse(from, 'malformed-entry', refusedEntries);
+    if ((topic === 'entries') !== (gossip.type === 'entries')) return refuse(from, 'wrong-topic');
+    if (gossip.type !== 'entries') return { type: 'gossip', from, gossip };
+    const entries = genuine(from, gossip.entries);
+    return entries.length > 0 ? { type: 'gossip', from, gossip: { ...gossip, entries } } : null;
+  };
+
+  const decodeMessage = (from: NodeId, bytes: Uint8Array): EventDraft | null => {
+    const decoded = init.codec.decodeMessage(bytes);
+    if (!decoded.ok) return refuse(from, 'malformed-message');
+    const { message, refusedEntries } = decoded.value;
+    if (refusedEntries > 0) refuse(from, 'malformed-entry', refusedEntries);
+    if (message.type !== 'entries') return { type: 'message', from, message };
+    const entries = genuine(from, message.entries);
+    return entries.length > 0 ? { type: 'message', from, message: { ...message, entries } } : null;
+  };
+
+  const enqueue = (from: NodeId, bytes: Uint8Array, decode: Decode): boolean => {
+    const isQueued = init.receive(from, bytes.byteLength, decode);
+    if (!isQueued) refuse(from, 'inbox-full');
+    return isQueued;
   };
 
   return {
-    gossip(from, topic, bytes) {
-      const decoded = init.codec.decodeGossip(bytes);
-      if (!decoded.ok) return refuse(from, 'malformed-gossip');
-      const { message: gossip, refusedEntries } = decoded.value;
-      if (refusedEntries > 0) refuse(from, 'malformed-entry', refusedEntries);
-      if ((topic === 'entries') !== (gossip.type === 'entries')) return refuse(from, 'wrong-topic');
-      if (gossip.type !== 'entries') return accept(from, { type: 'gossip', from, gossip });
-      const entries = genuine(from, gossip.entries);
-      if (entries.length > 0) accept(from, { type: 'gossip', from, gossip: { ...gossip, entries } });
-    },
-    message(from, bytes) {
-      const decoded = init.codec.decodeMessage(bytes);
-      if (!decoded.ok) return refuse(from, 'malformed-message');
-      const { message, refusedEntries } = decoded.value;
-      if (refusedEntries > 0) refuse(from, 'malformed-entry', refusedEntries);
-      if (message.type !== 'entries') return accept(from, { type: 'message', from, message });
-      const entries = genuine(from, message.entries);
-      if (entries.length > 0) accept(from, { type: 'message', from, message: { ...message, entries } });
-    },
+    gossip: (from, topic, bytes) => void enqueue(from, bytes, () => decodeGossip(from, topic, bytes)),
+    message: (from, bytes) => enqueue(from, bytes, () => decodeMessage(from, bytes)),
     refused: () => refused,
   };
 }

@@ -65,11 +65,23 @@ export interface LoadRunInit {
  */
 const ATTEMPTS_MAX = 8;
 const ATTEMPT_MS = 1_000;
+/** Attempts in which a peer had the bundle but was busy do not count, for this long. */
+const BUSY_MS_MAX = 600_000;
+/** A voter is connected to every node, and must not ask them all. */
+const PEERS_ASKED_MAX = 24;
 
-async function fetchBundle({ manifest, from, blobs, clock }: LoadRunInit): Promise<Result<Uint8Array>> {
-  for (let attempt = 1; ; attempt++) {
-    const bytes = await blobs.fetch(manifest.bundleHash, [...new Set(from())]);
-    if (bytes.ok || attempt >= ATTEMPTS_MAX) return bytes;
+export async function fetchBundle({
+  manifest,
+  from,
+  blobs,
+  clock,
+}: Pick<LoadRunInit, 'manifest' | 'from' | 'blobs' | 'clock'>): Promise<Result<Uint8Array>> {
+  const patientUntilMs = clock.nowMs() + BUSY_MS_MAX;
+  for (let failures = 0; ; ) {
+    const bytes = await blobs.fetch(manifest.bundleHash, [...new Set(from())].slice(0, PEERS_ASKED_MAX));
+    if (bytes.ok) return bytes;
+    const isBusy = bytes.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < patientUntilMs;
+    if (!isBusy && ++failures >= ATTEMPTS_MAX) return bytes;
     await wait(clock, ATTEMPT_MS);
   }
 }

@@ -1,16 +1,22 @@
 // The heart of a node process: one event at a time through the pure core, and its effects handed over before the next
-// event. Events wait in a bounded inbox. What other nodes sent may be dropped when it is full, because anti-entropy
-// repairs it; answers of this node's own parts are never dropped, because nobody repeats them, and there are only as
-// many of them as the core asked for. An event is stamped when it is stepped, not when it arrived: leases must be
+// event. Events of this node's own parts go first and are never dropped, because nobody repeats them, and there are only
+// as many of them as the core asked for. What other nodes sent waits in the inbox (inbox.ts) and is decoded when its
+// turn comes. It may be dropped, because anti-entropy repairs it.
+// An event is stamped when it is stepped, not when it arrived: leases must be
 // judged by the time it is, also after a long queue or a pause. Any exception on the way is a fault of this program:
 // the loop stops for good and tells its owner.
 
 import type { Effects, NodeEvent } from '../core/events.ts';
+import type { NodeId } from '../core/messages.ts';
 import type { RuntimeClock } from './components.ts';
+import { Inbox } from './inbox.ts';
 
 type WithoutTime<E> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 /** An event before the loop has stamped it. */
 export type EventDraft = WithoutTime<NodeEvent>;
+
+/** Decodes and verifies a received message; null when it is refused. */
+export type Decode = () => EventDraft | null;
 
 export interface LoopInit {
   readonly clock: RuntimeClock;
@@ -19,47 +25,72 @@ export interface LoopInit {
   readonly wakeAtMs: () => number;
   /** Resolves when every effect is handed over (own entries synced, messages queued). */
   readonly perform: (effects: Effects) => Promise<void>;
+  /** Messages of voters are stepped before those of other peers. */
+  readonly isVoter: (peer: NodeId) => boolean;
   /** Left out: TICK_MS_MAX. */
   readonly tickMsMax?: number | undefined;
   readonly onFault: (error: unknown) => void;
 }
 
 export interface Loop {
-  /** False when the event was dropped: the inbox is full, or the loop has stopped. */
+  /** An event of this node's own parts. False when the loop has stopped. */
   readonly push: (event: EventDraft) => boolean;
+  /** A message of another node. False when it was dropped. */
+  readonly receive: (from: NodeId, sizeBytes: number, decode: Decode) => boolean;
   readonly dropped: () => number;
-  readonly waiting: () => number;
   /** Steps nothing for so long, and hears nobody: as if the process stood still. */
   readonly standStill: (forMs: number) => void;
   readonly stop: () => void;
 }
 
-/**
- * Events of other nodes beyond this are dropped. At some 10 kB each this bounds the memory that a flood can take to
- * about 80 MB.
- */
-const INBOX_MAX = 8_000;
 /** The core is promised a tick at least this often. */
 const TICK_MS_MAX = 50;
 /** Never tighter than this, so that a wake-up time in the past cannot become a busy loop. */
 const TICK_MS_MIN = 2;
-/** Events stepped before the process's other work (sockets, timers) gets its turn. */
-const EVENTS_PER_TURN = 64;
+/** After stepping for this long, the loop lets the process read its sockets, where a heartbeat may be waiting. */
+const TURN_MS = 10;
+/** What a peer is charged for each entry and each element of a version vector that it makes this node send. */
+const ENTRY_BYTES = 128;
+const VECTOR_ELEMENT_BYTES = 32;
 /** A wall clock that moved this far against the monotonic one was set by somebody. */
 const JUMP_MS_MIN = 500;
 
-const isDroppable = (event: EventDraft): boolean => event.type === 'gossip' || event.type === 'message';
+/** A request of a few bytes can ask for hundreds of entries or for the whole version vector. */
+function answerBytes({ send }: Effects): number {
+  let bytes = 0;
+  for (const { message } of send) {
+    if (message.type === 'entries') bytes += message.entries.length * ENTRY_BYTES;
+    if (message.type === 'have') bytes += Object.keys(message.have).length * VECTOR_ELEMENT_BYTES;
+  }
+  return bytes;
+}
+
+/** The returned function reports when the wall clock was set since its last call. */
+function watchWallClock(clock: RuntimeClock): () => EventDraft[] {
+  let wallStepMs = clock.wallMs() - clock.nowMs();
+  return () => {
+    const beforeMs = clock.nowMs();
+    const stepNow = clock.wallMs() - beforeMs;
+    // A process that was stopped between the two readings would take its pause for a jump.
+    if (clock.nowMs() - beforeMs > JUMP_MS_MIN / 2) return [];
+    const byMs = Math.round(stepNow - wallStepMs);
+    if (Math.abs(byMs) < JUMP_MS_MIN) return [];
+    wallStepMs = stepNow;
+    return [{ type: 'clock-jumped', byMs }];
+  };
+}
 
 export function createLoop(init: LoopInit): Loop {
   const { clock, tickMsMax = TICK_MS_MAX } = init;
-  let inbox: EventDraft[] = [];
-  let droppedCount = 0;
+  const inbox = new Inbox<Decode>(init.isVoter);
+  const own: EventDraft[] = [];
+  let isTurnAwaited = false;
   let isPumping = false;
   let isStopped = false;
   let isStill = false;
   let tickedAtMs = clock.nowMs();
   let cancelTick: () => void = () => {};
-  let wallStepMs = clock.wallMs() - clock.nowMs();
+  const clockJump = watchWallClock(clock);
 
   const fault = (error: unknown): void => {
     if (isStopped) return;
@@ -70,26 +101,13 @@ export function createLoop(init: LoopInit): Loop {
   const stop = (): void => {
     isStopped = true;
     cancelTick();
-    inbox = [];
-  };
-
-  const noteClockJump = (): void => {
-    const beforeMs = clock.nowMs();
-    const stepNow = clock.wallMs() - beforeMs;
-    // A process that was stopped between the two readings would take its pause for a jump.
-    if (clock.nowMs() - beforeMs > JUMP_MS_MIN / 2) return;
-    const byMs = Math.round(stepNow - wallStepMs);
-    if (Math.abs(byMs) < JUMP_MS_MIN) return;
-    wallStepMs = stepNow;
-    inbox.push({ type: 'clock-jumped', byMs });
   };
 
   const scheduleTick = (): void => {
     cancelTick();
     const waitMs = Math.min(tickMsMax, Math.max(TICK_MS_MIN, init.wakeAtMs() - clock.nowMs()));
     cancelTick = clock.after(waitMs, () => {
-      noteClockJump();
-      inbox.push({ type: 'tick' });
+      own.push(...clockJump(), { type: 'tick' });
       pump();
     });
   };
@@ -97,22 +115,25 @@ export function createLoop(init: LoopInit): Loop {
   const stepOne = async (draft: EventDraft): Promise<void> => {
     const event = { ...draft, nowMs: clock.nowMs() } as NodeEvent;
     if (event.type === 'tick') tickedAtMs = event.nowMs;
-    await init.perform(init.step(event));
+    const effects = init.step(event);
+    if (event.type === 'message') inbox.charge(event.from, answerBytes(effects));
+    await init.perform(effects);
   };
 
   /** Under a flood the timer's tick would wait behind the flood, and leases with it. */
   const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > tickMsMax;
 
   const drain = async (): Promise<void> => {
-    let stepped = 0;
-    while (!isStopped && inbox.length > 0) {
-      const batch = inbox;
-      inbox = [];
-      for (let index = 0; index < batch.length && !isStopped; index++) {
-        if (isTickOverdue()) await stepOne({ type: 'tick' });
-        await stepOne(batch[index] as EventDraft);
-        if (++stepped % EVENTS_PER_TURN === 0) await clock.turn();
-      }
+    let turnedAtMs = clock.nowMs();
+    while (!isStopped && !isStill) {
+      const next = own.shift() ?? inbox.take(clock.nowMs());
+      if (next === null) return;
+      const event = typeof next === 'function' ? next() : next;
+      if (event?.type !== 'tick' && isTickOverdue()) await stepOne({ type: 'tick' });
+      if (event !== null && !isStopped) await stepOne(event);
+      if (clock.nowMs() - turnedAtMs < TURN_MS) continue;
+      await clock.turn();
+      turnedAtMs = clock.nowMs();
     }
   };
 
@@ -123,24 +144,35 @@ export function createLoop(init: LoopInit): Loop {
       .catch(fault)
       .finally(() => {
         isPumping = false;
+        if (own.length > 0) pump();
         if (!isStopped) scheduleTick();
       });
+  };
+
+  /** All readable sockets are read first. Stepping each message as it is read would leave the order to the kernel. */
+  const pumpAfterTurn = (): void => {
+    if (isTurnAwaited) return;
+    isTurnAwaited = true;
+    void clock.turn().then(() => {
+      isTurnAwaited = false;
+      pump();
+    });
   };
 
   scheduleTick();
   return {
     push(event) {
-      if (isStopped || (isStill && isDroppable(event))) return false;
-      if (inbox.length >= INBOX_MAX && isDroppable(event)) {
-        droppedCount++;
-        return false;
-      }
-      inbox.push(event);
+      if (isStopped) return false;
+      own.push(event);
       pump();
       return true;
     },
-    dropped: () => droppedCount,
-    waiting: () => inbox.length,
+    receive(from, sizeBytes, decode) {
+      if (isStopped || isStill || !inbox.add(from, sizeBytes, decode, clock.nowMs())) return false;
+      pumpAfterTurn();
+      return true;
+    },
+    dropped: () => inbox.dropped,
     standStill(forMs) {
       isStill = true;
       clock.after(forMs, () => {

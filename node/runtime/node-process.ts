@@ -109,11 +109,12 @@ class Running {
       step: (event) => step(this.#state, event),
       wakeAtMs: () => this.#state.wakeAtMs,
       perform,
+      isVoter: (peer) => this.#state.chain.voters.has(peer),
       tickMsMax: config.role === 'scout' ? SCOUT_TICK_MS_MAX : undefined,
       onFault: (error) => this.#onFault(error),
     });
-    this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, push: (event) => this.#loop.push(event) });
-    this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request));
+    this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
+    this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     this.#health = createHealthMonitor(clock.nowMs(), { watchesLoop: config.role !== 'scout', cores: config.capabilities.cores });
     const run = (): LoadedRun | null => this.#run;
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
@@ -190,7 +191,7 @@ class Running {
         message: (from, bytes) => this.#inbound.message(from, bytes),
         peerUp: (peer) => this.#push({ type: 'peer-up', peer }),
         peerDown: (peer) => this.#push({ type: 'peer-down', peer }),
-        request: (_from, protocol, bytes) => this.#onRequest(protocol, bytes),
+        request: (from, protocol, bytes) => this.#onRequest(from, protocol, bytes),
       },
       putBundle: (bytes) => this.#blobs.put(bytes),
       order: (order) => this.#push({ type: 'order', order }),
@@ -404,8 +405,8 @@ class Running {
     return chain.phase === 'sealed' && watchers.some(({ node }) => node === self || coordinator?.node === self);
   }
 
-  async #onRequest(protocol: 'control' | 'blob', bytes: Uint8Array): Promise<Uint8Array> {
-    if (protocol === 'blob') return this.#blobs.serve(bytes);
+  async #onRequest(from: NodeId, protocol: 'control' | 'blob', bytes: Uint8Array): Promise<Uint8Array> {
+    if (protocol === 'blob') return this.#blobs.serve(from, bytes);
     const request = parseControlRequest(new TextDecoder().decode(bytes));
     if (request === undefined) throw new Error('not a control request');
     return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));

@@ -29,7 +29,8 @@ export interface MessageCodec {
   encodeEntries(entries: readonly Entry[], bytesMax: number): Uint8Array[];
 }
 
-const entriesShape = listOf(bytesOf(1, ENTRY_BYTES_MAX), 10_000);
+/** Their signatures are checked in one go, which holds the loop for a tenth of a second at most. */
+const entriesShape = listOf(bytesOf(1, ENTRY_BYTES_MAX), 1000);
 const vectorShape = recordOf(countShape, 10_000);
 const windowsShape = listOf(fields<WindowFrame>({ number: countShape, payload: bytesOf(0, 4 * 1024 * 1024) }), 1000);
 const version = oneOf(WIRE_VERSION);

@@ -7,8 +7,11 @@ import { join } from 'node:path';
 import { encode } from '@ipld/dag-cbor';
 import { afterAll, describe, expect, it } from 'vitest';
 import { fail, ok } from '../../node/base/errors.ts';
-import { createBlobs, PIECE_BYTES } from '../../node/runtime/blobs.ts';
+import type { Manifest } from '../../node/core/messages.ts';
+import { type Blobs, createBlobs, PIECE_BYTES } from '../../node/runtime/blobs.ts';
 import { type Bundle, decodeBundle, encodeBundle, hashOf, packBundle, unpackBundle } from '../../node/runtime/bundle.ts';
+import { fetchBundle } from '../../node/runtime/load-run.ts';
+import { createHandClock } from '../support/hand-clock.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -70,11 +73,15 @@ describe('blobs', () => {
   it('are asked for from peer to peer until one has what the hash says', async () => {
     const bytes = new Uint8Array([1, 2, 3]);
     const asked: string[] = [];
-    const blobs = createBlobs(join(folder, 'blobs'), async (peer) => {
-      asked.push(peer);
-      if (peer === 'away') return fail({ code: 'QUILT_X', message: '' });
-      return ok(peer === 'liar' ? new Uint8Array([9]) : bytes);
-    });
+    const blobs = createBlobs(
+      join(folder, 'blobs'),
+      async (peer) => {
+        asked.push(peer);
+        if (peer === 'away') return fail({ code: 'QUILT_X', message: '' });
+        return ok(peer === 'liar' ? new Uint8Array([9]) : bytes);
+      },
+      () => 0,
+    );
     const hash = hashOf(bytes);
     expect(await blobs.fetch(hash, ['away', 'liar'])).toMatchObject({
       ok: false,
@@ -82,9 +89,9 @@ describe('blobs', () => {
     });
     expect(await blobs.fetch(hash, ['liar', 'honest', 'unasked'])).toEqual(ok(bytes));
     expect(asked).toEqual(['away', 'liar', 'liar', 'honest']);
-    expect(blobs.serve(new TextEncoder().encode(hash))).toEqual(bytes);
-    for (const request of ['../node.key', 'f'.repeat(64), ''])
-      expect(() => blobs.serve(new TextEncoder().encode(request))).toThrow('no such blob');
+    expect(blobs.serve('peer', new TextEncoder().encode(`${hash} 0`))).toEqual(bytes);
+    for (const request of ['../node.key 0', `${'f'.repeat(64)} 0`, ''])
+      expect(() => blobs.serve('peer', new TextEncoder().encode(request))).toThrow('no such blob');
   });
 
   /** A peer as a mesh has it: what it throws is a refusal. */
@@ -96,26 +103,45 @@ describe('blobs', () => {
     }
   };
 
-  it.each([1, PIECE_BYTES, 2 * PIECE_BYTES + 3])(
-    'of %i bytes come piece by piece, also from a node that sends all at once',
-    async (size) => {
-      const bytes = Uint8Array.from({ length: size }, (_, index) => index % 251);
-      const has = createBlobs(join(folder, `has-${size}`), () => Promise.reject(new Error('asks nobody')));
-      const hash = has.put(bytes);
-      const asked: string[] = [];
-      const served = peerWith((request) => {
-        asked.push(new TextDecoder().decode(request).slice(65));
-        return has.serve(request);
-      });
-      const fetched = await createBlobs(join(folder, `new-${size}`), served).fetch(hash, ['peer']);
-      expect(fetched.ok && Buffer.compare(fetched.value, bytes)).toBe(0);
-      expect(asked).toEqual(Array.from({ length: Math.floor(size / PIECE_BYTES) + 1 }, (_, index) => String(index * PIECE_BYTES)));
-      const old = peerWith((request) => {
-        if (request.length !== 64) throw new Error('no such blob');
-        return has.serve(request);
-      });
-      const whole = await createBlobs(join(folder, `old-${size}`), old).fetch(hash, ['peer']);
-      expect(whole.ok && Buffer.compare(whole.value, bytes)).toBe(0);
-    },
-  );
+  it.each([1, PIECE_BYTES, 2 * PIECE_BYTES + 3])('of %i bytes come piece by piece', async (size) => {
+    const bytes = Uint8Array.from({ length: size }, (_, index) => index % 251);
+    const has = createBlobs(
+      join(folder, `has-${size}`),
+      () => Promise.reject(new Error('asks nobody')),
+      () => 0,
+    );
+    const hash = has.put(bytes);
+    const asked: string[] = [];
+    const served = peerWith((request) => {
+      asked.push(new TextDecoder().decode(request).slice(65));
+      return has.serve('peer', request);
+    });
+    const fetched = await createBlobs(join(folder, `new-${size}`), served, () => 0).fetch(hash, ['peer']);
+    expect(fetched.ok && Buffer.compare(fetched.value, bytes)).toBe(0);
+    expect(asked).toEqual(Array.from({ length: Math.floor(size / PIECE_BYTES) + 1 }, (_, index) => String(index * PIECE_BYTES)));
+  });
+
+  it('that are large spread from neighbor to neighbor, so that the seed uploads few copies', async () => {
+    const clock = createHandClock();
+    const bytes = new Uint8Array(100_000).fill(7);
+    const nodes = new Map<string, Blobs>();
+    let seedUploads = 0;
+    for (let index = 0; index < 100; index++) {
+      const request = async (peer: string, words: Uint8Array) => {
+        const answer = await peerWith((asked) => nodes.get(peer)!.serve(String(index), asked))(peer, words);
+        if (peer === '0' && answer.ok && answer.value.byteLength > 0) seedUploads += 1;
+        return answer;
+      };
+      nodes.set(String(index), createBlobs(join(folder, `spread-${index}`), request, clock.nowMs));
+    }
+    const manifest = { bundleHash: nodes.get('0')!.put(bytes) } as Manifest;
+    let fetched = 0;
+    for (const [node, blobs] of nodes) {
+      const from = (): string[] => ['0', ...[1, 7, 31, 59].map((step) => String((Number(node) * 3 + step) % 100))];
+      void fetchBundle({ manifest, from, blobs, clock }).then(({ ok }) => (fetched += Number(ok)));
+    }
+    for (let step = 0; step < 100; step++) await clock.advance(100);
+    expect(fetched).toBe(100);
+    expect(seedUploads).toBeLessThanOrEqual(20);
+  });
 });

@@ -4,11 +4,14 @@
 import { describe, expect, it, vi } from 'vitest';
 import { type Effects, type NodeEvent, noEffects } from '../../node/core/events.ts';
 import type { Entry } from '../../node/core/messages.ts';
+import { INBOX_LIMITS, Inbox } from '../../node/runtime/inbox.ts';
 import { createLoop, type EventDraft } from '../../node/runtime/loop.ts';
 import { createPerformer, type PerformInit } from '../../node/runtime/perform.ts';
 import { createHandClock } from '../support/hand-clock.ts';
 
 const heartbeat: EventDraft = { type: 'gossip', from: 'a', gossip: { type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 0 } };
+
+const MIB = 1024 * 1024;
 
 function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step?: (event: NodeEvent) => Effects) {
   const clock = createHandClock();
@@ -23,6 +26,7 @@ function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step
     wakeAtMs: () => clock.nowMs() + 1000,
     step: step ?? record,
     perform,
+    isVoter: (peer) => peer === 'voter',
     onFault: (error) => faults.push(error),
   });
   return { clock, events, faults, loop, typesSeen: () => events.map(({ type }) => type) };
@@ -48,22 +52,78 @@ describe('the loop', () => {
     expect(typesSeen()).toEqual(['gossip', 'peer-up']);
   });
 
-  it('drops and counts what strangers send to a full inbox, never what its own parts say', async () => {
+  it('drops and counts what a peer sends to its full queue, never what its own parts say', async () => {
     const { clock, loop, typesSeen } = lab(() => new Promise(() => {}));
     loop.push({ type: 'peer-up', peer: 'first' });
     await clock.advance(0);
-    for (let count = 0; count < 9000; count++) loop.push(heartbeat);
-    expect(loop.dropped()).toBe(1000);
-    expect(loop.push(heartbeat)).toBe(false);
+    for (let count = 0; count < 1024; count++) loop.receive('a', INBOX_LIMITS.peerBytesMax / 24, () => heartbeat);
+    expect(loop.dropped()).toBeGreaterThanOrEqual(1000);
+    expect(loop.receive('a', MIB, () => heartbeat)).toBe(false);
+    expect(loop.receive('b', MIB, () => heartbeat)).toBe(true);
     expect(loop.push({ type: 'signal', mode: 'now' })).toBe(true);
     expect(typesSeen()).toEqual(['peer-up']);
   });
 
+  it('decodes the messages of voters first, and those of other peers in turns', async () => {
+    const { clock, loop } = lab();
+    const decoded: string[] = [];
+    for (const name of ['flood 1', 'flood 2', 'flood 3', 'other 1', 'voter 1', 'voter 2']) {
+      loop.receive(name.slice(0, 5), 100, () => (decoded.push(name) > 0 ? null : heartbeat));
+    }
+    await clock.advance(100);
+    expect(decoded).toEqual(['voter 1', 'voter 2', 'flood 1', 'other 1', 'flood 2', 'flood 3']);
+  });
+
+  it.each(['flood', 'voter'])('decodes no more than its budget of a %s, and delays nobody else', async (peer) => {
+    const { clock, loop } = lab();
+    const decoded = { floodBytes: 0, others: 0 };
+    for (let second = 1; second <= 10; second++) {
+      for (let count = 0; count < 100; count++) {
+        loop.receive(peer, MIB, () => {
+          decoded.floodBytes += MIB;
+          return null;
+        });
+      }
+      loop.receive('other', 100, () => {
+        decoded.others += 1;
+        return null;
+      });
+      await clock.advance(0);
+      expect(decoded.others).toBe(second);
+      await clock.advance(1000);
+    }
+    const budgetBytes = INBOX_LIMITS.peerBurstBytes + 10 * INBOX_LIMITS.peerBytesPerS;
+    expect(Math.abs(decoded.floodBytes - budgetBytes)).toBeLessThanOrEqual(MIB);
+  });
+
+  it('charges a peer for the entries that its requests make it send', async () => {
+    let answers = 0;
+    const entries = Array.from({ length: 400 }, (_, seq) => entry(seq));
+    const { clock, loop } = lab(undefined, ({ type }) => {
+      if (type !== 'message') return noEffects();
+      answers += 1;
+      return { ...noEffects(), send: [{ to: 'a', message: { type: 'entries', entries } }] };
+    });
+    const want: EventDraft = { type: 'message', from: 'a', message: { type: 'want', after: { x: 0 }, full: false } };
+    for (let count = 0; count < 1000; count++) loop.receive('a', 30, () => want);
+    for (let turn = 0; turn < 500; turn++) await clock.advance(0);
+    expect(answers).toBe(82);
+  });
+
+  it('holds a bounded number of bytes from many peers, and drops from the longest queue', () => {
+    const inbox = new Inbox<string>(() => false);
+    for (let peer = 0; peer < 50; peer++) for (let count = 0; count < 8; count++) inbox.add(`flood-${peer}`, MIB, 'flood', 0);
+    expect(inbox.bytes).toBe(INBOX_LIMITS.bytesMax);
+    expect(inbox.add('other', 100, 'other', 0)).toBe(true);
+    expect(inbox.bytes).toBeLessThanOrEqual(INBOX_LIMITS.bytesMax);
+    expect(Array.from({ length: 51 }, () => inbox.take(0))).toContain('other');
+  });
+
   it('stamps events when they are stepped and ticks in between when that takes long', async () => {
     const parts = lab(async () => parts.clock.jump(30));
-    const { clock, loop, events } = parts;
+    const { loop, events } = parts;
     for (let count = 0; count < 6; count++) loop.push(heartbeat);
-    await clock.advance(0);
+    await new Promise(setImmediate);
     const times = events.map(({ nowMs }) => nowMs);
     expect(times).toEqual([...times].sort((a, b) => a - b));
     expect(new Set(times.slice(0, 6)).size).toBe(6);

@@ -11,6 +11,7 @@
 
 import { type GossipSub, gossipsub, type Message, StrictSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
 import type { Connection } from '@libp2p/interface';
+import { TokenBucket } from '../../base/token-bucket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
 /** The pubsub service, with the two methods that gossipsub leaves out of its own interface. */
@@ -40,7 +41,8 @@ export function gossipService(topics: readonly string[], limits: MeshLimits) {
     Dhi: 8,
     Dscore: 2,
     Dout: 1,
-    Dlazy: 4,
+    // Every lazy peer costs a message a second. Anti-entropy and status acknowledgements repair what gossip loses.
+    Dlazy: 1,
     // A share of all peers would make the seed's heartbeat grow with the swarm; Dlazy alone is enough.
     gossipFactor: 0,
     // Below 8 KiB the notice "do not send me this" costs more than the copy it saves.
@@ -69,19 +71,42 @@ function fastMessageId(author: Uint8Array | undefined, sequence: Uint8Array | un
   return Buffer.concat([author ?? new Uint8Array(0), sequence ?? new Uint8Array(0)]).toString('latin1');
 }
 
-/** Refuses oversized messages before they are passed on, and hands the rest to `deliver`. */
+/** What one author may publish. Every node pays for it, so the first hop drops the rest. A small message counts as 2 KiB. */
+const AUTHOR_BYTES_PER_S = 128 * 1024;
+const AUTHOR_BURST_BYTES = 2 * MIB;
+const MESSAGE_BYTES_MIN = 2048;
+
+function createAuthorLimit(authorsMax: number): (author: string, bytes: number, nowMs: number) => boolean {
+  const budgets = new Map<string, TokenBucket>();
+  return (author, bytes, nowMs) => {
+    if (budgets.size >= authorsMax) budgets.clear();
+    const budget = budgets.get(author) ?? new TokenBucket(AUTHOR_BYTES_PER_S, AUTHOR_BURST_BYTES, nowMs);
+    budgets.set(author, budget);
+    if (!budget.hasTokens(nowMs)) return false;
+    budget.spend(Math.max(bytes, MESSAGE_BYTES_MIN));
+    return true;
+  };
+}
+
+/** Refuses oversized messages and floods before they are passed on, and hands the rest to `deliver`. Call the result at every sweep. */
 export function wireGossip(
   service: GossipService,
   topics: readonly string[],
   limits: MeshLimits,
   counters: MeshCounters,
   deliver: (from: string, topic: string, bytes: Uint8Array) => void,
-): void {
+): () => void {
+  let elapsedMs = 0;
+  const allows = createAuthorLimit(limits.bookPeersMax);
   for (const topic of topics) {
     service.topicValidators.set(topic, (_peer, message) => {
-      if (message.data.byteLength <= limits.gossipBytesMax) return TopicValidatorResult.Accept;
+      const { byteLength } = message.data;
+      const isTooLarge = byteLength > limits.gossipBytesMax;
+      if (!isTooLarge && message.type === 'signed' && allows(message.from.toString(), byteLength, elapsedMs))
+        return TopicValidatorResult.Accept;
       counters.refusedGossip += 1;
-      return TopicValidatorResult.Reject;
+      // The neighbor that relayed a flood is not to blame for it.
+      return isTooLarge ? TopicValidatorResult.Reject : TopicValidatorResult.Ignore;
     });
     service.subscribe(topic);
   }
@@ -92,6 +117,9 @@ export function wireGossip(
     counters.gossipInBytes += message.data.byteLength;
     deliver(message.from.toString(), message.topic, message.data);
   });
+  return () => {
+    elapsedMs += limits.sweepMs;
+  };
 }
 
 /**

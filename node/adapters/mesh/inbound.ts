@@ -14,6 +14,15 @@ import type { MeshCounters, MeshHandlers, MeshLimits, RequestProtocol } from './
 const REQUEST_SWEEPS_MAX = 6;
 const STALLED_SWEEPS_MAX = 2;
 
+const THROTTLE_MS = 1000;
+
+/** Backpressure: a paused stream gets no window updates, so a flood waits at its sender and is not even decrypted here. */
+function throttle(stream: Stream): void {
+  if (stream.readStatus !== 'readable') return;
+  stream.pause();
+  setTimeout(() => stream.readStatus === 'paused' && stream.resume(), THROTTLE_MS).unref();
+}
+
 interface Inbound {
   readonly stream: Stream;
   readonly decoder: FrameDecoder;
@@ -84,7 +93,7 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
     track(stream, limits.messageBytesMax, false, (frame) => {
       counters.directInMessages += 1;
       counters.directInBytes += frame.byteLength;
-      handlers[handler]?.(from, frame);
+      if (handlers[handler]?.(from, frame) === false) throttle(stream);
     });
   };
 

@@ -23,9 +23,10 @@ export interface MeshHandlers {
    * own messages.
    */
   gossip(from: NodeId, topic: GossipTopic, bytes: Uint8Array): void;
-  message(from: NodeId, bytes: Uint8Array): void;
+  /** If it or `delivery` returns false, the sender's queue is full, and the mesh stops reading that stream for a second. */
+  message(from: NodeId, bytes: Uint8Array): unknown;
   /** A message of `sendDelivery`. A peer that takes no part in a run leaves it out. */
-  delivery?(from: NodeId, bytes: Uint8Array): void;
+  delivery?(from: NodeId, bytes: Uint8Array): unknown;
   /** A rejection refuses the request: the asker gets QUILT_REQUEST_REFUSED. */
   request(from: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Uint8Array>;
   /** The first connection to this peer opened; the last one closed. */
@@ -109,7 +110,7 @@ export type MeshCounters = {
   refusedConnections: number;
   /** Frames larger than allowed, frames that stalled, streams cut within a frame. */
   malformed: number;
-  /** Gossip refused for its size. */
+  /** Gossip refused for its size, or because its author publishes too much. */
   refusedGossip: number;
   /** Own messages refused because they exceed the bound: a fault of this node, shown. */
   refusedOwn: number;

@@ -1,0 +1,119 @@
+// Holds what other nodes sent, still encoded, until the loop takes it (P7). Each peer has its own queue and its own token
+// bucket, so a flood fills and delays only the queue of its sender. Peers take turns, and voters go first, because
+// their heartbeats, votes and status reports keep the leases. The order of one peer's messages is kept.
+
+import { TokenBucket } from '../base/token-bucket.ts';
+import type { NodeId } from '../core/messages.ts';
+
+export const INBOX_LIMITS = {
+  /** A small message is charged this much, because stepping it costs as much as decoding that many bytes. */
+  messageBytesMin: 512,
+  /** Decoding and verifying a byte of small entries takes about 0.5 µs, so one peer gets at most a quarter of the loop. */
+  peerBytesPerS: 512 * 1024,
+  /** The whole log of 1,000 nodes passes without a wait. */
+  peerBurstBytes: 4 * 1024 * 1024,
+  /** Two messages of the largest size. */
+  peerBytesMax: 8 * 1024 * 1024,
+  /** Beyond this the longest queue loses its newest messages. */
+  bytesMax: 64 * 1024 * 1024,
+} as const;
+
+/** Peers that have been quiet for long enough to have a full bucket are forgotten when there are more than this. */
+const PEERS_REMEMBERED = 4096;
+
+interface Queue<T> {
+  readonly peer: NodeId;
+  readonly items: { readonly item: T; readonly bytes: number }[];
+  readonly budget: TokenBucket;
+  bytes: number;
+}
+
+export class Inbox<T> {
+  readonly #isVoter: (peer: NodeId) => boolean;
+  readonly #queues = new Map<NodeId, Queue<T>>();
+  /** The queues that hold something, in the order of their turns: voters, then all others. */
+  readonly #turns = [new Set<Queue<T>>(), new Set<Queue<T>>()] as const;
+  #bytes = 0;
+  #dropped = 0;
+
+  constructor(isVoter: (peer: NodeId) => boolean) {
+    this.#isVoter = isVoter;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get dropped(): number {
+    return this.#dropped;
+  }
+
+  /** Returns false when the item was dropped. */
+  add(peer: NodeId, sizeBytes: number, item: T, nowMs: number): boolean {
+    const bytes = Math.max(sizeBytes, INBOX_LIMITS.messageBytesMin);
+    const queue = this.#queueOf(peer, nowMs);
+    if (queue.bytes + bytes > INBOX_LIMITS.peerBytesMax || !this.#makeRoom(queue, bytes)) {
+      this.#dropped += 1;
+      return false;
+    }
+    if (queue.items.length === 0) this.#enlist(queue);
+    queue.items.push({ item, bytes });
+    this.#resize(queue, bytes);
+    return true;
+  }
+
+  /** The next item of a peer that is within its budget; null when there is none for now. */
+  take(nowMs: number): T | null {
+    for (const turns of this.#turns) {
+      for (const queue of turns) {
+        const next = queue.budget.hasTokens(nowMs) ? queue.items.shift() : undefined;
+        if (next === undefined) continue;
+        queue.budget.spend(next.bytes);
+        this.#resize(queue, -next.bytes);
+        turns.delete(queue);
+        if (queue.items.length > 0) this.#enlist(queue);
+        return next.item;
+      }
+    }
+    return null;
+  }
+
+  /** Charges a peer for the answer that its message caused. */
+  charge(peer: NodeId, bytes: number): void {
+    this.#queues.get(peer)?.budget.spend(bytes);
+  }
+
+  #enlist(queue: Queue<T>): void {
+    this.#turns[this.#isVoter(queue.peer) ? 0 : 1].add(queue);
+  }
+
+  #resize(queue: Queue<T>, byBytes: number): void {
+    queue.bytes += byBytes;
+    this.#bytes += byBytes;
+  }
+
+  #queueOf(peer: NodeId, nowMs: number): Queue<T> {
+    const known = this.#queues.get(peer);
+    if (known !== undefined) return known;
+    if (this.#queues.size >= PEERS_REMEMBERED) {
+      for (const [other, { items, budget }] of this.#queues) if (items.length === 0 && budget.isFull(nowMs)) this.#queues.delete(other);
+    }
+    const queue = { peer, items: [], budget: new TokenBucket(INBOX_LIMITS.peerBytesPerS, INBOX_LIMITS.peerBurstBytes, nowMs), bytes: 0 };
+    this.#queues.set(peer, queue);
+    return queue;
+  }
+
+  /** Longest queue drop, as in stochastic fair queuing. Returns false when `wanting` would be the longest itself. */
+  #makeRoom(wanting: Queue<T>, bytes: number): boolean {
+    while (this.#bytes + bytes > INBOX_LIMITS.bytesMax) {
+      let longest = wanting;
+      for (const turns of this.#turns) for (const queue of turns) if (queue.bytes > longest.bytes) longest = queue;
+      const newest = longest.bytes > wanting.bytes + bytes ? longest.items.pop() : undefined;
+      if (newest === undefined) return false;
+      this.#resize(longest, -newest.bytes);
+      this.#dropped += 1;
+      if (longest.items.length === 0) for (const turns of this.#turns) turns.delete(longest);
+    }
+    return true;
+  }
+}
