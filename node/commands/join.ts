@@ -92,7 +92,8 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     cores,
     workers: options.workers ?? workersFor(cores),
     isRelayed: options.behindNat === true,
-    isVoter: options.spare !== true,
+    // Spot instances of one pool can all be reclaimed at once, which could cost the committee its majority.
+    isVoter: options.spare !== true && options.watchNotice === undefined,
     isPatient: options.asSeed === true || options.withParent === true,
     version: programVersion(),
     extrasFolder: options.extras,
@@ -138,12 +139,12 @@ export function command(): Command {
     .addOption(
       new Option(
         '--watch-notice <provider>',
-        'hand over the load and leave on a spot interruption notice from this cloud provider',
+        'hand over the load and leave on a spot interruption notice from this cloud provider; implies --spare',
       ).choices(NOTICE_VENDORS),
     )
     .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
-    .option('--as-seed', 'join as a redundant seed, which votes and relays but generates no load (see seed --seeds)')
-    .option('--spare', 'join as an extra node, which generates load but does not vote (automatic once the run has started)')
+    .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')
+    .option('--spare', 'never choose this node as a voter, e.g. because its machine may disappear')
     .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
     .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
     .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))

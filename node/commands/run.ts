@@ -39,8 +39,9 @@ import { showSummary } from './parts/run-report.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
+import { coordinatorTimeoutOption, type SwarmFlags } from './parts/swarm-options.ts';
 
-export interface WrittenFlags extends RunFlags, GateFlags {
+export interface WrittenFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
   readonly nodes?: number;
   readonly workers?: number;
   readonly runFolder: string;
@@ -122,6 +123,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
     listen: [LISTEN],
     announce: [],
     expectNodes: flags.nodes,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: !losesCoordinator(prepared),
     formMsMax: DEFAULT_TIMING.formMsMax,
     ticketMs: (flags.maxWall ?? scenario.deadlineMs) + TICKET_SLACK_MS,
@@ -237,6 +239,7 @@ export function command(words: readonly string[] = []): Command {
     )
     .addOption(nodesOption())
     .addOption(workersOption())
+    .addOption(coordinatorTimeoutOption())
     .addOption(runFolderOption())
     .option(
       '--scout <file>',

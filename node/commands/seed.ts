@@ -24,8 +24,9 @@ import { prepareRun } from './parts/prepare-run.ts';
 import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
 import { runGateOf } from './parts/run-gate.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
+import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from './parts/swarm-options.ts';
 
-interface Flags extends RunFlags, GateFlags {
+interface Flags extends RunFlags, GateFlags, SwarmFlags {
   readonly expectNodes: number;
   readonly seeds: number;
   readonly listen: string;
@@ -43,6 +44,8 @@ const SEEDS_MAX = 8;
 const VALID_MS_DEFAULT = 24 * 3_600_000;
 
 async function serve(flags: Flags, extras: Extras): Promise<void> {
+  const minNodes = resolveMinNodes(flags.minNodes, flags.expectNodes);
+  if (!minNodes.ok) return finishWithProblems(minNodes.problems);
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const planned = prepared.value && cutForNodes(prepared.value, flags.expectNodes);
@@ -67,6 +70,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     announce: flags.announce === undefined ? [] : [flags.announce],
     labels: flags.label,
     expectNodes: flags.expectNodes,
+    minNodes: minNodes.value,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
     witnesses: flags.seeds,
     formMsMax: flags.joinWithin,
     ticketMs: flags.valid ?? VALID_MS_DEFAULT,
@@ -89,7 +94,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   }
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
-  err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
+  const atLeast = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
+  err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes${atLeast}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
   const exit = await conductRun({ seed: seed.value, prepared: planned, folder, flags, made: null });
   finish(await gate.value(exit, runFolder));
 }
@@ -111,9 +117,10 @@ export function command(): Command {
   const seeds = new Command('seed')
     .description('start a swarm and print the ticket for joining it')
     .option('--expect-nodes <count>', 'number of load generator nodes to wait for', wholeNumber(1, EXPECTED_MAX), 1)
+    .addOption(minNodesOption())
     .option(
       '--seeds <count>',
-      'number of seeds, including this one; start the others with join --as-seed, ideally at another cloud provider',
+      'number of seeds, including this one; seeds are the first choice for the committee of up to five voters; start the others with join --as-seed',
       wholeNumber(1, SEEDS_MAX),
       1,
     )
@@ -122,6 +129,7 @@ export function command(): Command {
     .option('--data <folder>', 'data folder of this node')
     .option('--valid <duration>', 'how long the ticket is valid (default: 24h)', durationArgument)
     .addOption(joinWithinOption())
+    .addOption(coordinatorTimeoutOption())
     .option('--scenario <file>', 'scenario to run when the expected nodes have joined')
     .addOption(labelOption().default({}))
     .addOption(maxCostOption())

@@ -26,6 +26,7 @@ import { conductSearch, type Searched } from './parts/size-conduct.ts';
 import { type JoinedFlags, runJoined } from './parts/size-joined.ts';
 import { generatorSize, machinesAt, stretched } from './parts/size-machines.ts';
 import { type PreparedSearch, prepareSearch, type SearchFlags } from './parts/size-prepare.ts';
+import { coordinatorTimeoutOption } from './parts/swarm-options.ts';
 import { runPrepared, command as runVerb, type WrittenFlags } from './run.ts';
 
 type Flags = WrittenFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
@@ -170,6 +171,7 @@ export function command(): Command {
     .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
     .addOption(joinWithinOption())
+    .addOption(coordinatorTimeoutOption())
     .addOption(runFolderOption())
     .option('--quiet', 'hide the steps and print only the result')
     .option('--json', 'print the result as JSON, after the ticket if there is one')

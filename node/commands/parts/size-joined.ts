@@ -13,8 +13,9 @@ import type { PreparedRun } from './prepare-run.ts';
 import type { RunFlags } from './run-flags.ts';
 import { holdSignals, leaveEarly } from './signals.ts';
 import { startRunFolder } from './started.ts';
+import type { SwarmFlags } from './swarm-options.ts';
 
-export interface JoinedFlags extends RunFlags {
+export interface JoinedFlags extends RunFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
   readonly listen: string;
   readonly announce?: string;
   readonly joinWithin: number;
@@ -44,6 +45,7 @@ export async function runJoined(
     listen: [flags.listen],
     announce: flags.announce === undefined ? [] : [flags.announce],
     expectNodes,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: true,
     formMsMax: flags.joinWithin,
     ticketMs: flags.joinWithin + deadlineMs,

@@ -4,6 +4,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { COORDINATOR_TIMEOUT_MS } from '../../core/config.ts';
 
 /** The value of `--min-nodes`. A percentage becomes a count once the expected number of nodes is known. */
 export type MinNodes = { readonly count: number } | { readonly percent: number };
@@ -13,10 +14,6 @@ export interface SwarmFlags {
   /** In milliseconds. */
   readonly coordinatorTimeout: number;
 }
-
-const COORDINATOR_TIMEOUT_MS_DEFAULT = 10_000;
-const COORDINATOR_TIMEOUT_MS_MIN = 2000;
-const COORDINATOR_TIMEOUT_MS_MAX = 5 * 60_000;
 
 export function minNodesArgument(text: string): MinNodes {
   const count = /^\d{1,9}$/.test(text) ? Number(text) : 0;
@@ -28,7 +25,7 @@ export function minNodesArgument(text: string): MinNodes {
 
 export function coordinatorTimeoutArgument(text: string): number {
   const ms = parseDuration(text);
-  if (ms !== null && ms >= COORDINATOR_TIMEOUT_MS_MIN && ms <= COORDINATOR_TIMEOUT_MS_MAX) return Math.round(ms);
+  if (ms !== null && ms >= COORDINATOR_TIMEOUT_MS.min && ms <= COORDINATOR_TIMEOUT_MS.max) return Math.round(ms);
   throw new InvalidArgumentError('Expected a duration from 2s to 5m, such as 30s.');
 }
 
@@ -43,7 +40,7 @@ export const minNodesOption = (): Option =>
 export const coordinatorTimeoutOption = (): Option =>
   new Option('--coordinator-timeout <duration>', 'how long the coordinator may be unreachable before it counts as lost, from 2s to 5m')
     .argParser(coordinatorTimeoutArgument)
-    .default(COORDINATOR_TIMEOUT_MS_DEFAULT, '10s')
+    .default(COORDINATOR_TIMEOUT_MS.default, '10s')
     .env('QUILT_COORDINATOR_TIMEOUT');
 
 /**
