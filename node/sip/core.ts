@@ -1,7 +1,7 @@
 // What the parts of one stack share. Made by stack.ts; agents, calls and registrations get it whole. Of agents and calls
 // it knows only what a message that comes in asks of them.
 
-import type { Clock } from '../base/clock.ts';
+import type { Clock, TimerEntry } from '../base/clock.ts';
 import type { Wheel, WheelItem } from '../base/deadlines.ts';
 import type { SipHeader, SipRequest } from '../wire/sip/message.ts';
 import type { ClientTransactions } from './client-transactions.ts';
@@ -61,8 +61,10 @@ export interface Core {
   readonly agentOfPort: Map<Port, StackAgent>;
   /** Next hops of late, by port and URI. */
   readonly paths: Map<Port, Map<string, Path>>;
-  /** Registrations by the connection that they were made over. */
+  /** Registrations by the path that they were made over. */
   readonly bound: Map<Path, Set<Bound>>;
+  /** The next keep-alive of each UDP path in `bound`. */
+  readonly keepAlives: Map<Path, TimerEntry>;
   /**
    * Dialog identities of INVITEs that came in and are not over: a second one with another branch was forked and merged
    * (8.2.2.2).

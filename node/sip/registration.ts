@@ -11,6 +11,7 @@ import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
 import type { Bound } from './core.ts';
 import { causeOf, failureOf, silence } from './failure.ts';
 import type { Identity } from './identity.ts';
+import { startKeepAlive, stopKeepAlive } from './keep-alive.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { Path } from './path.ts';
 import { type Hop, transmit } from './transmit.ts';
@@ -40,7 +41,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
   /** `unregister` was called while a request was under way. */
   #isLeaving = false;
   #timer: TimerEntry | null = null;
-  /** The connection that the binding was made over; null for datagrams. */
+  /** The path that the binding was made over. */
   #path: Path | null = null;
 
   constructor(identity: Identity, init: RegisterInit) {
@@ -90,17 +91,22 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
   }
 
   #bindTo(path: Path | null): void {
-    const { bound } = this.#identity.core;
+    const { core } = this.#identity;
+    const { bound } = core;
     if (this.#path !== null) {
       const others = bound.get(this.#path);
       others?.delete(this);
-      if (others?.size === 0) bound.delete(this.#path);
+      if (others?.size === 0) {
+        bound.delete(this.#path);
+        stopKeepAlive(core, this.#path);
+      }
     }
     this.#path = path;
     if (path === null) return;
     const sharers = bound.get(path);
     if (sharers === undefined) bound.set(path, new Set([this]));
     else sharers.add(this);
+    if (sharers === undefined && !path.isReliable) startKeepAlive(core, path);
   }
 
   onPathLost(): void {
@@ -173,8 +179,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     this.#state = 'registered';
     if (!this.#isLeaving) {
       this.#refreshAt(atMs + expiresS * 1000 * (this.#init.refreshShare ?? REFRESH_SHARE));
-      const path = request.transaction?.path;
-      if (path?.isReliable) this.#bindTo(path);
+      this.#bindTo(request.transaction?.path ?? null);
     }
     this.#init.onState({ kind: 'registered', atMs, responseMs: atMs - startedAtMs, expiresS, isRefresh, challenges });
   }

@@ -116,6 +116,7 @@ function createCore(init: SipStackInit): Core {
     agentOfPort: new Map(),
     paths: new Map(),
     bound: new Map(),
+    keepAlives: new Map(),
     merged: new Set(),
     isClosed: false,
   };
