@@ -35,6 +35,10 @@ export const TAINT_CAUSES = {
     advice: 'raise `ulimit -n` and `net.ipv4.ip_local_port_range`, or add machines; `quilt-swarm doctor` shows the limits',
   },
   'socket-drops': { reason: 'packets dropped at a local socket', advice: 'raise `net.core.rmem_max`, or add machines' },
+  'network-allowance': {
+    reason: "EC2 dropped or queued packets above the instance's network allowance",
+    advice: 'use more instances, or a larger or network-optimized type such as c6in; the full summary names the exceeded allowance',
+  },
 } as const satisfies Record<string, Explanation>;
 
 export type TaintCause = keyof typeof TAINT_CAUSES;

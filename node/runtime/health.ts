@@ -8,6 +8,7 @@ import type { GeneratorHealth, GroupLoad } from '../report/stats-types.ts';
 import { TAINT_CAUSES } from '../report/taint-causes.ts';
 import { BYTES_PER_MB } from '../report/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
+import type { AllowanceMonitor } from './network-allowances.ts';
 import { taintCauseOf } from './taint-cause.ts';
 
 export const HEALTH_LIMITS = {
@@ -34,11 +35,18 @@ export interface HealthMonitor {
   close(): void;
 }
 
-/**
- * `watchesLoop` wakes the process fifty times a second, which a host under test should not pay for. `cores` is what the
- * node may use; with it, a tainted window also names the cause.
- */
-export function createHealthMonitor(startMs: number, { watchesLoop = true, cores = 0 } = {}): HealthMonitor {
+export interface HealthOptions {
+  /** Watching the event loop wakes the process fifty times a second, which a host under test should not pay for. */
+  readonly watchesLoop?: boolean;
+  /** The cores that the node may use. With them, a tainted window also names the cause. */
+  readonly cores?: number;
+  readonly allowances?: AllowanceMonitor | null;
+}
+
+export function createHealthMonitor(
+  startMs: number,
+  { watchesLoop = true, cores = 0, allowances = null }: HealthOptions = {},
+): HealthMonitor {
   const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   if (watchesLoop) delays.enable();
   const workers = new Map<number, WorkerHealth>();
@@ -81,6 +89,9 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true, cores
       const tainted = reasonsOf(each);
       const usage = { workers: each, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
       const cause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
+      if (cause !== null) tainted.push(TAINT_CAUSES[cause].reason);
+      const exceeded = allowances?.take() ?? [];
+      if (exceeded.length > 0) tainted.push(...exceeded, TAINT_CAUSES['network-allowance'].reason);
       [turnover, turnoverBefore] = [0, turnover];
       const health: GeneratorHealth = {
         cpuCores,
@@ -91,12 +102,15 @@ export function createHealthMonitor(startMs: number, { watchesLoop = true, cores
         ),
         latenessMsP99: highest((one) => one.latenessMsP99),
         socketDrops: sum((one) => one.socketDrops),
-        tainted: cause === null ? tainted : [...tainted, TAINT_CAUSES[cause].reason],
+        tainted,
       };
       workers.clear();
       return health;
     },
-    close: () => delays.disable(),
+    close() {
+      delays.disable();
+      allowances?.close();
+    },
   };
 }
 

@@ -24,6 +24,7 @@ import { inTurn } from './in-turn.ts';
 import { createInbound } from './inbound.ts';
 import { type LoadedRun, loadRun, metricsOf } from './load-run.ts';
 import { createLoop, type EventDraft, type Loop } from './loop.ts';
+import { monitorAllowances } from './network-allowances.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
 import { NodeGoblin } from './node-goblin.ts';
@@ -115,9 +116,14 @@ class Running {
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
     this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
-    this.#health = createHealthMonitor(clock.nowMs(), { watchesLoop: config.role !== 'scout', cores: config.capabilities.cores });
     const run = (): LoadedRun | null => this.#run;
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
+    const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => note('warning', text) }) : null;
+    this.#health = createHealthMonitor(clock.nowMs(), {
+      watchesLoop: config.role !== 'scout',
+      cores: config.capabilities.cores,
+      allowances,
+    });
     this.#outputs = createNodeOutputs(init, { state: this.#state, run, status: () => this.#status(), note });
     const swarmTime = createSwarmTimeMeter(() => this.#state.clock.errorMs);
     this.#windows = createWindowCloser({
