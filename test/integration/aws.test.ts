@@ -134,6 +134,12 @@ describe.each(clients)('EC2 through the %s client', (client) => {
   });
 
   describe('what is sent', () => {
+    it('keeps idle TCP connections tracked for five days', async () => {
+      await launch({ count: 1, machineTypes: ['c7i.large'] });
+      const [instance] = lab.account.alive();
+      expect(instance?.request.NetworkInterface).toMatchObject([{ ConnectionTrackingSpecification: { TcpEstablishedTimeout: '432000' } }]);
+    });
+
     it('ends at shutdown, wants IMDSv2, and carries the marks on everything', async () => {
       await launch({ count: 1, markets: ['spot'], address: 'reserved' });
       const [instance] = lab.account.alive();

@@ -74,6 +74,13 @@ const SPOT = {
   },
 } as const;
 
+/**
+ * Nitro v6 types forget an idle TCP connection after 350 s, which would look as if the target had dropped it. Five days is the
+ * default of all other types. Only Nitro types take the setting, and every type from the sixth generation on is one.
+ */
+const IDLE_TCP = { ConnectionTrackingSpecification: { TcpEstablishedTimeout: 432_000 } } as const;
+const isRecentGeneration = (machineType: string): boolean => Number(/^[a-z]+(\d+)/.exec(machineType)?.[1]) >= 6;
+
 export function requestOf(order: LaunchOrder, place: Place, groupId: string | null, token: string, size: number): RunInstancesInput {
   const { userData, image, address } = order;
   const marks = marksOf(order);
@@ -101,6 +108,7 @@ export function requestOf(order: LaunchOrder, place: Place, groupId: string | nu
         AssociatePublicIpAddress: address === 'ephemeral',
         ...(groupId === null ? {} : { Groups: [groupId] }),
         ...(place.subnetId === undefined ? {} : { SubnetId: place.subnetId }),
+        ...(isRecentGeneration(place.machineType) ? IDLE_TCP : {}),
       },
     ],
     TagSpecifications: marked,

@@ -121,6 +121,7 @@ export interface RunInstancesInput extends DryRun {
     readonly DeleteOnTermination: boolean;
     readonly Groups?: readonly string[];
     readonly SubnetId?: string;
+    readonly ConnectionTrackingSpecification?: { readonly TcpEstablishedTimeout: number };
   }[];
   readonly TagSpecifications: readonly TagSpecification[];
   readonly Placement?: { readonly AvailabilityZone: string };
