@@ -184,6 +184,24 @@ describe('trouble', () => {
     expect(await launch({ count: 1 })).toMatchObject({ instances: [], refusals: [{ cause: 'throttled' }] });
   });
 
+  it('of throttling without Retry-After is waited out for longer than a minute', async () => {
+    const slow = new StackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } });
+    fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 20, answer: slow });
+    expect(await launch({ count: 1 })).toMatchObject({ instances: [{ state: 'running' }], refusals: [] });
+  });
+
+  it('of polls that fail does not end the wait for a server', async () => {
+    const components = componentsOf(fake);
+    const outage = { call: 'GET /compute/v2.1/servers', times: 15, answer: novaError(503, 'unavailable') };
+    const sleep: typeof components.sleep = (ms, signal) => {
+      if (fake.project.servers.size > 0 && fake.faults.length === 0) fake.faults.push(outage);
+      return components.sleep(ms, signal);
+    };
+    const opened = await typeOfKind('v3').create({ ...components, sleep });
+    expect(opened.ok && (await launch({ count: 1 }, opened.value))).toMatchObject({ instances: [{ state: 'running' }], refusals: [] });
+    expect(outage.times).toBe(0);
+  });
+
   it('of lost answers makes nothing twice', async () => {
     for (const path of [
       'compute/v2.1/servers',

@@ -58,6 +58,11 @@ export interface ApiInit {
 
 const CALLS_AT_ONCE = 8;
 const TRIES_MAX = 6;
+/**
+ * Rate limits usually count per minute, and a large order can need the allowance of several minutes. Without Retry-After
+ * these tries last at least 9 minutes for a new server and 95 s for other calls.
+ */
+const THROTTLED_TRIES_MAX = { create: 60, other: 14 };
 const waitMs = retryWaits({ firstMs: 1_000, maxMs: 20_000 });
 /** A provider that asks for more than this is not waited for; Rackspace's windows are a minute. */
 const RETRY_AFTER_MS_MAX = 90_000;
@@ -74,10 +79,10 @@ export function createApi(init: ApiInit): Api {
   const { vendor, region, sessions, interface: face, components } = init;
   const turn = takeTurns(CALLS_AT_ONCE);
   /** Null = it does not pass by itself, or has been tried often enough. */
-  const pauseAfter = (error: VendorError, tries: number, mayRepeat: boolean): number | null => {
+  const pauseAfter = (error: VendorError, tries: number, mayRepeat: boolean, isCreate = false): number | null => {
     const pauseMs = error.retryAfterMs ?? waitMs(tries, components.random());
-    const isPassing = causeOf(error) === 'throttled' ? pauseMs <= RETRY_AFTER_MS_MAX : isUnclear(error) && mayRepeat;
-    return tries < TRIES_MAX && isPassing ? pauseMs : null;
+    if (causeOf(error) !== 'throttled') return tries < TRIES_MAX && isUnclear(error) && mayRepeat ? pauseMs : null;
+    return tries < THROTTLED_TRIES_MAX[isCreate ? 'create' : 'other'] && pauseMs <= RETRY_AFTER_MS_MAX ? pauseMs : null;
   };
   const call = async <T>(ask: CallInit): Promise<Answer<T>> => {
     for (let tries = 1; ; tries++) {
@@ -89,7 +94,9 @@ export function createApi(init: ApiInit): Api {
       if (isOldToken) sessions.forget(token);
       const refused = isLogin ? refusedLogin(vendor, error) : refusalOf(vendor, ask.doing, error);
       const failed = { ok: false as const, refusal: refused, isUnclear: isUnclear(error) && !isLogin, status: error.status };
-      const pauseMs = isOldToken ? 0 : pauseAfter(error, tries, isLogin || ask.method !== 'POST' || ask.isRepeatable === true);
+      const mayRepeat = isLogin || ask.method !== 'POST' || ask.isRepeatable === true;
+      // Only the creation of a server waits that long: it can be given up (`isWanted`), and a clean-up has its own deadline.
+      const pauseMs = isOldToken ? 0 : pauseAfter(error, tries, mayRepeat, ask.isWanted !== undefined);
       if (pauseMs === null) return failed;
       if (!isOldToken) await components.sleep(pauseMs);
     }

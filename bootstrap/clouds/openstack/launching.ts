@@ -43,6 +43,8 @@ const LOOK_MS = 2_000;
 const LOOKS_MAX = 150;
 /** A list may be late: a machine that has not been in so many in a row is gone. */
 const UNSEEN_MAX = 5;
+/** A list that fails says nothing about the servers. After this many in a row, they are kept as they were last seen. */
+const FAILED_LOOKS_MAX = 5;
 
 export async function launchOrder(place: Place, ordered: LaunchOrder, signal: AbortSignal): Promise<LaunchOutcome> {
   const found = await findFacts(place, ordered);
@@ -188,16 +190,19 @@ const asOrdered = ({ runId, orderId, expiresWallMs, region }: LaunchOrder, id: s
 async function settle(launch: Launch): Promise<boolean> {
   const { place, order, signal, machines, refusals } = launch;
   const unseen = new Map<string, number>();
+  let failedLooks = 0;
   for (let look = 0; look < LOOKS_MAX && machines.size > 0 && !signal.aborted; look++) {
     const listed = await listServers(place, order.runId);
     if (!listed.ok) {
+      if (++failedLooks < FAILED_LOOKS_MAX) continue;
       refusals.push(listed.refusal);
       return false;
     }
+    failedLooks = 0;
     await takeAwayDoubles(launch, listed.value);
     for (const [name, { id }] of [...machines]) {
       const seen = listed.value.find((server) => server.id === id);
-      if (seen === undefined) unseen.set(name, (unseen.get(name) ?? 0) + 1);
+      unseen.set(name, seen === undefined ? (unseen.get(name) ?? 0) + 1 : 0);
       if (seen !== undefined && isAlive(seen.instance)) machines.set(name, seen.instance);
       else if (seen !== undefined || unseen.get(name) === UNSEEN_MAX) await lose(launch, name, seen);
     }
