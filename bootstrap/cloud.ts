@@ -144,9 +144,9 @@ export interface Cloud {
   readonly listsAtOnce?: boolean;
   /**
    * Unknown region or type, user data over the limit, no credentials: everything that can be known before money is
-   * spent.
+   * spent. `earlier` holds the orders of the same launch at this provider that come before this one and share its quotas.
    */
-  validate(order: LaunchOrder): Promise<readonly Refusal[]>;
+  validate(order: LaunchOrder, earlier?: readonly LaunchOrder[]): Promise<readonly Refusal[]>;
   plan(order: LaunchOrder): LaunchPlan;
   /**
    * Asks in batches, a bounded number at once. Aborting stops asking; what was made by then is in the outcome or found

@@ -5,7 +5,7 @@
 // known here.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import type { Instance, LaunchOutcome, Refusal } from './cloud.ts';
+import type { Cloud, Instance, LaunchOutcome, Refusal } from './cloud.ts';
 import { withAccounts } from './fleet-accounts.ts';
 import { endFleet } from './fleet-ending.ts';
 import { cloudOf, type FleetComponents, type FleetPart, type FleetRecord, isAlive, type Launched, recordOf } from './fleet-record.ts';
@@ -29,7 +29,7 @@ export async function launchFleet(
   signal: AbortSignal,
 ): Promise<Result<Fleet>> {
   const plain = recordOf(parts);
-  const wrong = (await Promise.all(parts.map(({ cloud, order }) => cloudOf(components, cloud).validate(order)))).flat();
+  const wrong = await validateParts((name) => cloudOf(components, name), parts);
   const taken = await alreadyThere(components, plain);
   const clocks = plain.places.flatMap((place) => wrongClock(place, cloudOf(components, place.cloud)) ?? []);
   if (wrong.length + taken.length + clocks.length > 0) return fail(...wrong, ...taken, ...clocks);
@@ -47,6 +47,15 @@ export async function launchFleet(
   const isEnded = left.length === 0;
   const why = signal.aborted ? interrupted(record.runId, isEnded) : tooFew(record.runId, instances.length, instancesMin, isEnded, refusals);
   return fail(why, ...refusals, ...left);
+}
+
+/** Validates all orders at once. Each provider also sees its earlier orders, because they share its quotas. */
+export async function validateParts(cloudNamed: (name: string) => Cloud, parts: readonly FleetPart[]): Promise<Refusal[]> {
+  const refusals = parts.map(({ cloud, order }, index) => {
+    const earlier = parts.slice(0, index).flatMap((part) => (part.cloud === cloud ? [part.order] : []));
+    return cloudNamed(cloud).validate(order, earlier);
+  });
+  return (await Promise.all(refusals)).flat();
 }
 
 function launchedOf(parts: readonly FleetPart[], outcomes: readonly LaunchOutcome[], wallMs: number): Launched {

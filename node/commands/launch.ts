@@ -11,7 +11,7 @@ import { Command } from 'commander';
 import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
 import type { BundleServer } from '../../bootstrap/bundle-server.ts';
 import type { Instance } from '../../bootstrap/cloud.ts';
-import { launchFleet } from '../../bootstrap/fleet.ts';
+import { launchFleet, validateParts } from '../../bootstrap/fleet.ts';
 import { type FleetPart, recordOf } from '../../bootstrap/fleet-record.ts';
 import { NotRecorded } from '../../bootstrap/launch-journals.ts';
 import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
@@ -295,11 +295,11 @@ const moreFlags = ({ extras, flags }: Launch): string[] => [
 
 /** Without user data yet: what a vendor can tell of an order before the program is packed and a seed runs. */
 async function refusedByVendors(clouds: OpenClouds, requests: readonly MachineRequest[], flags: Flags): Promise<readonly Problem[]> {
-  const refusals = requests.map((request, index) => {
+  const parts = requests.map((request, index) => {
     const order = orderOf(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
-    return clouds.cloudOf(request.cloud).validate(order);
+    return { cloud: request.cloud, order };
   });
-  return (await Promise.all(refusals)).flat();
+  return validateParts((name) => clouds.cloudOf(name), parts);
 }
 
 async function withFleet(plan: Launch, seed: Seed, parts: readonly FleetPart[], server: BundleServer): Promise<void> {

@@ -14,6 +14,8 @@ it('has every method that is called and no other', async () => {
     const order = gceOrder({ address: 'reserved', count: 1 });
     expect(await cloud.validate(order)).toEqual([]);
     expect(await cloud.validate({ ...order, image: 'projects/lab-123456/global/images/own' })).toEqual([]);
+    // An instance that the list does not show yet is followed by its operation, and then read by itself.
+    google.project.lagLooks = 3;
     // The second time everything is there already, and is looked at.
     await cloud.launch(order, never);
     await cloud.launch(order, never);

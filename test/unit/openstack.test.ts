@@ -192,7 +192,7 @@ describe('trouble', () => {
 
   it('of polls that fail does not end the wait for a server', async () => {
     const components = componentsOf(fake);
-    const outage = { call: 'GET /compute/v2.1/servers', times: 15, answer: novaError(503, 'unavailable') };
+    const outage = { call: 'GET /compute/v2.1/servers', times: 15, answer: novaError(503, 'serviceUnavailable', 'unavailable') };
     const sleep: typeof components.sleep = (ms, signal) => {
       if (fake.project.servers.size > 0 && fake.faults.length === 0) fake.faults.push(outage);
       return components.sleep(ms, signal);

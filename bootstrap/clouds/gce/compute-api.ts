@@ -30,7 +30,28 @@ export interface CallInit {
   readonly signal?: AbortSignal;
   /** Asked when the call's turn comes; false = it is not made, and its answer is a refusal. */
   readonly isWanted?: () => boolean;
+  /** A throttled call is not repeated after this time. */
+  readonly untilWallMs?: number | undefined;
 }
+
+/**
+ * What a list that many operations share says about one of them. `unknown` means that only the operation itself can tell,
+ * and a refusal means that the list could not be read.
+ */
+export type Progress = 'done' | 'running' | 'unknown' | Refusal;
+
+export interface FinishInit {
+  /** The path of the operation's scope: projects/P/zones/Z, projects/P/regions/R or projects/P/global. */
+  readonly scopePath: string;
+  readonly doing: string;
+  readonly signal?: AbortSignal;
+  readonly untilWallMs?: number | undefined;
+  /** Waits for the next shared list. Without it, the operation itself is polled every time. */
+  readonly watch?: (() => Promise<Progress>) | undefined;
+}
+
+/** `isUnknown`: the wait ended before the operation did, so the operation may still succeed. */
+export type Finished = Answer<null> & { readonly isUnknown?: true };
 
 interface Page {
   readonly nextPageToken?: string;
@@ -38,26 +59,24 @@ interface Page {
 
 export interface ComputeApi {
   call<T>(init: CallInit): Promise<Answer<T>>;
-  /** `scope`: zones/Z, regions/R or global. Answers when the operation is done without an error, or time is over. */
-  finish(
-    operation: Operation,
-    projectPath: string,
-    scope: string,
-    doing: string,
-    signal?: AbortSignal,
-    untilWallMs?: number,
-  ): Promise<Answer<null>>;
+  /** Waits until the operation is done. A poll that fails says nothing about the operation, and is repeated. */
+  finish(operation: Operation, init: FinishInit): Promise<Finished>;
+  /** Waits before poll number `polls`, counted from 0. Returns false if the signal aborted the wait. */
+  pauseBeforePoll(polls: number, signal?: AbortSignal): Promise<boolean>;
   /** All pages. */
   pages<T extends Page>(init: CallInit): Promise<Answer<readonly T[]>>;
 }
 
-/**
- * Google admits some twenty calls a second for a project. All machines of a launch are on their way at once; it is
- * their calls that wait for each other.
- */
+/** All instances of a launch start at the same time; only their calls wait for each other. */
 const CALLS_AT_ONCE = 16;
 const TRIES_MAX = 6;
+/**
+ * Rate quotas refill only once a minute (cloud.google.com/compute/api-quota), so throttled tries are counted separately.
+ * Reads wait at least 95 s. Writes wait at least 9 minutes, because a large order can need the quota of several minutes.
+ */
+const THROTTLED_TRIES_MAX = { GET: 14, POST: 60, DELETE: 60 };
 const pauseMs = retryWaits({ firstMs: 1_000, maxMs: 20_000 });
+const THROTTLE_SAY_MS = 60_000;
 const CALL_MS_MAX = 60_000;
 const POLL_MS = 2_000;
 const POLL_MS_MAX = 5_000;
@@ -66,10 +85,12 @@ const POLL_MS_MAX = 5_000;
  * is a third guard.
  */
 const POLLS_MAX = 150;
+/** Polls in a row that fail, each after all its retries. */
+const FAILED_POLLS_MAX = 5;
 const PAGE_ROWS = '500';
 const PAGES_MAX = 200;
 
-export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep, random, wallNowMs }: CloudComponents): ComputeApi {
+export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep, random, wallNowMs, say }: CloudComponents): ComputeApi {
   /** False when the wait was given up. */
   const pause = async (ms: number, signal?: AbortSignal): Promise<boolean> => {
     try {
@@ -107,34 +128,39 @@ export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep,
       return { error: { status: null, word: 'network', message: cause instanceof Error ? cause.message : message } };
     }
   };
+  let throttleSaidMs = Number.NEGATIVE_INFINITY;
+  const sayThrottled = (): void => {
+    if (wallNowMs() - throttleSaidMs < THROTTLE_SAY_MS) return;
+    throttleSaidMs = wallNowMs();
+    say?.('gce: the rate quota of the API is used up; waiting for it to refill');
+  };
   const call = async <T>(init: CallInit): Promise<Answer<T>> => {
-    for (let tries = 1; ; tries++) {
+    const { method = 'GET', untilWallMs = Number.POSITIVE_INFINITY } = init;
+    const tries = { failed: 0, throttled: 0 };
+    let rejectedTokens = 0;
+    for (;;) {
       const done = await turn(() => once(init));
       if ('value' in done) return { ok: true, value: done.value as T };
       if ('refusal' in done) return { ok: false, refusal: done.refusal };
       const cause = causeOf(done.error);
-      const isOldToken = cause === 'credentials' && done.token !== undefined && tries === 1;
-      if (isOldToken) tokens.forget(done.token ?? '');
+      if (cause === 'credentials' && done.token !== undefined && rejectedTokens++ === 0) {
+        tokens.forget(done.token);
+        continue;
+      }
       const refusal = refusalOf(init.doing, done.error);
-      if (tries >= TRIES_MAX || !(isOldToken || isPassing(cause, done.error))) return { ok: false, refusal };
-      if (!isOldToken && !(await pause(pauseMs(tries, random()), init.signal))) return { ok: false, refusal };
+      tries[cause === 'throttled' ? 'throttled' : 'failed'] += 1;
+      const isOutOfTime = cause === 'throttled' && wallNowMs() >= untilWallMs;
+      if (tries.failed >= TRIES_MAX || tries.throttled >= THROTTLED_TRIES_MAX[method] || isOutOfTime || !isPassing(cause, done.error))
+        return { ok: false, refusal };
+      if (tries.throttled >= TRIES_MAX) sayThrottled();
+      if (!(await pause(pauseMs(tries.failed + tries.throttled, random()), init.signal))) return { ok: false, refusal };
     }
   };
+  const pauseBeforePoll: ComputeApi['pauseBeforePoll'] = (polls, signal) => pause(Math.min(POLL_MS_MAX, POLL_MS * 1.3 ** polls), signal);
   return {
     call,
-    async finish(operation, projectPath, scope, doing, signal, untilWallMs = Number.POSITIVE_INFINITY) {
-      let now = operation;
-      for (let polls = 0; now.status !== 'DONE'; polls++) {
-        if (polls === POLLS_MAX || wallNowMs() >= untilWallMs) return { ok: false, refusal: refusalOf(doing, slow(now, polls)) };
-        if (!(await pause(Math.min(POLL_MS_MAX, POLL_MS * 1.3 ** polls), signal))) return { ok: false, refusal: refusalOf(doing, givenUp) };
-        const looked = await call<Operation>({ path: `${projectPath}/${scope}/operations/${now.name}`, doing, signal });
-        if (!looked.ok) return looked;
-        now = looked.value;
-      }
-      const [error] = now.error?.errors ?? [];
-      if (error === undefined) return { ok: true, value: null };
-      return { ok: false, refusal: refusalOf(doing, { status: null, word: error.code ?? '', message: error.message ?? '' }) };
-    },
+    pauseBeforePoll,
+    finish: (operation, init) => finish({ call, pauseBeforePoll, wallNowMs }, operation, init),
     async pages<T extends Page>(init: CallInit) {
       const all: T[] = [];
       let pageToken = '';
@@ -149,6 +175,32 @@ export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep,
       return { ok: true, value: all };
     },
   };
+}
+
+async function finish(
+  { call, pauseBeforePoll, wallNowMs }: Pick<ComputeApi, 'call' | 'pauseBeforePoll'> & Pick<CloudComponents, 'wallNowMs'>,
+  operation: Operation,
+  { scopePath, doing, signal, untilWallMs = Number.POSITIVE_INFINITY, watch }: FinishInit,
+): Promise<Finished> {
+  const unknown = (refusal: Refusal): Finished => ({ ok: false, refusal, isUnknown: true });
+  let latest = operation;
+  let failedPolls = 0;
+  for (let polls = 0; latest.status !== 'DONE'; polls++) {
+    if (polls === POLLS_MAX || wallNowMs() >= untilWallMs) return unknown(refusalOf(doing, slow(latest, polls)));
+    let progress = watch === undefined ? await pauseBeforePoll(polls, signal).then((): Progress => 'unknown') : await watch();
+    if (signal?.aborted) return unknown(refusalOf(doing, givenUp));
+    if (progress === 'done') return { ok: true, value: null };
+    if (progress === 'unknown') {
+      const polled = await call<Operation>({ path: `${scopePath}/operations/${latest.name}`, doing, signal, untilWallMs });
+      if (polled.ok) latest = polled.value;
+      else progress = polled.refusal;
+    }
+    if (typeof progress === 'string') failedPolls = 0;
+    else if (++failedPolls === FAILED_POLLS_MAX) return unknown(progress);
+  }
+  const [error] = latest.error?.errors ?? [];
+  if (error === undefined) return { ok: true, value: null };
+  return { ok: false, refusal: refusalOf(doing, { status: null, word: error.code ?? '', message: error.message ?? '' }) };
 }
 
 const givenUp: VendorError = { status: null, word: 'aborted', message: 'not waited for any longer' };

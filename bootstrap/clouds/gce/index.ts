@@ -18,6 +18,7 @@ import {
 } from '../../cloud.ts';
 import { isAlive, launchOrder } from './launch.ts';
 import { architectureOf, ruleName } from './machine.ts';
+import { watchMachines } from './machine-watch.ts';
 import { renderRole } from './permissions.ts';
 import { type ListedMachine, listMachines, openPlace, type Place } from './place.ts';
 import { deleted, giveBack, listSurroundings } from './surroundings.ts';
@@ -25,9 +26,9 @@ import { checkRegion, regionFacts, USER_DATA_BYTES_MAX, wrongForm, wrongForVendo
 
 function createGceCloud(place: Place): Cloud {
   return {
-    async validate(order) {
+    async validate(order, earlier = []) {
       const wrong = wrongForm(order);
-      return wrong.length > 0 ? wrong : wrongForVendor(place, order);
+      return wrong.length > 0 ? wrong : wrongForVendor(place, order, earlier);
     },
     plan: (order) => planOf(place, order),
     async launch(order, signal) {
@@ -74,11 +75,21 @@ async function terminate(
   untilWallMs?: number,
 ): Promise<TerminateOutcome> {
   const { region, runId } = filter;
-  const listed = await listMachines(place, region, runId);
+  const listed = await listMachines(place, region, runId, { untilWallMs });
   if (!listed.ok) return { ended: [], refusals: [listed.refusal] };
   const { machines, unseen } = listed.value;
   const chosen = machines.filter(({ instance, isStopped }) => isStopped || ids.includes(instance.id));
-  const answers = await Promise.all(chosen.map(({ zone, name }) => deleteMachine(place, zone, name, untilWallMs)));
+  const watch = watchMachines(place, { region, runId, untilWallMs });
+  const answers = await Promise.all(
+    chosen.map(({ instance, zone, name }) =>
+      deleted(place.api, `instances/${name}`, {
+        scopePath: `${place.projectPath}/zones/${zone}`,
+        doing: `end ${name} in ${zone}`,
+        untilWallMs,
+        watch: () => watch.deleted(instance.id),
+      }),
+    ),
+  );
   const ended = chosen.filter((_machine, index) => answers[index] === null).map(({ instance }) => instance.id);
   const refusals = answers.filter((refusal) => refusal !== null);
   const left = machines.filter(({ instance }) => !ended.includes(instance.id));
@@ -88,9 +99,6 @@ async function terminate(
   const isLeaving = refusals.length === 0 && left.every(({ instance }) => instance.state === 'stopping');
   return { ended, refusals: isLeaving ? left.map(leaving) : refusals };
 }
-
-const deleteMachine = ({ api, projectPath }: Place, zone: string, name: string, untilWallMs?: number): Promise<Refusal | null> =>
-  deleted(api, projectPath, `zones/${zone}`, `instances/${name}`, `end ${name} in ${zone}`, untilWallMs);
 
 const leaving = ({ zone, name }: ListedMachine): Refusal => ({
   code: 'QUILT_GCE_LEAVING',

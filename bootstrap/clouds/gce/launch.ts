@@ -5,9 +5,10 @@
 // asking; what was asked for by then is in the outcome.
 
 import type { Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
-import type { Answer, Operation } from './compute-api.ts';
+import type { Finished, Operation } from './compute-api.ts';
 import { type Candidate, type GoogleInstance, insertBody, instanceFrom, machineName, requestIdOf } from './machine.ts';
-import { listMachines, type Place } from './place.ts';
+import { type MachineWatch, watchMachines } from './machine-watch.ts';
+import { imageSize, listMachines, type Place } from './place.ts';
 import { EXISTS, isOfRepairs } from './refusals.ts';
 import { openMeshPort, releaseAddress, reserveAddress } from './surroundings.ts';
 
@@ -17,6 +18,7 @@ interface OrderState {
   readonly signal: AbortSignal;
   readonly zones: readonly string[];
   readonly imageGb: number;
+  readonly watch: MachineWatch;
   /** Types whose usual word for repairs of the host Google has refused. */
   readonly turned: Set<string>;
   /** Candidates that Google has none of, by `keyOf`. */
@@ -42,6 +44,7 @@ export async function launchOrder(place: Place, order: LaunchOrder, zones: reado
     signal,
     zones,
     imageGb: image.value,
+    watch: watchMachines(place, { region: order.region, runId: order.runId, signal }),
     turned: new Set(),
     exhausted: new Set(),
     refusals: [],
@@ -56,13 +59,6 @@ export async function launchOrder(place: Place, order: LaunchOrder, zones: reado
     }),
   );
   return { instances: made.filter((instance) => instance !== null), refusals: state.refusals };
-}
-
-/** 0 for the default image, which is smaller than the disks here. */
-async function imageSize({ api }: Place, { image }: LaunchOrder): Promise<Answer<number>> {
-  if (image === null) return { ok: true, value: 0 };
-  const found = await api.call<{ readonly diskSizeGb?: string }>({ path: image, doing: `look at the image ${image}` });
-  return found.ok ? { ok: true, value: Number(found.value.diskSizeGb ?? 0) } : found;
 }
 
 export const isAlive = ({ state }: Instance): boolean => state === 'pending' || state === 'running';
@@ -136,9 +132,13 @@ async function askFor(place: Place, state: OrderState, index: number, candidate:
   const isWanted = (): boolean => !signal.aborted && !state.isHopeless && !state.exhausted.has(keyOf(candidate));
   const asked = await api.call<Operation>({ method: 'POST', path, query, body, doing, isWanted });
   if (!asked.ok && !isWanted()) return null;
-  const done = asked.ok ? await api.finish(asked.value, projectPath, `zones/${zone}`, doing, signal) : asked;
-  // After an abort nobody knows yet whether it will be there: it counts, so that it is ended.
-  if (asked.ok && !done.ok && signal.aborted) return { instance: asOrdered(order, name, candidate) };
+  const id = `${zone}/${name}`;
+  const wait = { scopePath: `${projectPath}/zones/${zone}`, doing, signal, watch: () => state.watch.created(id) };
+  const done: Finished = asked.ok ? await api.finish(asked.value, wait) : asked;
+  // Google accepted the request, so the instance may exist. It counts, so that it can join and is deleted at the end.
+  if (done.isUnknown) return { instance: asOrdered(order, name, candidate) };
+  const seen = state.watch.lastSeen(id);
+  if (done.ok && seen?.state === 'running') return { instance: seen };
   if (!done.ok && isOfRepairs(done.refusal)) {
     if (market === 'spot') return { refusal: noSpot(done.refusal) };
     if (isTurned) return { refusal: done.refusal };

@@ -57,7 +57,7 @@ export const imageOf = (image: string | null, machineType: string): string =>
  * The API's default, pd-standard, is refused by C3 and all that is newer; from the fourth generation on there is
  * Hyperdisk only (cloud.google.com, "Machine series", disk types). Everything older takes pd-balanced.
  */
-const diskTypeOf = (machineType: string): string => (/^[a-z]+[4-9][a-z]*-/.test(machineType) ? 'hyperdisk-balanced' : 'pd-balanced');
+export const diskTypeOf = (machineType: string): string => (/^[a-z]+[4-9][a-z]*-/.test(machineType) ? 'hyperdisk-balanced' : 'pd-balanced');
 /** For the system, the program and its evidence; a disk that is smaller than its image is refused. */
 const DISK_GB_MIN = 20;
 

@@ -2,8 +2,8 @@
 // are listed. Aggregated lists cover all zones in one call; what carries no marks of ours is not seen.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { type CloudComponents, type Instance, MARKS, type Refusal } from '../../cloud.ts';
-import { type Answer, type ComputeApi, createComputeApi } from './compute-api.ts';
+import { type CloudComponents, type Instance, type LaunchOrder, MARKS, type Refusal } from '../../cloud.ts';
+import { type Answer, type CallInit, type ComputeApi, createComputeApi } from './compute-api.ts';
 import { type GoogleInstance, instanceFrom, isStopped, type MachineSettings, pathOfSubnetwork, regionOfZone } from './machine.ts';
 import { createTokenSource } from './token.ts';
 
@@ -78,12 +78,18 @@ interface AggregatedPage extends Scope {
   readonly items?: Readonly<Record<string, Scope & { readonly instances?: readonly GoogleInstance[] }>>;
 }
 
-export async function listMachines({ api, projectPath }: Place, region: string, runId: string | null): Promise<Answer<Listing>> {
+export async function listMachines(
+  { api, projectPath }: Place,
+  region: string,
+  runId: string | null,
+  limits: Pick<CallInit, 'signal' | 'untilWallMs'> = {},
+): Promise<Answer<Listing>> {
   const filter = runId === null ? `labels.${MARKS.run}:*` : `labels.${MARKS.run}=${runId}`;
   const pages = await api.pages<AggregatedPage>({
     path: `${projectPath}/aggregated/instances`,
     query: { filter, returnPartialSuccess: 'true' },
     doing: `list machines in ${region}`,
+    ...limits,
   });
   if (!pages.ok) return pages;
   const machines: ListedMachine[] = [];
@@ -128,4 +134,11 @@ export async function findNetwork(place: Place, region: string): Promise<Answer<
   const there = await api.call<{ readonly network?: string }>({ path, doing: `look for the network of the subnetwork ${subnetwork}` });
   if (!there.ok) return there.refusal.cause === 'permission' ? { ok: false, refusal: { ...there.refusal, hint: NETWORK_UNSEEN } } : there;
   return { ok: true, value: /projects\/.*$/.exec(there.value.network ?? '')?.[0] ?? '' };
+}
+
+/** 0 for the default image, which is smaller than the disks here. */
+export async function imageSize({ api }: Place, { image }: LaunchOrder): Promise<Answer<number>> {
+  if (image === null) return { ok: true, value: 0 };
+  const found = await api.call<{ readonly diskSizeGb?: string }>({ path: image, doing: `look at the image ${image}` });
+  return found.ok ? { ok: true, value: Number(found.value.diskSizeGb ?? 0) } : found;
 }

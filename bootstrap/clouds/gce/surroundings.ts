@@ -14,7 +14,7 @@ import {
   type Refusal,
   type Surrounding,
 } from '../../cloud.ts';
-import type { Answer, Operation } from './compute-api.ts';
+import type { Answer, Finished, FinishInit, Operation } from './compute-api.ts';
 import { machineName, requestIdOf, ruleName } from './machine.ts';
 import { findNetwork, type Place } from './place.ts';
 
@@ -40,7 +40,7 @@ export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Re
   // Without a request id: Google would answer with the operation of a rule that has been taken away since. The name
   // makes it safe to repeat.
   const made = await api.call<Operation>({ method: 'POST', path: `${networkProjectPath}/global/firewalls`, body, doing });
-  const done = made.ok ? await api.finish(made.value, networkProjectPath, 'global', doing) : made;
+  const done = made.ok ? await api.finish(made.value, { scopePath: `${networkProjectPath}/global`, doing }) : made;
   if (done.ok) return null;
   const there = await api.call<Marked>({ path: `${networkProjectPath}/global/firewalls/${name}`, doing });
   return there.ok && isOf(runId, there.value) ? null : done.refusal;
@@ -55,7 +55,7 @@ export async function reserveAddress({ api, projectPath }: Place, order: LaunchO
   const query = { requestId: requestIdOf('address', runId, order.orderId, String(index), region) };
   const body = { name, description: marksText(order), addressType: 'EXTERNAL' };
   const made = await api.call<Operation>({ method: 'POST', path, query, body, doing });
-  const done = made.ok ? await api.finish(made.value, projectPath, `regions/${region}`, doing) : made;
+  const done = made.ok ? await api.finish(made.value, { scopePath: `${projectPath}/regions/${region}`, doing }) : made;
   const there = await api.call<Marked>({ path: `${path}/${name}`, doing });
   if (!there.ok) return done.ok ? there : done;
   const { address } = there.value;
@@ -65,7 +65,7 @@ export async function reserveAddress({ api, projectPath }: Place, order: LaunchO
 
 export async function releaseAddress({ api, projectPath }: Place, region: string, name: string): Promise<Refusal | null> {
   const doing = `give back the address ${name} in ${region}`;
-  return deleted(api, projectPath, `regions/${region}`, `addresses/${name}`, doing);
+  return deleted(api, `addresses/${name}`, { scopePath: `${projectPath}/regions/${region}`, doing });
 }
 
 /** Everything of the run in this region that is no machine. */
@@ -85,7 +85,7 @@ async function deleteRule({ api, networkProjectPath }: Place, runId: string, nam
   const doing = `take away the firewall rule ${name}`;
   const rule = await api.call<Marked>({ path: `${networkProjectPath}/global/firewalls/${name}`, doing });
   if (!rule.ok) return rule.refusal.cause === 'not-found' ? null : rule.refusal;
-  return isOf(runId, rule.value) ? deleted(api, networkProjectPath, 'global', `firewalls/${name}`, doing) : null;
+  return isOf(runId, rule.value) ? deleted(api, `firewalls/${name}`, { scopePath: `${networkProjectPath}/global`, doing }) : null;
 }
 
 /** Of all runs. A firewall rule is the project's; its name says for which region it was made. */
@@ -123,18 +123,12 @@ interface MarkedPage {
   readonly items?: readonly Marked[];
 }
 
-/** What is not there is deleted. */
-export async function deleted(
-  api: Place['api'],
-  projectPath: string,
-  scope: string,
-  what: string,
-  doing: string,
-  untilWallMs?: number,
-): Promise<Refusal | null> {
-  const asked = await api.call<Operation>({ method: 'DELETE', path: `${projectPath}/${scope}/${what}`, doing });
-  const done = asked.ok ? await api.finish(asked.value, projectPath, scope, doing, undefined, untilWallMs) : asked;
-  return done.ok || done.refusal.cause === 'not-found' ? null : done.refusal;
+/** Returns null once the resource is gone, also if it did not exist. */
+export async function deleted(api: Place['api'], what: string, init: FinishInit): Promise<Refusal | null> {
+  const { scopePath, doing, untilWallMs } = init;
+  const asked = await api.call<Operation>({ method: 'DELETE', path: `${scopePath}/${what}`, doing, untilWallMs });
+  const done: Finished = asked.ok ? await api.finish(asked.value, init) : asked;
+  return done.ok || (done.refusal.cause === 'not-found' && done.isUnknown !== true) ? null : done.refusal;
 }
 
 const foreign = (name: string): Refusal => ({

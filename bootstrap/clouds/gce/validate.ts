@@ -1,11 +1,12 @@
 // What can be known of an order before it costs anything: first its own form, then what Google says of region, zones,
-// types and image, which are reads only. A type must be there in one of the zones at least, because the others are what
+// types, image and quotas, which are reads only. A type must be there in one of the zones at least, because the others are what
 // a plan B is for. `checkRegion` is the same for `doctor`: credentials, region, network, quotas.
 
 import type { CloudFinding, LaunchOrder, Refusal } from '../../cloud.ts';
 import type { Answer } from './compute-api.ts';
 import { DEFAULT_IMAGE, imageOf, isAiZone } from './machine.ts';
 import { findNetwork, type Listing, listMachines, type Place } from './place.ts';
+import { type Quotas, quotaRefusals, type SizedOrder } from './quotas.ts';
 
 export const USER_DATA_BYTES_MAX = 256 * 1024;
 const INSTANCES_MAX = 1000;
@@ -18,7 +19,7 @@ const WORD = /^[a-z][a-z0-9-]{0,62}$/;
 export interface GoogleRegion {
   readonly status?: string;
   readonly zones?: readonly string[];
-  readonly quotas?: ReadonlyArray<{ readonly metric?: string; readonly limit?: number; readonly usage?: number }>;
+  readonly quotas?: Quotas;
 }
 
 export const regionFacts = ({ api, projectPath }: Place, region: string): Promise<Answer<GoogleRegion>> =>
@@ -63,31 +64,48 @@ export function wrongForm(order: LaunchOrder): readonly Refusal[] {
   return found;
 }
 
-export async function wrongForVendor(place: Place, order: LaunchOrder): Promise<readonly Refusal[]> {
-  const { api, projectPath } = place;
+export async function wrongForVendor(place: Place, order: LaunchOrder, earlier: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
   const facts = await regionFacts(place, order.region);
   if (!facts.ok) return [facts.refusal];
   const known = namesOf(facts.value);
   const strange = order.zones.find((zone) => !known.includes(zone));
   if (strange !== undefined) return [noZone(strange, order.region, known)];
-  const zones = zonesOf(order, facts.value);
+  const neighbors = earlier.filter((other) => other.region === order.region && wrongForm(other).length === 0);
+  const [network, sized, ...others] = await Promise.all([
+    findNetwork(place, order.region),
+    lookUpSizes(place, order, facts.value),
+    ...neighbors.map((other) => lookUpSizes(place, other, facts.value)),
+  ]);
+  return [...sized.refusals, ...noNetwork(place, network), ...quotaRefusals(sized, others, facts.value.quotas ?? [])];
+}
+
+interface GoogleMachineType {
+  readonly guestCpus?: number;
+  readonly isSharedCpu?: boolean;
+}
+
+/** Reads the machine types and the image of an order. `refusals` names those that do not exist. */
+async function lookUpSizes(
+  { api, projectPath }: Place,
+  order: LaunchOrder,
+  region: GoogleRegion,
+): Promise<SizedOrder & { readonly refusals: readonly Refusal[] }> {
   const wanted = imageOf(order.image, order.machineTypes[0] ?? '');
-  const image = api.call<unknown>({ path: wanted, doing: `look at the image ${wanted}` });
-  const network = findNetwork(place, order.region);
-  const pairs = order.machineTypes.flatMap((type) => zones.map((zone) => ({ type, zone })));
-  const looked = await Promise.all(
-    pairs.map(async ({ type, zone }) => {
-      const doing = `look for ${type} in ${zone}`;
-      return { type, answer: await api.call<unknown>({ path: `${projectPath}/zones/${zone}/machineTypes/${type}`, doing }) };
+  const lookUp = (type: string, zone: string): Promise<Answer<GoogleMachineType>> =>
+    api.call({ path: `${projectPath}/zones/${zone}/machineTypes/${type}`, doing: `look for ${type} in ${zone}` });
+  const [image, ...types] = await Promise.all([
+    api.call<{ readonly diskSizeGb?: string }>({ path: wanted, doing: `look at the image ${wanted}` }),
+    ...order.machineTypes.map(async (type) => {
+      const answers = await Promise.all(zonesOf(order, region).map((zone) => lookUp(type, zone)));
+      return { type, answer: answers.find(({ ok }) => ok) ?? answers[0] };
     }),
+  ]);
+  const refusals = [...types.map(({ answer }) => answer), image].flatMap((answer) => (answer?.ok === false ? [answer.refusal] : []));
+  // A shared-core type has only fractions of its vCPUs, so its CPU quota is left to Google.
+  const vcpus = new Map(
+    types.map(({ type, answer }) => [type, answer?.ok && !answer.value.isSharedCpu ? (answer.value.guestCpus ?? 0) : 0]),
   );
-  const nowhere = order.machineTypes.flatMap((type) => {
-    const answers = looked.filter((each) => each.type === type).map(({ answer }) => answer);
-    const [first] = answers.filter((answer) => !answer.ok);
-    return answers.some(({ ok }) => ok) || first === undefined ? [] : [first.refusal];
-  });
-  const [imageAnswer, networkAnswer] = await Promise.all([image, network]);
-  return [...nowhere, ...(imageAnswer.ok ? [] : [imageAnswer.refusal]), ...noNetwork(place, networkAnswer)];
+  return { order, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, refusals };
 }
 
 /**
@@ -113,7 +131,7 @@ const noZone = (zone: string, region: string, known: readonly string[]): Refusal
 /**
  * Quotas that a load test meets first. Families have more (N2_CPUS, C2_CPUS and so on), which show when they are full.
  */
-const QUOTAS = ['CPUS', 'PREEMPTIBLE_CPUS', 'INSTANCES', 'IN_USE_ADDRESSES', 'STATIC_ADDRESSES', 'DISKS_TOTAL_GB'];
+const QUOTAS = ['CPUS', 'PREEMPTIBLE_CPUS', 'INSTANCES', 'IN_USE_ADDRESSES', 'STATIC_ADDRESSES', 'SSD_TOTAL_GB'];
 /** Of the project and not of a region. New projects have little of it. */
 const PROJECT_QUOTA = 'CPUS_ALL_REGIONS';
 
@@ -151,7 +169,7 @@ function machinesFinding(listed: Answer<Listing>, region: string): CloudFinding 
   return { name: 'machines', isOk: true, detail: `${listed.ok ? listed.value.machines.length : 0} of this program in ${region}` };
 }
 
-function quotaFinding(metric: string, quotas: NonNullable<GoogleRegion['quotas']>): CloudFinding {
+function quotaFinding(metric: string, quotas: Quotas): CloudFinding {
   const name = `quota ${metric}`;
   const quota = quotas.find((each) => each.metric === metric);
   if (quota === undefined) return { name, isOk: true, detail: 'Google names none here' };

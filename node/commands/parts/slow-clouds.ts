@@ -36,7 +36,7 @@ export function createSlowClouds({ clock, say }: SlowCloudsInit): (name: string,
   };
   return (name, cloud) => ({
     ...cloud,
-    validate: (order) => during(`${name} ${order.region} to check the order`, () => cloud.validate(order)),
+    validate: (order, earlier) => during(`${name} ${order.region} to check the order`, () => cloud.validate(order, earlier)),
     launch: (order, signal) => during(`${name} ${order.region} to give machines`, () => cloud.launch(order, signal)),
     list: (filter) => during(`${name} ${filter.region} to list machines`, () => cloud.list(filter)),
     terminate: (filter, ids) =>

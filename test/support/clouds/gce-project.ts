@@ -95,6 +95,11 @@ export class GoogleProject {
   /** Zones whose machines no list shows. */
   readonly silentZones = new Set<string>();
   lagLooks = 0;
+  /** Pages are short, however many rows are asked for, so that a client that reads only one page is found out. */
+  pageRows = 2;
+  /** The rate quota of each group of methods. It refills at the start of each minute. */
+  callsPerMinute = Number.POSITIVE_INFINITY;
+  readonly #callCounts = new Map<string, number>();
   operationMs = OPERATION_MS;
   /** Machines that were on their way together. */
   startingMax = 0;
@@ -102,6 +107,14 @@ export class GoogleProject {
   readonly #requests = new Map<string, { what: string; operation: FakeOperation }>();
   #pending: Pending[] = [];
   #made = 0;
+
+  countCall(method: string): void {
+    const group = /Operations\.|List$|Get/.exec(method)?.[0] ?? 'Write';
+    const key = `${group} ${Math.floor(this.nowMs / 60_000)}`;
+    const count = (this.#callCounts.get(key) ?? 0) + 1;
+    this.#callCounts.set(key, count);
+    if (count > this.callsPerMinute) throw new GoogleError(403, 'rateLimitExceeded', 'Rate Limit Exceeded');
+  }
 
   /** Time passes, and what was due happens. */
   advance(ms: number): void {

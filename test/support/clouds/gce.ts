@@ -46,6 +46,11 @@ export interface FakeGoogle {
   failNext(count: number, status: number, reason: string): void;
   /** The next `count` calls of this method fail so when it has been done: the answer is lost. */
   loseAnswers(count: number, method: string): void;
+  /** Answers a call of the API like `fetch`, but without a socket. */
+  fetchApi(
+    url: URL,
+    init: { method: string; headers: { authorization: string }; body?: string },
+  ): Promise<Pick<Response, 'ok' | 'status' | 'text'>>;
   /** The client's login from now on; answers the path of its file. */
   login(name: LoginName): string;
   /** Tokens given so far are good for nothing. */
@@ -68,7 +73,7 @@ class Fake {
   callsAtOnceMax = 0;
   url = '';
 
-  api(request: IncomingMessage, url: URL, text: string): Json {
+  api(request: Pick<IncomingMessage, 'method' | 'headers'>, url: URL, text: string): Json {
     const route = routeOf(request.method ?? '', url.pathname);
     if (route === null) {
       this.complaints.push(`Google has no ${request.method} ${url.pathname}`);
@@ -79,6 +84,7 @@ class Fake {
     if (!this.logins.isGood(request.headers.authorization)) throw new GoogleError(401, 'authError', 'Invalid Credentials');
     const failure = this.failures.shift();
     if (failure !== undefined) throw new GoogleError(failure.status, failure.reason, 'as the test ordered');
+    this.project.countCall(method.name);
     const body = text === '' ? undefined : (JSON.parse(text) as Json);
     const wrong = [...queryComplaints(method, url.searchParams), ...(method.body === null ? [] : messageComplaints(method.body, body))];
     if (method.body === null && body !== undefined) wrong.push(`${method.name} takes no body`);
@@ -121,13 +127,14 @@ class Fake {
         return addressJson(found(project.addresses.get(`${region}/${address}`), address));
       case 'Addresses.List': {
         const here = [...project.addresses.values()].filter((each) => each.region === region && passes(query, each));
-        const { rows, nextPageToken } = page(here, query);
+        const { rows, nextPageToken } = page(here, query, project.pageRows);
         return { items: rows.map(addressJson), ...nextPageToken };
       }
       case 'Firewalls.List': {
         const { rows, nextPageToken } = page(
           [...project.firewalls.values()].filter((each) => passes(query, each)),
           query,
+          project.pageRows,
         );
         return { items: rows, ...nextPageToken };
       }
@@ -187,7 +194,7 @@ class Fake {
       machine.hiddenLooks -= 1;
       return machine.hiddenLooks < 0 && !silentZones.has(machine.zone) && passes(query, machine.body);
     });
-    const { rows, nextPageToken } = page(shown, query);
+    const { rows, nextPageToken } = page(shown, query, this.project.pageRows);
     const items: Record<string, Json> = {};
     for (const zone of Object.values(ZONES).flat()) {
       const instances = rows.filter((each) => each.zone === zone).map(machineJson);
@@ -206,11 +213,10 @@ function found<T>(value: T | undefined, what: string): T {
   return value;
 }
 
-/** Two at a time, however many are asked for: a client that reads one page only is found out. */
-function page<T>(all: readonly T[], query: URLSearchParams): { rows: T[]; nextPageToken: Json } {
+function page<T>(all: readonly T[], query: URLSearchParams, rowsMax: number): { rows: T[]; nextPageToken: Json } {
   const start = Number(query.get('pageToken') ?? '0');
-  const rows = all.slice(start, start + Math.min(2, Number(query.get('maxResults') ?? '500')));
-  return { rows, nextPageToken: start + 2 < all.length ? { nextPageToken: String(start + 2) } : {} };
+  const rows = all.slice(start, start + Math.min(rowsMax, Number(query.get('maxResults') ?? '500')));
+  return { rows, nextPageToken: start + rows.length < all.length ? { nextPageToken: String(start + rows.length) } : {} };
 }
 
 /** The three forms of filters that the client uses; others are refused. */
@@ -304,6 +310,15 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
       return fake.logins.given;
     },
     login,
+    async fetchApi(url, init) {
+      const answer = (status: number, body: Json) => ({ ok: status === 200, status, text: async () => JSON.stringify(body) });
+      try {
+        return answer(200, fake.api(init, url, init.body ?? ''));
+      } catch (error) {
+        if (!(error instanceof GoogleError)) throw error;
+        return answer(error.status, { error: { message: error.message, errors: [{ reason: error.reason }] } });
+      }
+    },
     components: {
       environment: (name) => environment[name],
       wallNowMs: () => fake.project.nowMs,

@@ -1,0 +1,70 @@
+// Checks an order against the allocation quotas of its region before anything is created (cloud.google.com/compute/resource-usage).
+// An order may name several machine types and markets, which count against different quotas. It is refused only if it cannot
+// fit in any combination of them, and a quota that the region does not list is taken to be large enough.
+
+import type { LaunchOrder, Market, Refusal } from '../../cloud.ts';
+import { diskGbOf, diskTypeOf } from './machine.ts';
+
+export type Quotas = ReadonlyArray<{ readonly metric?: string; readonly limit?: number; readonly usage?: number }>;
+
+export interface SizedOrder {
+  readonly order: LaunchOrder;
+  /** The vCPUs of each machine type. A type that is missing is not checked. */
+  readonly vcpus: ReadonlyMap<string, number>;
+  readonly imageGb: number;
+}
+
+/** The quotas from which one instance can take one resource, each with the smallest amount that it takes. */
+type Demand = ReadonlyMap<string, number>;
+
+const DISK_METRICS: Readonly<Record<string, string>> = { 'pd-balanced': 'SSD_TOTAL_GB', 'hyperdisk-balanced': 'HDB_TOTAL_GB' };
+
+/** E2 and N1 share CPUS, and other families have their own quota. Spot VMs use the standard quota unless they were granted one. */
+function cpuMetricOf(machineType: string, market: Market, quotas: Quotas): string {
+  if (market === 'spot' && quotas.some(({ metric, limit = 0 }) => metric === 'PREEMPTIBLE_CPUS' && limit > 0)) return 'PREEMPTIBLE_CPUS';
+  const [family = ''] = machineType.split('-');
+  return family === 'e2' || family === 'n1' ? 'CPUS' : `${family.toUpperCase()}_CPUS`;
+}
+
+function demandsOf({ order, vcpus, imageGb }: SizedOrder, quotas: Quotas): Demand[] {
+  const { machineTypes, markets, address } = order;
+  const cpus = machineTypes.flatMap((type) => markets.map((market) => [cpuMetricOf(type, market, quotas), vcpus.get(type) ?? 0] as const));
+  return [
+    // Of two entries for one quota, a Map keeps the later one.
+    new Map(cpus.sort((a, b) => b[1] - a[1])),
+    new Map(machineTypes.map((type) => [DISK_METRICS[diskTypeOf(type)] ?? '', diskGbOf(order, imageGb)])),
+    new Map([['INSTANCES', 1]]),
+    new Map([['IN_USE_ADDRESSES', address === 'none' ? 0 : 1]]),
+    new Map([['STATIC_ADDRESSES', address === 'reserved' ? 1 : 0]]),
+  ];
+}
+
+/** `earlier` holds the other orders of the launch in this region that were checked before this one. */
+export function quotaRefusals(sized: SizedOrder, earlier: readonly SizedOrder[], quotas: Quotas): Refusal[] {
+  const { count, region } = sized.order;
+  // Google reports a quota without a limit as -1.
+  const limited = quotas.filter(({ limit = 0 }) => limit >= 0);
+  const free = new Map(limited.map(({ metric, limit = 0, usage = 0 }) => [metric, Math.max(0, limit - usage)]));
+  const freeOf = (metric: string): number => free.get(metric) ?? Number.POSITIVE_INFINITY;
+  for (const other of earlier) {
+    const certain = demandsOf(other, quotas).filter((demand) => demand.size === 1);
+    for (const [metric, amount] of certain.flatMap((demand) => [...demand]))
+      free.set(metric, Math.max(0, freeOf(metric) - amount * other.order.count));
+  }
+  return demandsOf(sized, quotas).flatMap((demand): Refusal[] => {
+    const options = [...demand];
+    if (options.some(([, amount]) => amount === 0)) return [];
+    const fitting = options.reduce((sum, [metric, amount]) => sum + Math.floor(freeOf(metric) / amount), 0);
+    if (fitting >= count) return [];
+    const needs = options.map(([metric, amount]) => `${amount * count} of the quota ${metric} (${freeOf(metric)} available)`).join(' or ');
+    const beside = earlier.length === 0 ? '' : ' beside the other instances of this launch';
+    return [
+      {
+        code: 'QUILT_GCE_QUOTA',
+        cause: 'quota',
+        message: `gce: ${count === 1 ? '1 instance needs' : `${count} instances need`} ${needs} in ${region}; there is room for ${fitting}${beside}`,
+        hint: 'request a higher quota (Google Cloud console: IAM & Admin, Quotas), or spread the instances over more regions',
+      },
+    ];
+  });
+}
