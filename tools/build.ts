@@ -35,6 +35,7 @@ const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/main.ts', 'scout.mjs'],
   ['node/worker/worker.ts', 'worker.mjs'],
   ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
+  ['node/commands/parts/statistics-main.ts', 'statistics.mjs'],
   ...late,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
   // Last, because node/quilt-swarm.mjs takes this file to mean that dist/ is complete.
@@ -118,16 +119,20 @@ const cheaperPackages: Plugin = {
 /** A scout has no other verb, reads no scenario, runs no endpoint and asks no source (node/commands/parts/scout-lean.ts). */
 const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/|metrics\/)/;
 
-const onlyScout: Plugin = {
-  name: 'only-scout',
+/** The statistics thread gets the scenario already parsed, and only needs the metric sources that read windows. */
+const NOT_FOR_STATISTICS = /^node\/(endpoints|faults|outputs)\//;
+const LEFT_OUT: Readonly<Record<string, RegExp>> = { 'scout.mjs': NOT_FOR_SCOUTS, 'statistics.mjs': NOT_FOR_STATISTICS };
+
+const leavingOut = (bundle: string): Plugin => ({
+  name: 'leaving-out',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
       const source = relative(rootPath, resolve(resolveDir, path));
-      return kind === 'dynamic-import' && NOT_FOR_SCOUTS.test(source) ? { path: source, namespace: 'left-out' } : undefined;
+      return kind === 'dynamic-import' && LEFT_OUT[bundle]?.test(source) ? { path: source, namespace: 'left-out' } : undefined;
     });
-    onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in a scout')` }));
+    onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in ${bundle}')` }));
   },
-};
+});
 
 /** Whose store addons travel: an archive packed on one kind of machine is installed on others, and 0.5 MB each is little. */
 const PLATFORMS = /^(linux|darwin)/;
@@ -213,7 +218,7 @@ for (const [source, bundle] of entries) {
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, lateBundles, cheaperPackages, ...(bundle === 'scout.mjs' ? [onlyScout] : [])],
+    plugins: [generatedRegistry, lateBundles, cheaperPackages, ...(bundle in LEFT_OUT ? [leavingOut(bundle)] : [])],
     // Names stay, so that a stack can be read; without comments and blanks a node holds 6 MB less. Node prints the
     // whole source line of an error that nobody caught, hence the limit.
     minifyWhitespace: true,

@@ -21,6 +21,8 @@ export interface Judgement {
 }
 
 export interface Recent {
+  /** Older windows are ignored; 0 when none are needed. */
+  readonly ageMsMax: number;
   add(node: NodeId, window: Window, nowSwarmMs: number): void;
   /** On the windows that began in this stretch of swarm time. */
   judge(thresholds: readonly Threshold[], fromMs: number, untilMs: number): Judgement;
@@ -32,6 +34,7 @@ export function createRecent({ faults, steady, steadyOverMs }: Timetable, metric
   const keptMs = steadyOverMs + WINDOW_LAG_MS * 2;
   const kept = new Map<NodeId, Window[]>();
   return {
+    ageMsMax: names.size === 0 ? 0 : keptMs,
     add(node, window, nowSwarmMs) {
       const isRecent = ({ startMs }: Window): boolean => Math.abs(nowSwarmMs - startMs) <= keptMs;
       if (names.size === 0 || !isRecent(window)) return;

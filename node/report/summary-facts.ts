@@ -86,6 +86,8 @@ export interface SummaryFacts {
   readonly startSkewMsP99: number | null;
   /** Of the node that made this report without a coordinator; left out in the report of the whole swarm. */
   readonly madeAloneBy?: string;
+  /** A claim had another winner than was assumed (P3), and the run was too large to fold its windows again. */
+  readonly hasMisjudgedClaims?: true;
   /** In its place, where a report has put together the windows of several such nodes: their names. */
   readonly piecedFrom?: readonly string[];
   /** By operators, in the order of their times; left out by runs before verdicts told them. */

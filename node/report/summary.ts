@@ -299,7 +299,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     taintedShare: integrity.taintedShare,
     taintCause: commonestTaintCause(integrity.taintedReasons),
     ...missingOf(gaps, lost),
-    windowsMergedInDispute: aggregate.discarded.merged ?? 0,
+    hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
     isLoadUnknown: hasClockFlaws || hasGapsOfLiving(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
     generatorErrors: errors.generatorTotal,

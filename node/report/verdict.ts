@@ -71,9 +71,9 @@ export interface VerdictFacts {
   readonly taintCause?: TaintCause | undefined;
   /** Windows that will not come from nodes that survived, and seconds of dead nodes that are gone (null = unknown). */
   readonly windowsMissing: number;
-  /** Windows whose claim lost after their samples had been summed with those of other nodes. */
-  readonly windowsMergedInDispute?: number;
   readonly lostSeconds: number | null;
+  /** A claim lost after its samples had been summed with those of other nodes (P3). */
+  readonly hasInseparableClaims?: boolean;
   /** Load that no window shows may have run all the same. */
   readonly isLoadUnknown?: boolean;
   readonly contractBreaks: number;
@@ -356,12 +356,10 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'merged-claim-lost',
-    when: (facts) => (facts.windowsMergedInDispute ?? 0) > 0,
+    when: (facts) => facts.hasInseparableClaims === true,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) =>
-      `two nodes claimed the same shard after ${plural(facts.windowsMergedInDispute ?? 0, 'window')} of it had been merged with others, ` +
-      'so some samples are missing or counted although they should not be',
+    message: () => 'two nodes claimed the same shard after its samples had been merged with others, so the totals may be wrong',
   },
   {
     code: 'load-short',

@@ -28,7 +28,7 @@ export interface CheckpointKeeperInit {
 
 /** Between two checkpoints, in multiples of the least: five minutes of 700 nodes. A report may have to fold so many. */
 const SPACING = 10;
-/** Taking the state stops the process, and it grows: beyond this the next one might come near the coordinator's lease. */
+/** Taking the state stops the statistics host, and it grows. Longer stalls would delay acknowledgements and thresholds. */
 const STALL_MS_MAX = 750;
 /** A timeline of more takes about that long. It may have five times as many before the first checkpoint is due. */
 const CELLS_MAX = 300_000;
@@ -51,8 +51,14 @@ export class CheckpointKeeper {
     this.#windowsMin = init.windowsMin ?? CHECKPOINT_WINDOWS_MIN;
     this.#dueAtWindows = SPACING * this.#windowsMin;
     this.#windowsPath = join(init.runFolder.path, RUN_FILES.windows);
-    // What an earlier life of this node left in the file is not in the aggregate.
+    // Windows that an earlier process left in the file are not in the aggregate.
     this.#fold = this.#fileBytes() === 0 ? createRunFold(init.aggregate) : null;
+  }
+
+  /** Whether many windows may come at once. */
+  isReady(): boolean {
+    void this.prepare();
+    return this.#fold === null || this.#tell !== null;
   }
 
   /** Decides, if the plan is known. To be waited for before many windows come at once. */
@@ -62,7 +68,11 @@ export class CheckpointKeeper {
     const planned = this.#init.windowsPlanned();
     if (planned === null) return null;
     if (planned < this.#windowsMin) this.giveUp();
-    else this.#loading = this.#watch(fold).catch((error) => this.#warn(error));
+    else
+      this.#loading = this.#watch(fold).catch((error) => {
+        this.giveUp();
+        this.#warn(error);
+      });
     return this.#loading;
   }
 

@@ -1,59 +1,59 @@
-// The coordinator's side of statistics: folds every window into the run's aggregate, asks once a second whether a
-// threshold wants the run to end, and at the end writes the report. Any node can become coordinator, so any node has
-// one; it holds nothing until it is started, and then begins with what its store has (own spool, custody, earlier
-// terms). Folding is idempotent, so nothing here minds what comes twice.
+// Folds the windows that a voter counts into the run's aggregate, and appends them to windows.bin. Every voter does so
+// all the time, so a successor already has the history. Only while its node acts as coordinator does the collector check
+// thresholds and the cost limit once a second; at the end, the coordinator asks it for the report.
 
-import type { ExitName } from '../base/errors.ts';
+import { assert } from '../base/assert.ts';
 import { highestNumber } from '../base/number-set.ts';
 import type { MissingWindows } from '../core/events.ts';
-import type { EndReason, NodeId, WindowFrame } from '../core/messages.ts';
+import type { EndReason, NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { nodeName } from '../core/view.ts';
 import { type Aggregate, absorb, createAggregate, hasStaleClaims, hasWindow } from '../report/aggregate.ts';
 import { boardView } from '../report/board-view.ts';
 import { createBreaches, noteBreaches, noteFound } from '../report/breaches.ts';
-import { STILL_MS_MIN, stoodStill } from '../report/mishaps.ts';
+import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import { latencyMetrics, type PlaceLatency, type PlaceRules, placeLatencies, placeMetrics } from '../report/places.ts';
 import { mustEndFor, type Spending, spendingOf, WIND_DOWN_MS } from '../report/spending.ts';
-import type { Window } from '../report/stats-types.ts';
 import { summarize } from '../report/summary.ts';
-import { withArtifacts } from '../report/summary-artifacts.ts';
 import { type SavedFacts, savedFacts } from '../report/summary-facts.ts';
-import type { ArtifactsSummary, BoardView, Summary, ThresholdResult, TimelineReport } from '../report/summary-types.ts';
+import type { BoardView, Summary, ThresholdResult, TimelineReport } from '../report/summary-types.ts';
 import { abortingThreshold, type EvaluationFacts, evaluateSettled, evaluateThresholds } from '../report/threshold-eval.ts';
 import { completeUntilMs, type HeatColumns, heatColumns, timelineInSteps, timelineReport } from '../report/timeline-report.ts';
 import { formatMeasured, formatUsd } from '../report/units.ts';
-import { decodeWindow } from '../report/window-codec.ts';
+import { completeGroups, type DecodedWindow } from '../report/window-groups.ts';
 import { CheckpointKeeper } from './checkpoint-keeper.ts';
 import { isClaimWinner } from './claim-winner.ts';
-import type { RuntimeClock, RuntimeLog, RuntimeStore } from './components.ts';
+import type { RuntimeClock, RuntimeLog } from './components.ts';
 import { type LoadedRun, metricsOf } from './load-run.ts';
-import type { EventDraft } from './loop.ts';
 import type { EventNote } from './node-names.ts';
 import { boardFacts, plannedOf, summaryFacts } from './run-facts.ts';
-import { RUN_FILES, type RunFolder } from './run-folder.ts';
+import { RUN_FILES, type RunFolder, readWindows } from './run-folder.ts';
+
+export interface AbortWanted {
+  readonly type: 'abort-wanted';
+  readonly reason: 'cost-limit' | 'aborted-by-threshold';
+  readonly message: string;
+}
 
 export interface CollectorInit {
   readonly clock: RuntimeClock;
-  readonly log: RuntimeLog;
-  readonly store: Pick<RuntimeStore, 'windows' | 'windowNodes'>;
+  readonly log: Pick<RuntimeLog, 'info' | 'warn'>;
   readonly runFolder: RunFolder;
   readonly state: NodeState;
   readonly run: () => LoadedRun | null;
-  /** Each window that is folded; again when all are folded again. */
-  readonly onMerged: (node: NodeId, window: Window) => void;
-  readonly notes: readonly EventNote[];
-  /** When this node, coordinating, counted others out: bounds the gaps that they left. */
-  readonly lostAtMs: ReadonlyMap<NodeId, number>;
+  /** The term in which this node acts as coordinator; null while it does not. */
+  readonly actingTerm: () => number | null;
+  /** Gets each window once, after it was folded. */
+  readonly onCounted: (windows: readonly DecodedWindow[]) => void;
   readonly version: string;
-  /** How long nodes may stay after the end to send their evidence: machines cost for so long. */
+  /** How long nodes may stay after the end to upload artifacts, which costs money. */
   readonly uploadMsMax: number;
-  /** The summary as a person reads it. */
   readonly renderSummary: (summary: Summary) => string;
-  /** What only the coordinator's statistics know: thresholds broken and met again. */
+  /** Gets the thresholds that are crossed or met again. */
   readonly note: (note: Note) => void;
-  readonly emit: (event: EventDraft) => void;
+  readonly onAbortWanted: (abort: AbortWanted) => void;
+  /** For tests. */
+  readonly refoldWindowsMax?: number;
 }
 
 export interface RunReport {
@@ -94,67 +94,71 @@ export interface LiveFacts {
   readonly latencyByPlace: readonly PlaceLatency[];
 }
 
+export interface LiveViews {
+  readonly board: BoardView;
+  readonly live: LiveFacts;
+}
+
 export interface JudgeInput {
   readonly reason: EndReason;
   readonly message: string;
   readonly missing: readonly MissingWindows[];
+  /** Of a node whose run ended without a coordinator. Whatever it has not counted of the others is then missing. */
   readonly madeAloneBy?: string;
 }
 
-export interface Collector {
-  start(): void;
-  isCollecting(): boolean;
-  add(node: NodeId, windows: readonly WindowFrame[]): void;
-  /** Writes the report; tells the core. */
-  judge(input: JudgeInput): void;
-  /** Writes the report of a node whose run ended without a coordinator: its own windows, and what it kept of others. */
-  judgeAlone(input: JudgeInput): Promise<void>;
-  /** Keeps the report that another coordinator wrote. */
-  adopt(report: RunReport): void;
-  /** Adds what became of the artifacts to the report that is there. */
-  amend(artifacts: ArtifactsSummary): void;
-  board(): BoardView;
-  live(): LiveFacts;
-  /** The run by the second so far, beyond `fromMs` from T0; null while nothing is collected or T0 is not known. */
-  timeline(fromMs?: number): TimelineAnswer | null;
-  report(): RunReport | null;
-  stop(): void;
+export interface JudgeRequest extends JudgeInput {
+  readonly notes: readonly EventNote[];
+  /** When this node learned that others were lost, which limits the gaps that they left. */
+  readonly lostAtMs: ReadonlyMap<NodeId, number>;
+}
+
+export interface Judgement {
+  readonly report: RunReport;
+  readonly saved: SavedFacts;
 }
 
 const EVALUATE_MS = 1000;
 const WINDOW_MS = 1000;
 /** Thresholds say nothing of a load that has hardly begun. */
 const JUDGED_FROM_MS = 2000;
-/** Until a new coordinator has most of the windows that its predecessor had. */
+/** Until a new coordinator has the windows that were on their way to its predecessor. */
 const GATHER_MS = 5000;
-/** Who writes a report must still send beats and read their answers, or it loses its lease before it has sealed the run. */
+/** Writing a report pauses this often, so that the thread can answer others meanwhile. */
 const WORK_MS_MAX = 300;
 const BREAK_MS = 50;
+/** Beyond this, windows are folded although their node or the scenario is unknown. They then count under no place. */
+const WAITING_BYTES_MAX = 64 * 1024 * 1024;
+/** Folding so many again takes about a minute, and the whole swarm waits for the verdict. A larger run is tainted instead. */
+const REFOLD_WINDOWS_MAX = 500_000;
 
-export const createCollector = (init: CollectorInit): Collector => new Collecting(init);
-
-class Collecting implements Collector {
+export class Collector {
   readonly #init: CollectorInit;
   #aggregate: Aggregate;
   readonly #keeper: CheckpointKeeper;
-  #collecting: Promise<void> | null = null;
   /** Never rejects. */
   #writing: Promise<unknown> = Promise.resolve();
-  /** What comes in the breaks of writing a report waits, so that all its files tell of the same windows. */
-  #late: [NodeId, readonly WindowFrame[]][] | null = null;
-  #report: RunReport | null = null;
+  /** Groups that cannot be folded yet: a report is being written, or their node or the scenario is unknown. */
+  #waiting: WindowGroup[] = [];
+  #waitingBytes = 0;
+  #isWriting = false;
+  #hasJudged = false;
+  #windowsStored = 0;
   #placeMetrics: ReadonlySet<string> | null = null;
-  #saved: SavedFacts | null = null;
   readonly #breaches = createBreaches();
-  #startedMs = Number.NEGATIVE_INFINITY;
-  #hasFound = false;
-  #dueMs = 0;
+  #acting: { readonly term: number; readonly sinceMs: number; hasFound: boolean } | null = null;
   #cancelTimer: () => void = () => {};
 
   constructor(init: CollectorInit) {
     this.#init = init;
-    this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
+    // After a restart everything is added again, possibly in other groups than before.
+    init.runFolder.clearWindows();
+    this.#aggregate = this.#createAggregate();
     this.#keeper = new CheckpointKeeper({ ...init, aggregate: this.#aggregate, windowsPlanned: () => this.#windowsPlanned() });
+  }
+
+  #createAggregate(): Aggregate {
+    return createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
   }
 
   #windowsPlanned(): number | null {
@@ -167,7 +171,7 @@ class Collecting implements Collector {
 
   readonly #isScout = (node: NodeId): boolean => this.#init.state.facts.hellos.get(node)?.body.role === 'scout';
 
-  /** Labels are the roster's; which metrics count is known when the run is loaded, and no window comes before that. */
+  /** Windows wait until their node's labels and the scenario's metrics are known. */
   readonly #places: PlaceRules = {
     labelsOf: (node) => this.#init.state.facts.hellos.get(node)?.body.capabilities.labels ?? {},
     isKept: (metric) => {
@@ -177,47 +181,84 @@ class Collecting implements Collector {
     },
   };
 
+  /** Starts the checks of every second. Idempotent. */
   start(): void {
-    const { log, clock } = this.#init;
-    this.#startedMs = clock.nowMs();
-    this.#hasFound = false;
-    this.#breaches.clear();
-    // Again in a later term: what was stored in between did not count then.
-    this.#collecting = (this.#collecting ?? Promise.resolve()).then(() => this.#foldStore());
-    this.#collecting.catch((error) => log.error({ error: String(error) }, 'stored windows not readable'));
     this.#cancelTimer();
-    this.#dueMs = clock.nowMs() + EVALUATE_MS;
-    this.#cancelTimer = clock.after(EVALUATE_MS, () => this.#evaluate());
+    this.#cancelTimer = this.#init.clock.after(EVALUATE_MS, () => this.#evaluate());
   }
 
-  isCollecting(): boolean {
-    return this.#collecting !== null;
+  /** While this is false, `add` keeps windows in memory, so a long history should wait. */
+  isReady(): boolean {
+    return this.#init.run() !== null && !this.#isWriting && this.#keeper.isReady();
   }
 
-  add(node: NodeId, windows: readonly WindowFrame[]): void {
-    if (this.#late !== null) return void this.#late.push([node, windows]);
-    const fresh = windows.filter(({ number }) => !hasWindow(this.#aggregate, node, number));
-    for (const frame of fresh) {
-      const window = decodeWindow(frame.payload);
-      // The number that was acknowledged is the frame's; a node that lies about its own windows spoils only these.
-      if (window.ok) this.#fold(node, { ...window.value, number: frame.number });
+  /** A group is left out completely when one of its windows was counted before. */
+  add(groups: readonly WindowGroup[]): void {
+    const due: WindowGroup[] = [];
+    for (const group of groups) {
+      if (this.#canFold(group)) due.push(group);
       else {
-        this.#keeper.addUnreadable();
-        this.#init.log.warn({ node, number: frame.number, problems: window.problems }, 'window not readable');
+        this.#waiting.push(group);
+        for (const { frame } of group) this.#waitingBytes += frame.payload.length;
       }
     }
-    this.#init.runFolder.appendWindows(node, fresh);
+    this.#fold(due);
+    if (this.#waitingBytes > WAITING_BYTES_MAX && !this.#isWriting) this.#fold(this.#takeWaiting());
   }
 
-  #fold(node: NodeId, window: Window): void {
-    if (absorb(this.#aggregate, node, window) === 'absorbed') this.#keeper.add(node, window);
-    this.#init.onMerged(node, window);
+  /** To be called when the state or the run has changed. */
+  foldWaiting(): void {
+    if (this.#waiting.length > 0) this.add(this.#takeWaiting());
   }
 
-  async #foldStore(): Promise<void> {
-    const { store } = this.#init;
-    await this.#keeper.prepare();
-    for (const node of await store.windowNodes()) this.add(node, await store.windows(node, 1, Number.MAX_SAFE_INTEGER));
+  #canFold(group: WindowGroup): boolean {
+    const { run, state } = this.#init;
+    if (this.#isWriting) return false;
+    return this.#hasJudged || (run() !== null && group.every(({ node }) => state.facts.hellos.has(node)));
+  }
+
+  #takeWaiting(): WindowGroup[] {
+    this.#waitingBytes = 0;
+    return this.#waiting.splice(0);
+  }
+
+  #fold(groups: readonly WindowGroup[]): void {
+    const counted: DecodedWindow[] = [];
+    for (const group of groups) {
+      if (group.some(({ node, frame }) => hasWindow(this.#aggregate, node, frame.number))) continue;
+      const [decoded] = completeGroups(group, { onUnreadable: (window) => this.#storeUnreadable(window) });
+      // A node could give a raw window the marker of a merged one.
+      if (decoded?.length !== group.length) continue;
+      for (const each of decoded) {
+        if (absorb(this.#aggregate, each.node, each.window) === 'absorbed') this.#keeper.add(each.node, each.window);
+        this.#store(each);
+        counted.push(each);
+      }
+    }
+    if (counted.length > 0) this.#init.onCounted(counted);
+  }
+
+  #store({ node, frame }: NodeWindow): void {
+    this.#windowsStored += 1;
+    this.#init.runFolder.appendWindows(node, [frame]);
+  }
+
+  #storeUnreadable(window: NodeWindow): void {
+    this.#keeper.addUnreadable();
+    this.#init.log.warn({ node: window.node, number: window.frame.number }, 'window not readable');
+    this.#store(window);
+  }
+
+  /** For claims that turned out to have another winner (P3). False when the run is too large for it. */
+  #foldAgain(): boolean {
+    const { runFolder, refoldWindowsMax = REFOLD_WINDOWS_MAX } = this.#init;
+    if (this.#windowsStored > refoldWindowsMax) return false;
+    this.#keeper.giveUp();
+    this.#aggregate = this.#createAggregate();
+    runFolder.flush();
+    for (const group of completeGroups(readWindows(runFolder.path)))
+      for (const { node, window } of group) absorb(this.#aggregate, node, window);
+    return true;
   }
 
   #evaluation(run: LoadedRun): EvaluationFacts {
@@ -231,29 +272,30 @@ class Collecting implements Collector {
     return spendingOf(this.#aggregate, manifest.costUsdMax ?? null);
   }
 
-  /** A node that carries load tells its pauses in its windows. */
-  #notePause(): void {
-    const { clock, state, note } = this.#init;
-    const lateMs = Math.round(clock.nowMs() - this.#dueMs);
-    if (state.config.role === 'load' || lateMs < STILL_MS_MIN || state.chain.phase !== 'running') return;
-    const spans = [{ kind: 'trouble', key: `paused ${this.#dueMs}`, is: 'whole', agoMs: lateMs }] as const;
-    note({ kind: 'trouble', level: 'warning', text: stoodStill(nodeName(state, state.config.self), lateMs), spans });
+  #evaluate(): void {
+    const { clock, state, actingTerm } = this.#init;
+    this.start();
+    this.foldWaiting();
+    const run = this.#init.run();
+    if (run === null || this.#isWriting || (state.chain.phase !== 'running' && state.chain.phase !== 'claiming')) return;
+    if (state.chain.phase === 'running') void this.#keeper.writeIfDue();
+    const term = actingTerm();
+    if (term === null) return;
+    if (term !== this.#acting?.term) {
+      this.#acting = { term, sinceMs: clock.nowMs() - EVALUATE_MS, hasFound: false };
+      this.#breaches.clear();
+    }
+    this.#checkLimits(run);
   }
 
-  #evaluate(): void {
-    const { clock, state, emit } = this.#init;
-    this.#notePause();
-    this.#dueMs = clock.nowMs() + EVALUATE_MS;
-    this.#cancelTimer = clock.after(EVALUATE_MS, () => this.#evaluate());
-    const run = this.#init.run();
-    if (run === null || (state.chain.phase !== 'running' && state.chain.phase !== 'claiming')) return;
+  #checkLimits(run: LoadedRun): void {
+    const { state, onAbortWanted } = this.#init;
     const spending = this.#spending(run);
     if (spending !== null && mustEndFor(spending, run.plan.gracefulStopMs + WIND_DOWN_MS + this.#init.uploadMsMax)) {
       const message = `${formatUsd(spending.usd)} of ${formatUsd(spending.limitUsd ?? 0)} are spent, and leaving costs the rest`;
-      return emit({ type: 'abort-wanted', reason: 'cost-limit', message });
+      return onAbortWanted({ type: 'abort-wanted', reason: 'cost-limit', message });
     }
     if (state.chain.phase !== 'running') return;
-    void this.#keeper.writeIfDue();
     const { thresholds } = run.scenario;
     const facts = this.#evaluation(run);
     if (facts.elapsedMs < JUDGED_FROM_MS) return;
@@ -262,111 +304,84 @@ class Collecting implements Collector {
     if (crossed === null) return;
     const { selector, expression, observed, limit, unit } = crossed;
     const message = `${selector} ${expression}, observed ${formatMeasured(observed ?? 0, limit, unit)}`;
-    emit({ type: 'abort-wanted', reason: 'aborted-by-threshold', message });
+    onAbortWanted({ type: 'abort-wanted', reason: 'aborted-by-threshold', message });
   }
 
   #noteThresholds(results: readonly ThresholdResult[]): void {
     const { clock, state, note } = this.#init;
     const nowMs = clock.nowMs();
     const t0Ms = (state.chain.t0SwarmMs ?? Number.POSITIVE_INFINITY) - state.clock.offsetMs;
-    // Who takes over begins with what it holds; others send it theirs meanwhile.
-    const isLate = this.#startedMs > t0Ms + EVALUATE_MS;
-    if (isLate && nowMs < this.#startedMs + GATHER_MS) return;
-    if (isLate && !this.#hasFound) for (const found of noteFound(results)) note(found);
-    this.#hasFound = true;
+    const acting = this.#acting;
+    assert(acting !== null, 'only the acting coordinator notes thresholds');
+    const isSuccessor = acting.sinceMs > t0Ms + EVALUATE_MS;
+    if (isSuccessor && nowMs < acting.sinceMs + GATHER_MS) return;
+    if (isSuccessor && !acting.hasFound) for (const found of noteFound(results)) note(found);
+    acting.hasFound = true;
     for (const changed of noteBreaches(this.#breaches, results, nowMs)) note(changed);
   }
 
-  #writeInTurn(run: LoadedRun, input: JudgeInput): Promise<RunReport> {
-    const written = this.#writing.then(() => this.#write(run, input)).finally(() => this.#addLate());
+  /** Writes the report. The scenario must be loaded. Windows that come meanwhile wait, so that all its files agree. */
+  judge(request: JudgeRequest): Promise<Judgement> {
+    const written = this.#writing
+      .then(() => this.#write(request))
+      .finally(() => {
+        this.#isWriting = false;
+        this.foldWaiting();
+      });
     this.#writing = Promise.allSettled([written]);
     return written;
   }
 
-  #addLate(): void {
-    const late = this.#late ?? [];
-    this.#late = null;
-    for (const [node, windows] of late) this.add(node, windows);
-  }
-
-  async #write(run: LoadedRun, { reason, message, missing, madeAloneBy }: JudgeInput): Promise<RunReport> {
-    const { state, clock, version, notes, lostAtMs, runFolder, renderSummary } = this.#init;
-    await this.#collecting;
-    if (hasStaleClaims(this.#aggregate, this.#isWinner)) {
-      this.#keeper.giveUp();
-      this.#aggregate = createAggregate({ isWinner: this.#isWinner, isScout: this.#isScout, places: this.#places });
-      await this.#foldStore();
-    }
-    this.#late = [];
+  async #write({ reason, message, missing, madeAloneBy, notes, lostAtMs }: JudgeRequest): Promise<Judgement> {
+    const { state, clock, version, runFolder, renderSummary } = this.#init;
+    const run = this.#init.run();
+    assert(run !== null, 'a report needs the scenario');
+    this.#hasJudged = true;
+    this.foldWaiting();
+    this.#isWriting = true;
+    const hasMisjudgedClaims = hasStaleClaims(this.#aggregate, this.#isWinner) && !this.#foldAgain();
     const aggregate = this.#aggregate;
-    const files = filesOf(runFolder.path);
-    const wallMs = clock.wallMs();
-    const ended = { version, wallMs, end: reason, endMessage: message };
-    // A copy of the notes: the facts are written again when the artifacts are known, and must tell the same then.
-    const known = summaryFacts({ state, run, aggregate, ...ended, missing, notes: [...notes], lostAtMs, files });
-    const facts = madeAloneBy === undefined ? known : { ...known, madeAloneBy };
+    const ended = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: filesOf(runFolder.path) };
+    const gaps = madeAloneBy === undefined ? missing : this.#missingOfOthers();
+    const facts = {
+      ...summaryFacts({ state, run, aggregate, ...ended, missing: gaps, notes, lostAtMs }),
+      ...(madeAloneBy !== undefined && { madeAloneBy }),
+      ...(hasMisjudgedClaims && { hasMisjudgedClaims }),
+    };
     const summary = summarize(aggregate, facts);
-    this.#report = { summary, text: renderSummary(summary) };
-    runFolder.writeSummary(summary, this.#report.text);
-    this.#saved = savedFacts(facts, aggregate);
-    runFolder.writeFacts(this.#saved);
-    if (facts.t0SwarmMs !== null)
+    const [report, saved] = [{ summary, text: renderSummary(summary) }, savedFacts(facts, aggregate)];
+    runFolder.flush();
+    runFolder.writeSummary(summary, report.text);
+    runFolder.writeFacts(saved);
+    if (facts.t0SwarmMs !== null) {
       runFolder.writeTimeline(await withBreaks(clock, timelineInSteps(aggregate, facts.t0SwarmMs, {}, plannedOf(state, run))));
-    if (facts.t0SwarmMs !== null) runFolder.writeHeat(heatColumns(aggregate, latencyMetrics(run.types), facts.t0SwarmMs));
+      runFolder.writeHeat(heatColumns(aggregate, latencyMetrics(run.types), facts.t0SwarmMs));
+    }
     await this.#keeper.finish();
-    return this.#report;
+    return { report, saved };
   }
 
-  judge(input: JudgeInput): void {
-    this.#cancelTimer();
-    const { log, emit } = this.#init;
-    const tell = (exit: ExitName, message: string): void => emit({ type: 'judged', exit, message });
-    const run = this.#init.run();
-    if (run === null) return tell('setupFailed', input.message);
-    this.#writeInTurn(run, input).then(
-      ({ summary }) => tell(summary.verdict.exit, summary.verdict.reasons[0]?.message ?? 'passed'),
-      (error) => {
-        log.error({ error: error instanceof Error ? error.stack : String(error) }, 'report not written');
-        tell('internalFault', `the report could not be written: ${(error as Error).message}`);
-      },
-    );
+  #missingOfOthers(): MissingWindows[] {
+    const { chain, config } = this.#init.state;
+    const others = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && node !== config.self);
+    return others.map(({ node }) => {
+      const numbers = this.#aggregate.nodes.get(node)?.numbers;
+      return { node, from: (numbers === undefined ? 0 : highestNumber(numbers)) + 1, to: null };
+    });
   }
 
-  async judgeAlone(input: JudgeInput): Promise<void> {
-    const run = this.#init.run();
-    await this.#writing;
-    if (this.#report !== null || run === null) return;
-    this.start();
-    this.#cancelTimer();
-    await this.#writeInTurn(run, input);
+  views(): LiveViews {
+    return { board: this.#board(), live: this.#live() };
   }
 
-  adopt(adopted: RunReport): void {
-    const { runFolder, renderSummary } = this.#init;
-    const summary = { ...adopted.summary, files: filesOf(runFolder.path) };
-    this.#report = { summary, text: renderSummary(summary) };
-    runFolder.writeSummary(summary, this.#report.text);
-  }
-
-  amend(artifacts: ArtifactsSummary): void {
-    const { runFolder, renderSummary } = this.#init;
-    if (this.#report === null) return;
-    const summary = withArtifacts(this.#report.summary, artifacts);
-    this.#report = { summary, text: renderSummary(summary) };
-    runFolder.writeSummary(summary, this.#report.text);
-    if (this.#saved !== null) runFolder.writeFacts({ ...this.#saved, artifacts });
-  }
-
-  board(): BoardView {
+  #board(): BoardView {
     const { state, clock } = this.#init;
     const run = this.#init.run();
-    const isKnown = run !== null && this.isCollecting();
-    const thresholds = isKnown ? evaluateSettled(this.#aggregate, run.scenario.thresholds, this.#evaluation(run)) : [];
-    const spending = isKnown ? this.#spending(run) : null;
-    return boardView(this.#aggregate, boardFacts(state, run, this.#aggregate, thresholds, clock.nowMs()), spending);
+    const thresholds = run === null ? [] : evaluateSettled(this.#aggregate, run.scenario.thresholds, this.#evaluation(run));
+    return boardView(this.#aggregate, boardFacts(state, run, this.#aggregate, thresholds, clock.nowMs()), run && this.#spending(run));
   }
 
-  live(): LiveFacts {
+  #live(): LiveFacts {
     const run = this.#init.run();
     const { nodes, newestStartMs } = this.#aggregate;
     const health = new Map<NodeId, NodeHealth>();
@@ -389,7 +404,7 @@ class Collecting implements Collector {
         behindMs: newestStartMs - fold.newestStartMs,
       });
     }
-    if (run === null || !this.isCollecting()) return { health, thresholds: [], latencyByPlace: [] };
+    if (run === null) return { health, thresholds: [], latencyByPlace: [] };
     return {
       health,
       thresholds: evaluateThresholds(this.#aggregate, run.scenario.thresholds, this.#evaluation(run)),
@@ -397,28 +412,22 @@ class Collecting implements Collector {
     };
   }
 
-  timeline(fromMs?: number): TimelineAnswer | null {
+  /** The run so far by the second, from `fromMs` after T0. Null while T0 is not known. */
+  timeline(fromMs?: number): LiveTimeline | null {
     const run = this.#init.run();
     const { t0SwarmMs } = this.#init.state.chain;
-    if (run === null || t0SwarmMs === null || !this.isCollecting()) return null;
+    if (run === null || t0SwarmMs === null) return null;
     const isRunning = this.#init.state.chain.phase === 'running';
     const stretch = { fromMs, ...(isRunning ? { untilMs: completeUntilMs(this.#aggregate, t0SwarmMs) } : {}) };
     const heat = heatColumns(this.#aggregate, latencyMetrics(run.types), t0SwarmMs, stretch);
-    const sinceMs = fromMs === undefined ? Number.NEGATIVE_INFINITY : fromMs + t0SwarmMs;
-    return {
-      timeline: timelineReport(this.#aggregate, t0SwarmMs, stretch, plannedOf(this.#init.state, run)),
-      heat,
-      node: this.#init.state.config.self,
-      notes: this.#init.notes.filter(({ atSwarmMs }) => atSwarmMs >= sinceMs),
-    };
+    return { timeline: timelineReport(this.#aggregate, t0SwarmMs, stretch, plannedOf(this.#init.state, run)), heat };
   }
 
-  report(): RunReport | null {
-    return this.#report;
-  }
-
-  stop(): void {
+  /** Waits for a report that is being written. */
+  async stop(): Promise<void> {
     this.#cancelTimer();
+    await this.#writing;
+    this.#fold(this.#takeWaiting());
   }
 }
 
@@ -432,7 +441,7 @@ async function withBreaks<T>(clock: RuntimeClock, steps: Generator<void, T>): Pr
   }
 }
 
-function filesOf(folder: string): { what: string; path: string }[] {
+export function filesOf(folder: string): { what: string; path: string }[] {
   return [
     { what: 'run folder', path: folder },
     { what: 'summary', path: RUN_FILES.summary },

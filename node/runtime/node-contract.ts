@@ -45,6 +45,8 @@ export interface NodeProcessInit {
   readonly readScenario: ReadScenario;
   readonly extrasFolder?: string | undefined;
   readonly renderSummary: (summary: Summary) => string;
+  /** The program of the statistics thread. Without it, a voter computes its statistics on the main thread. */
+  readonly statisticsPath?: string | undefined;
   /** What the node itself has to say in each of its windows, which are that long: what its machine costs. */
   readonly ownSeries: (durationMs: number) => readonly Series[];
   /** Of a scout: what breaks its host, and the IP addresses of that host. */
@@ -66,7 +68,7 @@ export interface NodeProcess {
   /** For the parent of other nodes: that node's process has exited, so its shards need not wait for its lease to end. */
   nodeExited(node: NodeId): void;
   control(request: ControlRequest): Promise<ControlAnswer>;
-  /** For one listener: every window that this node merges as coordinator. A window may come again. */
+  /** For one listener: every window that this node counts as a voter. */
   onWindow(listener: (node: NodeId, window: Window) => void): void;
   status(): StatusView;
   report(): RunReport | null;

@@ -76,6 +76,11 @@ export class NodeGoblin {
     this.#lookIn(SOON_MS);
   }
 
+  /** Of the windows that `window` needs; known after `begin`. */
+  windowAgeMsMax(): number {
+    return this.#direction?.recent.ageMsMax ?? 0;
+  }
+
   window(node: NodeId, window: Window): void {
     this.#direction?.recent.add(node, window, this.#swarmNowMs());
   }

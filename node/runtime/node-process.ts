@@ -12,11 +12,12 @@ import type { NodeState } from '../core/state.ts';
 import { meetingFactsOf, nodeName } from '../core/view.ts';
 import { isSurvived } from '../goblin/cast.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
+import type { WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import type { Series } from '../report/stats-types.ts';
 import { blobsFolderOf, createBlobs } from './blobs.ts';
 import { createCallerHands } from './caller-hands.ts';
-import { type Collector, createCollector, type RunReport } from './collector.ts';
+import type { RunReport } from './collector.ts';
 import type { LogFields } from './components.ts';
 import { type ControlAnswer, type ControlRequest, parseControlRequest } from './control.ts';
 import { createHealthMonitor } from './health.ts';
@@ -34,6 +35,7 @@ import { answerControl, type StatusView, statusOf } from './node-status.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform.ts';
 import { type FilePart, fetchFiles, LEND_MS_MAX, Lender, readFilePart } from './run-files.ts';
+import { Statistics } from './statistics.ts';
 import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
@@ -43,6 +45,8 @@ import { createWorkerPool, type WorkerPool } from './workers.ts';
 const WALL_SLACK_MS = 120_000;
 /** 'now' means now: seconds, also when the disk or the mesh hangs. */
 const LEAVE_MS_MAX = 5_000;
+/** A voter that ends alone writes the report of everything that it has counted, which may be hours of a large swarm. */
+const REPORT_MS_MAX = 60_000;
 /** A scout has no load to stop on time, and each waking is paid by a host under test. */
 const SCOUT_TICK_MS_MAX = 250;
 
@@ -64,7 +68,7 @@ class Running {
   readonly #init: NodeProcessInit;
   readonly #state: NodeState;
   readonly #loop: Loop;
-  readonly #collector: Collector;
+  readonly #statistics: Statistics;
   readonly #goblin: NodeGoblin;
   readonly #health;
   readonly #windows;
@@ -80,6 +84,7 @@ class Running {
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #run: LoadedRun | null = null;
+  #addingStored: Promise<void> = Promise.resolve();
   #adopting: Promise<void> = Promise.resolve();
   readonly #lender: Lender;
   #isEnding = false;
@@ -97,7 +102,7 @@ class Running {
       store,
       codec,
       onEntries: (entries) => this.#onEntries(entries),
-      onWindows: (node, windows) => this.#collector.add(node, windows),
+      onWindows: (node, windows) => this.#statistics.add(windows.map((frame) => [{ node, frame }])),
       onStart: (start) => this.#onStart(start),
       onStop: (stop) => this.#pool?.stop(stop),
       onReport: (report) => this.#onReport(report),
@@ -140,26 +145,21 @@ class Running {
       },
       emit: (event) => this.#push(event),
     });
-    this.#collector = createCollector({
-      clock,
-      store,
-      log: init.log,
-      runFolder: init.runFolder,
+    this.#statistics = new Statistics({
+      ...init,
       state: this.#state,
-      run,
-      onMerged: (node, window) => {
+      notes: this.#notes,
+      lostAtMs: this.#lostAtMs,
+      uploadMsMax: init.artifacts === undefined ? 0 : UPLOAD_MS_MAX,
+      onWindow: (node, window) => {
         this.#outputs?.merged(node, window);
         this.#goblin.window(node, window);
         this.#windowListener?.(node, window);
       },
-      notes: this.#notes.notes,
-      lostAtMs: this.#lostAtMs,
-      version: config.version,
-      uploadMsMax: init.artifacts === undefined ? 0 : UPLOAD_MS_MAX,
-      renderSummary: init.renderSummary,
-      note: (note) => this.#notes.add(note),
       emit: (event) => this.#push(event),
+      onFault: (error) => this.#onFault(error),
     });
+    if ((init.outputs?.run.length ?? 0) > 0) this.#statistics.subscribe(Number.POSITIVE_INFINITY);
     this.#artifacts = createNodeArtifacts(init, note);
     this.#goblin = this.#createGoblin();
     init.runFolder.appendEntries(init.restored.entries);
@@ -206,9 +206,10 @@ class Running {
       control: (request) => this.#onControl(request),
       onWindow: (listener) => {
         this.#windowListener = listener;
+        this.#statistics.subscribe(Number.POSITIVE_INFINITY);
       },
       status: () => this.#status(),
-      report: () => this.#collector.report(),
+      report: () => this.#statistics.report(),
     };
   }
 
@@ -248,10 +249,23 @@ class Running {
         this.#pool?.flush();
         return this.#windows.closeEarly();
       case 'collect':
-        return this.#collector.start();
+        this.#statistics.start();
+        this.#addingStored = this.#storedWindows().then(
+          (groups) => this.#statistics.add(groups),
+          (error) => this.#init.log.error({ error: String(error) }, 'stored windows not readable'),
+        );
+        return;
       case 'judge':
-        return this.#collector.judge(start);
+        return void this.#addingStored.then(() => this.#statistics.judge(start));
     }
+  }
+
+  async #storedWindows(): Promise<WindowGroup[]> {
+    const { store } = this.#init;
+    const groups: WindowGroup[] = [];
+    for (const node of await store.windowNodes())
+      for (const frame of await store.windows(node, 1, Number.MAX_SAFE_INTEGER)) groups.push([{ node, frame }]);
+    return groups;
   }
 
   /** Without the scenario: its secrets and its data have no business on a host under test. */
@@ -278,6 +292,7 @@ class Running {
       return;
     }
     this.#run = loaded.value;
+    this.#statistics.setRun(loaded.value);
     this.#outputs?.begin();
     runFolder.writeManifest(manifest);
     runFolder.writeScenario(loaded.value.bundle);
@@ -290,6 +305,7 @@ class Running {
       durationMs: plan.durationMs,
       metrics: metricsOf(loaded.value),
     });
+    this.#statistics.subscribe(this.#goblin.windowAgeMsMax());
     this.#push({ type: 'plan-loaded', plan });
   }
 
@@ -384,10 +400,10 @@ class Running {
 
   /** Witnesses are where people look: what another coordinator wrote is copied here before it leaves. */
   async #adoptReport(): Promise<void> {
-    if (this.#collector.report() !== null) return;
+    if (this.#statistics.report() !== null) return;
     const answer = await this.#onControl({ ask: 'report' });
     if (!answer.ok) return;
-    this.#collector.adopt(answer.value as RunReport);
+    this.#statistics.adopt(answer.value as RunReport);
     await fetchFiles(this.#init.runFolder.path, async (name, offset) => {
       const part = await this.#onControl({ ask: 'file', name, offset });
       return part.ok ? (part.value as FilePart) : null;
@@ -395,10 +411,8 @@ class Running {
   }
 
   #lend(name: string, offset: number): FilePart | null {
-    const { runFolder } = this.#init;
     this.#lender.asked();
-    runFolder.flush();
-    return readFilePart(runFolder.path, name, offset);
+    return readFilePart(this.#init.runFolder.path, name, offset);
   }
 
   /** Files move at the end, from who coordinated to a witness, and this node is one of them. */
@@ -424,7 +438,7 @@ class Running {
       coordinator: () => this.#state.coordinator?.node ?? null,
       ask: (peer, ask) => this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(ask))),
       status: () => this.#status(),
-      collector: this.#collector,
+      statistics: this.#statistics,
       file: (name, offset) => this.#lend(name, offset),
       log: () => this.#init.log.tail(),
       order: (order) => this.#push({ type: 'order', order }),
@@ -437,8 +451,7 @@ class Running {
       swarmId: this.#init.swarmId,
       state: this.#state,
       nowMs: this.#init.clock.nowMs(),
-      board: this.#collector.board(),
-      live: this.#collector.live(),
+      ...this.#statistics.views(),
       notes: this.#notes.notes,
       workerPids: this.#pool?.pids() ?? [],
       waitingFor: this.#artifacts?.waitingFor() ?? null,
@@ -485,7 +498,6 @@ class Running {
     this.#pool?.close();
     this.#loop.stop();
     this.#health.close();
-    this.#collector.stop();
     this.#done = (): void => {
       log.flush();
       this.#exited.resolve(exit);
@@ -493,8 +505,15 @@ class Running {
     const sendMsMax = (this.#artifacts?.msMax() ?? 0) + (this.#outputs === null ? 0 : OUTPUTS_MS_MAX);
     const areFilesMoving = this.#areFilesMoving();
     const isLending = areFilesMoving && this.#state.coordinator?.node === this.#init.config.self;
-    clock.after(LEAVE_MS_MAX + sendMsMax + (areFilesMoving ? LEND_MS_MAX : 0), this.#done);
-    const reported = [() => this.#adopting, () => this.#reportAlone(exit), () => this.#outputs?.finish(), () => runFolder.close()];
+    const reportMsMax = this.#statistics.isStarted() && this.#state.chain.phase !== 'sealed' ? REPORT_MS_MAX : 0;
+    clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + (areFilesMoving ? LEND_MS_MAX : 0), this.#done);
+    const reported = [
+      () => this.#adopting,
+      () => this.#reportAlone(exit),
+      () => this.#statistics.close(),
+      () => this.#outputs?.finish(),
+      () => runFolder.close(),
+    ];
     // The mesh stays up meanwhile: who is connected is still at work.
     const uploaded = [
       () => this.#artifacts?.finish(),
@@ -510,24 +529,19 @@ class Running {
   async #surveyArtifacts(): Promise<void> {
     const { config, mesh } = this.#init;
     const { coordinator, chain } = this.#state;
-    const summary = this.#collector.report()?.summary;
+    const summary = this.#statistics.report()?.summary;
     const isCoordinator = coordinator?.node === config.self;
     if (summary === undefined || (config.role === 'load' && !isCoordinator)) return;
     const isAuthor = isCoordinator || chain.phase !== 'sealed';
     const artifacts = await this.#artifacts?.survey({ summary, peers: () => mesh.peers(), isAuthor });
-    if (artifacts !== undefined && artifacts !== null) this.#collector.amend(artifacts);
+    if (artifacts !== undefined && artifacts !== null) this.#statistics.amend(artifacts);
   }
 
   /** A run that lost its coordinator has no report unless its nodes write what they have (P6). */
   async #reportAlone(exit: NodeExit): Promise<void> {
-    const { chain, held } = this.#state;
-    const { endReason, phase } = chain;
-    const { self } = this.#init.config;
+    const { endReason, phase } = this.#state.chain;
     if (phase === 'sealed') return;
     const reason = endReason === null || endReason === 'completed' ? (END_REASON_OF[exit.exit] ?? 'coordinator-lost') : endReason;
-    const others = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && node !== self);
-    // Of the others it has at most what it kept for a coordinator.
-    const missing = others.map(({ node }) => ({ node, from: (held.get(node) ?? 0) + 1, to: null }));
-    await this.#collector.judgeAlone({ reason, message: exit.message, missing, madeAloneBy: nodeName(this.#state, self) });
+    await this.#statistics.judgeAlone({ reason, message: exit.message }, () => this.#storedWindows());
   }
 }

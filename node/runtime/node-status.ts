@@ -12,7 +12,7 @@ import type { Play } from '../goblin/types.ts';
 import type { ScaleOrder } from '../plan/plan-types.ts';
 import type { PlaceLatency } from '../report/places.ts';
 import type { BoardView, ThresholdResult } from '../report/summary-types.ts';
-import type { Collector, LiveFacts, NodeHealth } from './collector.ts';
+import type { LiveFacts, NodeHealth, RunReport, TimelineAnswer } from './collector.ts';
 import type { ControlAnswer, ControlRequest } from './control.ts';
 import type { EventNote } from './node-names.ts';
 import type { FilePart } from './run-files.ts';
@@ -163,7 +163,11 @@ export interface ControlParts {
   /** Puts the same question to another node. */
   readonly ask: (peer: NodeId, request: ControlRequest) => Promise<Result<Uint8Array>>;
   readonly status: () => StatusView;
-  readonly collector: Pick<Collector, 'report' | 'timeline'>;
+  readonly statistics: {
+    report(): RunReport | null;
+    timeline(fromMs?: number): Promise<TimelineAnswer | null>;
+    refreshViews(): Promise<void>;
+  };
   readonly file: (name: string, offset: number) => FilePart | null;
   /** Last lines of this node's log, oldest first. */
   readonly log: () => readonly string[];
@@ -174,7 +178,11 @@ export interface ControlParts {
 const refuse = (code: string, message: string): ControlAnswer => ({ ok: false, code, message });
 
 /** The coordinator's answer, or this node's own when the coordinator cannot be reached. */
-async function fromCoordinator(request: ControlRequest, parts: ControlParts, own: () => ControlAnswer): Promise<ControlAnswer> {
+async function fromCoordinator(
+  request: ControlRequest,
+  parts: ControlParts,
+  own: () => ControlAnswer | Promise<ControlAnswer>,
+): Promise<ControlAnswer> {
   const coordinator = parts.coordinator();
   // `direct` stops two nodes with different ideas of the coordinator from asking each other in a circle.
   if (coordinator === null || coordinator === parts.self || request.direct === true) return own();
@@ -211,15 +219,18 @@ function takeOrder(text: string | undefined, parts: ControlParts): ControlAnswer
 export async function answerControl(request: ControlRequest, parts: ControlParts): Promise<ControlAnswer> {
   switch (request.ask) {
     case 'status':
-      return fromCoordinator(request, parts, () => ({ ok: true, value: parts.status() }));
+      return fromCoordinator(request, parts, async () => {
+        await parts.statistics.refreshViews();
+        return { ok: true, value: parts.status() };
+      });
     case 'report':
       return fromCoordinator(request, parts, () => {
-        const report = parts.collector.report();
+        const report = parts.statistics.report();
         return report === null ? refuse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
       });
     case 'timeline':
-      return fromCoordinator(request, parts, () => {
-        const timeline = parts.collector.timeline(request.fromMs);
+      return fromCoordinator(request, parts, async () => {
+        const timeline = await parts.statistics.timeline(request.fromMs);
         return timeline === null ? refuse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
       });
     case 'file':

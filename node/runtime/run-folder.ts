@@ -11,6 +11,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
   writeSync,
@@ -57,6 +58,8 @@ export interface RunFolder {
   writePlan(plan: Plan): void;
   appendEntries(entries: readonly Entry[]): void;
   appendWindows(node: NodeId, windows: readonly WindowFrame[]): void;
+  /** Replaces the windows that an earlier process left with an empty file. */
+  clearWindows(): void;
   writeSummary(summary: unknown, text: string): void;
   writeFacts(facts: unknown): void;
   writePlays(plays: unknown): void;
@@ -85,9 +88,9 @@ function jsonLine(entry: Entry): string {
  * A file that may be written again is another file then: whoever collects it as it grows must not take the new text for
  * a continuation.
  */
-function replaceFile(path: string, text: string): void {
+function replaceFile(path: string, text: string, mode = 0o666): void {
   const part = join(dirname(path), `.${basename(path)}.part`);
-  writeFileSync(part, text);
+  writeFileSync(part, text, { mode });
   renameSync(part, path);
 }
 
@@ -141,7 +144,8 @@ export function writeSummaryTo(path: string, summary: unknown, text: string): vo
 export function openRunFolder(path: string): RunFolder {
   makeFolder(path, 0o700);
   const entries = createAppender(join(path, RUN_FILES.entries));
-  const windows = createAppender(join(path, RUN_FILES.windows));
+  const windowsPath = join(path, RUN_FILES.windows);
+  let windows = createAppender(windowsPath);
   let isClosed = false;
   return {
     path,
@@ -154,6 +158,12 @@ export function openRunFolder(path: string): RunFolder {
     appendWindows(node, frames) {
       if (isClosed) return;
       for (const frame of frames) windows.add(windowRecord(node, frame));
+    },
+    clearWindows() {
+      if (isClosed || !statSync(windowsPath, { throwIfNoEntry: false })?.size) return;
+      windows.close();
+      replaceFile(windowsPath, '', 0o600);
+      windows = createAppender(windowsPath);
     },
     writeSummary: (summary, text) => writeSummaryTo(path, summary, text),
     writeFacts: (facts) => replaceFile(join(path, RUN_FILES.facts), pretty(facts)),

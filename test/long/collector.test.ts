@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
-import { encodeWindow } from '../../node/report/window-codec.ts';
-import { createCollector } from '../../node/runtime/collector.ts';
+import { Collector } from '../../node/runtime/collector.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
 import { openRunFolder, RUN_FILES } from '../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../node/runtime/runtime-clock.ts';
 import { simulate } from '../../tools/bench/report-long/simulated.ts';
 import { scenarioOf } from '../../tools/sim/final-report.ts';
+import { framed } from '../support/swarm-windows.ts';
 import { makeWindow } from '../support/windows.ts';
 
 it('lets a late window, and a node that wants to leave, wait until the report is whole', { timeout: 60_000 }, async () => {
@@ -22,20 +22,18 @@ it('lets a late window, and a node that wants to leave, wait until the report is
     rmSync(runFolder.path, { recursive: true });
   });
   const isWhole = (): boolean => existsSync(join(runFolder.path, RUN_FILES.heat));
-  const onMerged = vi.fn(isWhole);
+  const onCounted = vi.fn(isWhole);
   const summarized = Promise.withResolvers<void>();
   let looks = 0;
-  const collector = createCollector({
+  const collector = new Collector({
     // Every step seems long enough for a break.
     clock: { ...createRuntimeClock(monotonicNowMs, wallNowMs), nowMs: () => 1000 * looks++ },
-    log: { info() {}, warn() {}, error() {}, flush() {}, tail: () => [] },
+    log: { info() {}, warn() {} },
     runFolder,
     state,
-    lostAtMs,
-    store: { windowNodes: async () => [], windows: async () => [] },
+    actingTerm: () => 1,
     run: () => ({ manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types: [] }) as unknown as LoadedRun,
-    onMerged,
-    notes: [],
+    onCounted,
     note() {},
     version: '',
     uploadMsMax: 0,
@@ -43,15 +41,15 @@ it('lets a late window, and a node that wants to leave, wait until the report is
       summarized.resolve();
       return '';
     },
-    emit() {},
+    onAbortWanted() {},
   });
   const add = (number: number): void =>
-    collector.add('a', [{ number, payload: encodeWindow(makeWindow({ number, startMs: number * 1000, durations: { viewers: [1] } })) }]);
+    collector.add([[framed('a', makeWindow({ number, startMs: number * 1000, durations: { viewers: [1] } }))]]);
   add(1);
-  collector.judge(end);
+  void collector.judge({ ...end, notes: [], lostAtMs });
   await summarized.promise;
   add(2);
-  await collector.judgeAlone(end);
+  await collector.stop();
   expect(isWhole()).toBe(true);
-  expect(onMerged.mock.results.map(({ value }) => value)).toEqual([false, true]);
+  expect(onCounted.mock.results.map(({ value }) => value)).toEqual([false, true]);
 });

@@ -71,6 +71,7 @@ describe('the programs a node starts', () => {
     expect(entryPaths(url('node', 'commands', 'parts', 'entries.ts'))).toEqual({
       node: join('/', 'somewhere', 'node', 'quilt-swarm.mjs'),
       worker: join('/', 'somewhere', 'node', 'worker', 'worker.ts'),
+      statistics: join('/', 'somewhere', 'node', 'commands', 'parts', 'statistics-main.ts'),
       watchdog: join('/', 'somewhere', 'node', 'commands', 'parts', 'watchdog-main.ts'),
     });
   });
@@ -80,6 +81,7 @@ describe('the programs a node starts', () => {
       node: join('/', 'somewhere', 'dist', 'quilt-swarm.mjs'),
       worker: join('/', 'somewhere', 'dist', 'worker.mjs'),
       watchdog: join('/', 'somewhere', 'dist', 'watchdog.mjs'),
+      statistics: join('/', 'somewhere', 'dist', 'statistics.mjs'),
     });
   });
 });

@@ -157,10 +157,10 @@ describe('the verdict', () => {
   });
 
   it('is tainted when a claim lost after its windows were merged', () => {
-    const judged = judge({ ...CLEAN, windowsMergedInDispute: 2 });
+    const judged = judge({ ...CLEAN, hasInseparableClaims: true });
     expect(judged).toMatchObject({
       verdict: 'tainted',
-      reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('2 windows') }],
+      reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('the same shard') }],
     });
   });
 

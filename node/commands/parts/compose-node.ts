@@ -40,6 +40,9 @@ import { summaryText } from './run-report.ts';
 /** Of a patient node: a laptop out of its network, a machine that is moved. */
 const ALONE_MS_MAX = 60_000;
 
+/** A seed that is the only voter holds no lease. For so few nodes it does without the start-up time of a statistics thread. */
+const UNTHREADED_NODES_MAX = 50;
+
 export interface ComposeInit {
   /**
    * Waits longer for a coordinator: it carries no load and is where people look, or it ends with the seed's process
@@ -229,6 +232,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     readScenario: readScenarioLater,
     extrasFolder: init.extrasFolder ?? undefined,
     renderSummary: summaryText,
+    statisticsPath: init.isLedBySeed === true && init.expectNodes <= UNTHREADED_NODES_MAX ? undefined : entryPaths().statistics,
     ownSeries: ownSeriesOf(init),
     artifacts: init.artifacts,
     outputs: init.outputs,

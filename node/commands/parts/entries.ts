@@ -11,6 +11,8 @@ export interface EntryPaths {
   worker: string;
   /** Of a fault on a scout's host. */
   watchdog: string;
+  /** Start it as a worker thread. */
+  statistics: string;
 }
 
 export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
@@ -19,5 +21,6 @@ export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
     node: fileURLToPath(new URL(isSource ? '../../quilt-swarm.mjs' : './quilt-swarm.mjs', moduleUrl)),
     worker: fileURLToPath(new URL(isSource ? '../../worker/worker.ts' : './worker.mjs', moduleUrl)),
     watchdog: fileURLToPath(new URL(isSource ? './watchdog-main.ts' : './watchdog.mjs', moduleUrl)),
+    statistics: fileURLToPath(new URL(isSource ? './statistics-main.ts' : './statistics.mjs', moduleUrl)),
   };
 }

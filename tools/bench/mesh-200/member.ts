@@ -161,6 +161,7 @@ function ledgerFolder(path: string, ledger: Ledger): RunFolder {
     writeScenario: nothing,
     writePlan: nothing,
     appendWindows: nothing,
+    clearWindows: nothing,
     writeSummary: nothing,
     writeFacts: nothing,
     writePlays: nothing,

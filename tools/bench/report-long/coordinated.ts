@@ -2,7 +2,7 @@
 // it. Its clock leaps from window to window, and goes at the real pace in between, so that it sees what its work costs.
 
 import { programVersion } from '../../../node/commands/parts/program-version.ts';
-import { createCollector } from '../../../node/runtime/collector.ts';
+import { Collector } from '../../../node/runtime/collector.ts';
 import type { RuntimeClock, RuntimeLog } from '../../../node/runtime/components.ts';
 import type { LoadedRun } from '../../../node/runtime/load-run.ts';
 import { openRunFolder } from '../../../node/runtime/run-folder.ts';
@@ -53,22 +53,19 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
   const runFolder = openRunFolder(folder);
   runFolder.writeManifest(manifest);
   runFolder.writePlan(plan);
-  const told: unknown[] = [];
-  const collector = createCollector({
+  const collector = new Collector({
     clock,
     log,
     runFolder,
     state,
-    lostAtMs,
-    store: { windowNodes: async () => [], windows: async () => [] },
     run: () => run,
-    onMerged: nothing,
-    notes: [],
+    actingTerm: () => 1,
+    onCounted: nothing,
     note: nothing,
     version: programVersion(),
     uploadMsMax: 0,
     renderSummary: () => '',
-    emit: (event) => told.push(event),
+    onAbortWanted: nothing,
   });
   const draw = createDrawer(windows[0]!.window);
   collector.start();
@@ -77,7 +74,7 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     const payloads = nodes.map(draw(window));
     const beganMs = workedMs();
     clock.leapTo(window.startMs + window.durationMs);
-    for (const [index, node] of nodes.entries()) collector.add(node, [{ number: window.number, payload: payloads[index]! }]);
+    collector.add(nodes.map((node, index) => [{ node, frame: { number: window.number, payload: payloads[index]! } }]));
     await turn();
     const tookMs = workedMs() - beganMs;
     count += nodes.length;
@@ -87,13 +84,18 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
   tell(`  coordinator: ${count} windows, ${Math.round((1000 * sumMs) / count)} us each; its longest stall ${Math.round(stallMs)} ms`);
   runFolder.flush();
   beforeVerdict();
-  collector.judge(end);
-  for (stallMs = 0; told.length === 0; ) {
+  await collector.stop();
+  let isJudged = false;
+  const judged = collector.judge({ ...end, notes: [], lostAtMs }).finally(() => {
+    isJudged = true;
+  });
+  for (stallMs = 0; !isJudged; ) {
     const beganMs = workedMs();
     clock.leapTo(Number.POSITIVE_INFINITY);
     await turn();
     stallMs = Math.max(stallMs, workedMs() - beganMs);
   }
+  await judged;
   tell(`  coordinator: its longest stall while it judged ${Math.round(stallMs)} ms`);
   runFolder.close();
 }

@@ -1,0 +1,23 @@
+// The program of a voter's statistics thread (runtime/statistics-host.ts). An uncaught error ends the thread, and the
+// node then ends with an internal fault.
+
+import { parentPort, workerData } from 'node:worker_threads';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { assert } from '../../base/assert.ts';
+import { openRunFolder } from '../../runtime/run-folder.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { StatisticsHost } from '../../runtime/statistics-host.ts';
+import { type HostSetup, listenTo, postTo, type ToHost } from '../../runtime/statistics-messages.ts';
+import { summaryText } from './run-report.ts';
+
+const port = parentPort;
+assert(port !== null, 'the statistics program must be started as a worker thread');
+const setup = workerData as HostSetup;
+const host = new StatisticsHost({
+  setup,
+  runFolder: openRunFolder(setup.runFolder),
+  clock: createRuntimeClock(monotonicNowMs, wallNowMs),
+  renderSummary: summaryText,
+  post: (message) => postTo(port, message),
+});
+listenTo<ToHost>(port, (message) => host.handle(message));

@@ -1,0 +1,120 @@
+// The statistics side of a voter: the collector, and what feeds it. It runs in a worker thread with a copy of the node's
+// state, so that folding windows and writing the report cannot delay a heartbeat. In a local run, whose seed holds no
+// lease, it runs on the main thread with the node's own state.
+
+import { unreachable } from '../base/assert.ts';
+import { createNode } from '../core/node.ts';
+import { type NodeState, swarmNow } from '../core/state.ts';
+import type { NodeWindow } from '../report/merge-windows.ts';
+import type { Summary } from '../report/summary-types.ts';
+import type { DecodedWindow } from '../report/window-groups.ts';
+import { Collector } from './collector.ts';
+import type { RuntimeClock, RuntimeLog } from './components.ts';
+import type { LoadedRun } from './load-run.ts';
+import type { RunFolder } from './run-folder.ts';
+import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
+
+export interface StatisticsHostInit {
+  readonly setup: HostSetup;
+  readonly clock: RuntimeClock;
+  /** The host alone writes windows.bin. */
+  readonly runFolder: RunFolder;
+  readonly renderSummary: (summary: Summary) => string;
+  readonly post: (message: FromHost) => void;
+  /** The node's own state, on the main thread. A worker thread keeps a copy instead. */
+  readonly state?: NodeState;
+}
+
+function createStateCopy({ config, bootedMs }: HostSetup): NodeState {
+  const refuse = (): never => {
+    throw new Error('the copy of the state in the statistics thread must not be stepped');
+  };
+  return createNode({ ...config, seal: refuse, verifyOrder: refuse }, bootedMs);
+}
+
+export class StatisticsHost {
+  /** Read-only. In a worker thread, only the parts of the snapshots (statistics-messages.ts) are current. */
+  readonly state: NodeState;
+  readonly collector: Collector;
+  readonly log: Pick<RuntimeLog, 'info' | 'warn' | 'error'>;
+  readonly post: (message: FromHost) => void;
+  readonly #calls: HostCalls;
+  #run: LoadedRun | null = null;
+  #actingTerm: number | null = null;
+  #ageMsMax = 0;
+
+  constructor({ setup, clock, runFolder, renderSummary, post, state }: StatisticsHostInit) {
+    this.state = state ?? createStateCopy(setup);
+    this.post = post;
+    this.log = {
+      info: (fields, text) => post({ type: 'log-line', level: 'info', fields, text }),
+      warn: (fields, text) => post({ type: 'log-line', level: 'warn', fields, text }),
+      error: (fields, text) => post({ type: 'log-line', level: 'error', fields, text }),
+    };
+    this.collector = new Collector({
+      clock,
+      log: this.log,
+      runFolder,
+      state: this.state,
+      run: () => this.#run,
+      actingTerm: () => this.#actingTerm,
+      onCounted: (windows) => this.#forward(windows),
+      version: setup.config.version,
+      uploadMsMax: setup.uploadMsMax,
+      renderSummary,
+      note: (note) => post({ type: 'note', note }),
+      onAbortWanted: post,
+    });
+    this.#calls = {
+      views: () => this.collector.views(),
+      timeline: (fromMs) => this.collector.timeline(fromMs),
+      judge: (request) => this.collector.judge(request),
+      close: async () => {
+        await this.collector.stop();
+        runFolder.close();
+      },
+    };
+    this.collector.start();
+  }
+
+  handle(message: ToHost): void {
+    switch (message.type) {
+      case 'log':
+        Object.assign(this.state, message.snapshot);
+        return this.collector.foldWaiting();
+      case 'moment': {
+        const { actingTerm, ...moment } = message.snapshot;
+        Object.assign(this.state, moment);
+        this.#actingTerm = actingTerm;
+        return;
+      }
+      case 'run':
+        this.#run = message.run;
+        return this.collector.foldWaiting();
+      case 'add':
+        return this.collector.add(message.groups);
+      case 'subscribe':
+        this.#ageMsMax = message.ageMsMax;
+        return;
+      case 'call':
+        return void this.#answer(message);
+      default:
+        unreachable(message);
+    }
+  }
+
+  async #answer({ id, name, argument }: Extract<ToHost, { type: 'call' }>): Promise<void> {
+    try {
+      this.post({ type: 'returned', id, value: await this.#calls[name](argument as never) });
+    } catch (error) {
+      this.post({ type: 'threw', id, error: error as Error });
+    }
+  }
+
+  #forward(counted: readonly DecodedWindow[]): void {
+    if (this.#ageMsMax === 0) return;
+    const oldestMs = swarmNow(this.state) - this.#ageMsMax;
+    const windows = counted.filter(({ window }) => window.startMs >= oldestMs).map(({ node, frame }): NodeWindow => ({ node, frame }));
+    if (windows.length > 0) this.post({ type: 'counted', windows });
+  }
+}

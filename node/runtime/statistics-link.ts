@@ -1,0 +1,95 @@
+// The main thread's connection to the statistics host: messages, and calls with an answer. When the host's thread dies,
+// the node is told and every call fails, so nothing waits for it forever.
+
+import { Worker } from 'node:worker_threads';
+import { StatisticsHost, type StatisticsHostInit } from './statistics-host.ts';
+import { type FromHost, type HostCalls, listenTo, postTo, type ToHost } from './statistics-messages.ts';
+
+type Answer = Extract<FromHost, { type: 'returned' | 'threw' }>;
+export type HostEvent = Exclude<FromHost, Answer>;
+
+export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'post'>> {
+  /** The program of the thread. Without it, the host runs on the main thread. */
+  readonly threadPath: string | undefined;
+  readonly onEvent: (event: HostEvent) => void;
+  readonly onFault: (error: Error) => void;
+}
+
+export class StatisticsLink {
+  /** Null when the host runs in a thread. */
+  readonly localHost: StatisticsHost | null = null;
+  readonly #worker: Worker | null = null;
+  readonly #init: StatisticsLinkInit;
+  readonly #pending = new Map<number, Pick<PromiseWithResolvers<unknown>, 'resolve' | 'reject'>>();
+  #idLast = 0;
+  /** Why the host no longer answers. */
+  #ended: Error | null = null;
+
+  constructor(init: StatisticsLinkInit) {
+    this.#init = init;
+    const receive = (message: FromHost): void => this.#receive(message);
+    if (init.threadPath === undefined) {
+      this.localHost = new StatisticsHost({ ...init, post: receive });
+      return;
+    }
+    this.#worker = new Worker(init.threadPath, { name: 'statistics', workerData: init.setup });
+    listenTo(this.#worker, receive);
+    this.#worker.on('error', (cause: Error) => this.#fail(`the statistics thread failed: ${cause.message}`, cause));
+    this.#worker.on('exit', (code) => this.#fail(`the statistics thread ended with code ${code}`));
+  }
+
+  isAlive(): boolean {
+    return this.#ended === null;
+  }
+
+  send(message: ToHost): void {
+    if (this.#ended !== null) return;
+    if (this.#worker !== null) postTo(this.#worker, message);
+    else this.localHost?.handle(message);
+  }
+
+  /** Rejects with what the host threw, or when it has ended. */
+  call<Name extends keyof HostCalls>(
+    name: Name,
+    ...[argument]: Parameters<HostCalls[Name]>
+  ): Promise<Awaited<ReturnType<HostCalls[Name]>>> {
+    if (this.#ended !== null) return Promise.reject(this.#ended);
+    const answer = Promise.withResolvers<unknown>();
+    this.#idLast += 1;
+    this.#pending.set(this.#idLast, answer);
+    this.send({ type: 'call', id: this.#idLast, name, argument });
+    return answer.promise as Promise<Awaited<ReturnType<HostCalls[Name]>>>;
+  }
+
+  async close(): Promise<void> {
+    if (this.#ended !== null) return;
+    try {
+      await this.call('close');
+    } finally {
+      this.#end(new Error('the statistics host is closed'));
+      await this.#worker?.terminate();
+    }
+  }
+
+  #receive(message: FromHost): void {
+    if (message.type !== 'returned' && message.type !== 'threw') return this.#init.onEvent(message);
+    const pending = this.#pending.get(message.id);
+    this.#pending.delete(message.id);
+    if (message.type === 'returned') pending?.resolve(message.value);
+    else pending?.reject(message.error);
+  }
+
+  #fail(message: string, cause?: Error): void {
+    if (this.#ended !== null) return;
+    const error = new Error(message);
+    if (cause !== undefined) error.stack = `${message}\n${cause.stack}`;
+    this.#end(error);
+    this.#init.onFault(error);
+  }
+
+  #end(error: Error): void {
+    this.#ended ??= error;
+    for (const { reject } of this.#pending.values()) reject(error);
+    this.#pending.clear();
+  }
+}

@@ -1,0 +1,61 @@
+// The messages between a node's main thread (statistics.ts) and its statistics host (statistics-host.ts), which usually
+// runs in a worker thread. They are plain data and arrive in the order in which they were sent.
+
+import { deserialize, serialize } from 'node:v8';
+import type { MessagePort, Worker } from 'node:worker_threads';
+import type { NodeConfig } from '../core/config.ts';
+import type { NodeState } from '../core/state.ts';
+import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
+import type { Note } from '../report/notes.ts';
+import type { AbortWanted, Judgement, JudgeRequest, LiveTimeline, LiveViews } from './collector.ts';
+import type { LogFields } from './components.ts';
+import type { LoadedRun } from './load-run.ts';
+
+export interface HostSetup {
+  readonly config: Omit<NodeConfig, 'seal' | 'verifyOrder'>;
+  readonly bootedMs: number;
+  readonly dataFolder: string;
+  readonly runFolder: string;
+  /** How long nodes may stay after the end to upload artifacts, which costs money. */
+  readonly uploadMsMax: number;
+}
+
+/** What the log says. It is large, so it is sent only when the log has changed. */
+export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'fold'>;
+/** What changes without the log. */
+export type MomentSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'hold'> & {
+  /** The term in which this node acts as coordinator; null while it does not. */
+  readonly actingTerm: number | null;
+};
+
+export interface HostCalls {
+  views(): LiveViews;
+  timeline(fromMs: number | undefined): LiveTimeline | null;
+  judge(request: JudgeRequest): Promise<Judgement>;
+  /** Everything is on disk when it returns. */
+  close(): Promise<void>;
+}
+
+export type ToHost =
+  | { readonly type: 'log'; readonly snapshot: LogSnapshot }
+  | { readonly type: 'moment'; readonly snapshot: MomentSnapshot }
+  | { readonly type: 'run'; readonly run: LoadedRun }
+  | { readonly type: 'add'; readonly groups: readonly WindowGroup[] }
+  /** Asks for the counted windows that are at most this old; 0 asks for none. */
+  | { readonly type: 'subscribe'; readonly ageMsMax: number }
+  | { readonly type: 'call'; readonly id: number; readonly name: keyof HostCalls; readonly argument: unknown };
+
+export type FromHost =
+  | AbortWanted
+  | { readonly type: 'counted'; readonly windows: readonly NodeWindow[] }
+  | { readonly type: 'note'; readonly note: Note }
+  | { readonly type: 'log-line'; readonly level: 'info' | 'warn' | 'error'; readonly fields: LogFields; readonly text: string }
+  | { readonly type: 'returned'; readonly id: number; readonly value: unknown }
+  | { readonly type: 'threw'; readonly id: number; readonly error: Error };
+
+/** A structured clone would copy the whole buffer behind each byte array, and payloads are often views of large ones. */
+export const postTo = (port: MessagePort | Worker, message: ToHost | FromHost): void => port.postMessage(serialize(message));
+
+export function listenTo<Message extends ToHost | FromHost>(port: MessagePort | Worker, handle: (message: Message) => void): void {
+  port.on('message', (bytes: Uint8Array) => handle(deserialize(bytes) as Message));
+}

@@ -1,0 +1,277 @@
+// A node's statistics as its main thread sees them. A voter starts a host (statistics-host.ts) that folds every window;
+// this class keeps the host's copy of the state current, keeps its latest views for status requests, and holds the
+// report. Only the acting coordinator asks the host for a verdict.
+
+import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { isActing, nodeName } from '../core/view.ts';
+import { createAggregate } from '../report/aggregate.ts';
+import { boardView } from '../report/board-view.ts';
+import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
+import { STILL_MS_MIN, stoodStill } from '../report/mishaps.ts';
+import type { Window } from '../report/stats-types.ts';
+import { withArtifacts } from '../report/summary-artifacts.ts';
+import type { SavedFacts } from '../report/summary-facts.ts';
+import type { ArtifactsSummary, Summary } from '../report/summary-types.ts';
+import { decodeWindow } from '../report/window-codec.ts';
+import { filesOf, type JudgeInput, type LiveViews, type RunReport, type TimelineAnswer } from './collector.ts';
+import type { LoadedRun } from './load-run.ts';
+import type { EventDraft } from './loop.ts';
+import type { NodeProcessInit } from './node-contract.ts';
+import type { NoteList } from './note-list.ts';
+import { boardFacts } from './run-facts.ts';
+import { type HostEvent, StatisticsLink } from './statistics-link.ts';
+import type { ToHost } from './statistics-messages.ts';
+
+export interface StatisticsInit
+  extends Pick<NodeProcessInit, 'clock' | 'log' | 'runFolder' | 'dataFolder' | 'renderSummary' | 'statisticsPath'> {
+  readonly state: NodeState;
+  readonly notes: NoteList;
+  /** When this node learned that others were lost, which limits the gaps that they left. */
+  readonly lostAtMs: ReadonlyMap<NodeId, number>;
+  readonly uploadMsMax: number;
+  /** Gets the counted windows that `subscribe` asks for. */
+  readonly onWindow: (node: NodeId, window: Window) => void;
+  readonly emit: (event: EventDraft) => void;
+  readonly onFault: (error: unknown) => void;
+}
+
+const TICK_MS = 250;
+/** The log of 1,000 nodes takes tens of milliseconds to copy. The next copy waits this many times as long. */
+const SNAPSHOT_SPACING = 20;
+/** The views are kept current for this long after somebody asked for them. */
+const VIEWS_WANTED_MS = 10_000;
+const VIEWS_REFRESH_MS = 1000;
+/** A host that writes a checkpoint or a report does not answer for seconds. A status request then gets older views. */
+const VIEWS_WAIT_MS_MAX = 300;
+
+export class Statistics {
+  readonly #init: StatisticsInit;
+  #link: StatisticsLink | null = null;
+  #run: LoadedRun | null = null;
+  #ageMsMax = 0;
+  #logSent = { version: '', nextMs: 0 };
+  #views: LiveViews | null = null;
+  #refreshing: Promise<void> | null = null;
+  #viewsAskedMs = Number.NEGATIVE_INFINITY;
+  #viewsRefreshedMs = Number.NEGATIVE_INFINITY;
+  /** Never rejects. */
+  #judging: Promise<unknown> = Promise.resolve();
+  #report: RunReport | null = null;
+  #saved: SavedFacts | null = null;
+  #cancelTimer: () => void = () => {};
+
+  constructor(init: StatisticsInit) {
+    this.#init = init;
+  }
+
+  /** For a node that has become a voter. Idempotent. */
+  start(): void {
+    if (this.#link !== null) return this.#sendState();
+    this.#connect(this.#init.statisticsPath);
+    this.#scheduleTick();
+  }
+
+  isStarted(): boolean {
+    return this.#link !== null;
+  }
+
+  /** Ignored before `start`. */
+  send(message: ToHost): void {
+    this.#link?.send(message);
+  }
+
+  add(groups: readonly WindowGroup[]): void {
+    this.send({ type: 'add', groups });
+  }
+
+  setRun(run: LoadedRun): void {
+    // The options of an endpoint type may hold functions, and statistics do not read them.
+    this.#run = { ...run, scenario: { ...run.scenario, groups: run.scenario.groups.map((group) => ({ ...group, behavior: null })) } };
+    this.send({ type: 'run', run: this.#run });
+  }
+
+  /** Asks for every counted window that is at most this old. The longest request holds. */
+  subscribe(ageMsMax: number): void {
+    this.#ageMsMax = Math.max(this.#ageMsMax, ageMsMax);
+    this.send({ type: 'subscribe', ageMsMax: this.#ageMsMax });
+  }
+
+  #connect(threadPath: string | undefined): StatisticsLink {
+    const { clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
+    const { seal: _seal, verifyOrder: _verifyOrder, ...config } = state.config;
+    const setup = { config, bootedMs: state.bootedMs, dataFolder, runFolder: runFolder.path, uploadMsMax };
+    this.#link = new StatisticsLink({
+      setup,
+      clock,
+      state,
+      runFolder,
+      renderSummary,
+      threadPath,
+      onFault,
+      onEvent: (event) => this.#onEvent(event),
+    });
+    this.#sendState({ isUrgent: true });
+    this.subscribe(0);
+    if (this.#run !== null) this.send({ type: 'run', run: this.#run });
+    return this.#link;
+  }
+
+  #sendState({ isUrgent = false } = {}): void {
+    const { state, clock } = this.#init;
+    const { facts, chain, coordinator, fold } = state;
+    const nowMs = clock.nowMs();
+    const actingTerm = isActing(state, nowMs) ? (coordinator?.term ?? null) : null;
+    this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, hold: state.hold, actingTerm } });
+    const version = `${state.log.size} ${fold?.count}`;
+    if (version === this.#logSent.version || (nowMs < this.#logSent.nextMs && !isUrgent)) return;
+    if (this.#link?.localHost) this.#link.localHost.collector.foldWaiting();
+    else this.send({ type: 'log', snapshot: { facts: { ...facts, ready: new Map() }, chain, coordinator, fold } });
+    this.#logSent = { version, nextMs: nowMs + SNAPSHOT_SPACING * (clock.nowMs() - nowMs) };
+  }
+
+  #scheduleTick(): void {
+    const { clock } = this.#init;
+    const dueMs = clock.nowMs() + TICK_MS;
+    this.#cancelTimer = clock.after(TICK_MS, () => {
+      const nowMs = clock.nowMs();
+      this.#scheduleTick();
+      this.#notePause(dueMs, Math.round(nowMs - dueMs));
+      this.#sendState();
+      if (nowMs < this.#viewsAskedMs + VIEWS_WANTED_MS && nowMs >= this.#viewsRefreshedMs + VIEWS_REFRESH_MS) void this.refreshViews();
+    });
+  }
+
+  /** A node that carries load reports its pauses in its windows. */
+  #notePause(dueMs: number, lateMs: number): void {
+    const { state, notes } = this.#init;
+    if (state.config.role === 'load' || lateMs < STILL_MS_MIN || state.chain.phase !== 'running') return;
+    const spans = [{ kind: 'trouble', key: `paused ${dueMs}`, is: 'whole', agoMs: lateMs }] as const;
+    notes.add({ kind: 'trouble', level: 'warning', text: stoodStill(nodeName(state, state.config.self), lateMs), spans });
+  }
+
+  #onEvent(event: HostEvent): void {
+    const { log, notes, emit } = this.#init;
+    switch (event.type) {
+      case 'counted':
+        return this.#passOn(event.windows);
+      case 'note':
+        return notes.add(event.note);
+      case 'log-line':
+        return log[event.level](event.fields, event.text);
+      case 'abort-wanted':
+        return emit(event);
+    }
+  }
+
+  #passOn(windows: readonly NodeWindow[]): void {
+    for (const { node, frame } of windows) {
+      const window = decodeWindow(frame.payload);
+      if (window.ok) this.#init.onWindow(node, { ...window.value, number: frame.number });
+    }
+  }
+
+  /** Of a host in a thread, they are as old as the last `refreshViews`, which this call keeps going for a while. */
+  views(): LiveViews {
+    const { state, clock } = this.#init;
+    this.#viewsAskedMs = clock.nowMs();
+    const views = this.#link?.localHost?.collector.views() ?? this.#views;
+    if (views !== null) return views;
+    const empty = createAggregate({ isWinner: () => true });
+    const board = boardView(empty, boardFacts(state, this.#run, empty, [], clock.nowMs()), null);
+    return { board, live: { health: new Map(), thresholds: [], latencyByPlace: [] } };
+  }
+
+  /** Never rejects, and does not wait long for a busy host. */
+  async refreshViews(): Promise<void> {
+    const { clock, onFault } = this.#init;
+    const link = this.#link;
+    if (link === null || link.localHost !== null || !link.isAlive()) return;
+    this.#sendState();
+    this.#viewsRefreshedMs = clock.nowMs();
+    this.#refreshing ??= link.call('views').then(
+      (views) => {
+        [this.#views, this.#refreshing] = [views, null];
+      },
+      (error) => (link.isAlive() ? onFault(error) : undefined),
+    );
+    const waited = Promise.withResolvers<void>();
+    const cancel = clock.after(VIEWS_WAIT_MS_MAX, waited.resolve);
+    await Promise.race([this.#refreshing, waited.promise]);
+    cancel();
+  }
+
+  /** The run so far by the second, from `fromMs` after T0. Null while nothing is collected or T0 is not known. */
+  async timeline(fromMs?: number): Promise<TimelineAnswer | null> {
+    const { state, notes } = this.#init;
+    if (!this.#link?.isAlive()) return null;
+    this.#sendState();
+    const live = await this.#link.call('timeline', fromMs);
+    const sinceMs = fromMs === undefined ? Number.NEGATIVE_INFINITY : fromMs + (state.chain.t0SwarmMs ?? 0);
+    return live && { ...live, node: state.config.self, notes: notes.notes.filter(({ atSwarmMs }) => atSwarmMs >= sinceMs) };
+  }
+
+  #write(link: StatisticsLink, input: JudgeInput): Promise<RunReport> {
+    const { notes, lostAtMs } = this.#init;
+    this.#sendState({ isUrgent: true });
+    // The notes are copied, because the facts are written again when the artifacts are known and must not change.
+    const written = link.call('judge', { ...input, notes: [...notes.notes], lostAtMs }).then(({ report, saved }) => {
+      [this.#report, this.#saved] = [report, saved];
+      return report;
+    });
+    this.#judging = Promise.allSettled([written]);
+    return written;
+  }
+
+  /** Writes the report, and gives the core its verdict. */
+  judge(input: JudgeInput): void {
+    const { log, emit } = this.#init;
+    if (this.#run === null) return emit({ type: 'judged', exit: 'setupFailed', message: input.message });
+    this.#write(this.#link ?? this.#connect(undefined), input).then(
+      ({ summary: { verdict } }) => emit({ type: 'judged', exit: verdict.exit, message: verdict.reasons[0]?.message ?? 'passed' }),
+      (error: Error) => {
+        log.error({ error: error.stack }, 'report not written');
+        emit({ type: 'judged', exit: 'internalFault', message: `the report could not be written: ${error.message}` });
+      },
+    );
+  }
+
+  /** For a run that ended without a coordinator: writes a report of what this node has counted, and of `stored`. */
+  async judgeAlone(input: Pick<JudgeInput, 'reason' | 'message'>, stored: () => Promise<readonly WindowGroup[]>): Promise<void> {
+    const { state } = this.#init;
+    await this.#judging;
+    if (this.#report !== null || this.#run === null) return;
+    const link = this.#link ?? this.#connect(undefined);
+    this.add(await stored());
+    await this.#write(link, { ...input, missing: [], madeAloneBy: nodeName(state, state.config.self) });
+  }
+
+  report(): RunReport | null {
+    return this.#report;
+  }
+
+  /** Keeps the report that another coordinator wrote. */
+  adopt({ summary }: RunReport): void {
+    this.#keep({ ...summary, files: filesOf(this.#init.runFolder.path) });
+  }
+
+  /** Adds the state of the artifacts to the report. */
+  amend(artifacts: ArtifactsSummary): void {
+    if (this.#report === null) return;
+    this.#keep(withArtifacts(this.#report.summary, artifacts));
+    if (this.#saved !== null) this.#init.runFolder.writeFacts({ ...this.#saved, artifacts });
+  }
+
+  #keep(summary: Summary): void {
+    const { runFolder, renderSummary } = this.#init;
+    this.#report = { summary, text: renderSummary(summary) };
+    runFolder.writeSummary(summary, this.#report.text);
+  }
+
+  /** The counted windows are on disk afterward. The report and the last views stay. */
+  async close(): Promise<void> {
+    this.#cancelTimer();
+    await this.refreshViews();
+    await this.#link?.close();
+  }
+}
