@@ -57,6 +57,11 @@ const PREFIX = `quilt${VERSION}-`;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
 
+const absentOr =
+  (shape: Shape): Shape =>
+  (value) =>
+    value === undefined || shape(value);
+
 /** The last two may be left out. */
 const contentShapes: readonly Shape[] = [
   (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
@@ -69,8 +74,8 @@ const contentShapes: readonly Shape[] = [
   // The last moment that Date can write.
   integerOf(0, 8.64e15),
   (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
-  optional(flagShape),
-  optional(
+  absentOr(flagShape),
+  absentOr(
     fields<TicketOptions>({
       minNodes: optional(integerOf(1, 4096)),
       coordinatorTimeoutMs: optional(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
