@@ -57,7 +57,7 @@ export interface ToldState {
 
 /** sync.ts: what one neighbour was told and has told us. */
 export interface PeerSync {
-  /** Highest seq by author that the peer is known to hold. */
+  /** Highest seq by author that the peer is known to hold, while that is more than this node holds. */
   readonly known: Map<NodeId, number>;
   /** Authors whose progress has not been announced to it. */
   readonly unannounced: Set<NodeId>;

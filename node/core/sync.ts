@@ -69,8 +69,7 @@ function peerOf(state: NodeState, peer: NodeId): PeerSync {
 export function noteProgress(state: NodeState, author: NodeId, from: NodeId | null): void {
   const seq = heldSeq(state.log, author);
   for (const [peer, sync] of state.sync.peers) {
-    if (peer === from) sync.known.set(author, Math.max(seq, sync.known.get(author) ?? 0));
-    else if ((sync.known.get(author) ?? 0) < seq) sync.unannounced.add(author);
+    if (peer !== from && (sync.known.get(author) ?? 0) < seq) sync.unannounced.add(author);
   }
   const dueMs = Math.max(state.sync.nextRoundMs, state.nowMs + state.config.timing.syncMs);
   state.sync.announceAtMs = Math.min(state.sync.announceAtMs, dueMs);
@@ -189,7 +188,11 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
   let any = full;
   for (const [author, seq] of sync.known) {
     const held = heldSeq(state.log, author);
-    if (seq <= held) continue;
+    if (seq <= held) {
+      // Otherwise every message would cost a look at every author.
+      sync.known.delete(author);
+      continue;
+    }
     const asked = state.sync.asked.get(author);
     // What is on its way already is not asked for twice, also when more has been written since.
     const comingSeq = asked !== undefined && asked.untilMs > state.nowMs ? asked.seq : 0;
@@ -257,11 +260,14 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
   const sync = peerOf(state, from);
   sync.lastHeardMs = state.nowMs;
   if (message.full) sync.known.clear();
-  for (const [author, seq] of Object.entries(message.have)) {
-    sync.known.set(author, Math.max(seq, sync.known.get(author) ?? 0));
-    if (seq >= heldSeq(state.log, author)) sync.unannounced.delete(author);
+  const authors = Object.keys(message.have);
+  for (const author of authors) {
+    const seq = message.have[author] ?? 0;
+    const held = heldSeq(state.log, author);
+    if (seq > held) sync.known.set(author, Math.max(seq, sync.known.get(author) ?? 0));
+    if (seq >= held) sync.unannounced.delete(author);
   }
-  const quiet = Object.keys(message.have).length === 0;
+  const quiet = authors.length === 0;
   const differs = message.digest !== state.log.digest;
   const hasAsked = ask(state, effects, from, sync, differs && quiet && !message.full);
   // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have nothing to say would take
@@ -269,8 +275,7 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
   if (!hasAsked && quiet && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
   if (!message.full || !differs) return;
   // The peer told all it has: whatever of ours it lacks has to be announced.
-  for (const author of state.log.authors.keys())
-    if ((sync.known.get(author) ?? 0) < heldSeq(state.log, author)) sync.unannounced.add(author);
+  for (const [author, entries] of state.log.authors) if ((message.have[author] ?? 0) < entries.length) sync.unannounced.add(author);
   if (sync.unannounced.size > 0) announce(state, effects, from, sync, false);
 }
 
@@ -289,7 +294,6 @@ function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extra
     }
   }
   if (entries.length > 0) effects.send.push({ to: from, message: { type: 'entries', entries } });
-  for (const entry of entries) sync?.known.set(entry.author, Math.max(entry.seq, sync.known.get(entry.author) ?? 0));
 }
 
 /** have, want; `entries` is handled by append.receive, followed by `askMore`. */
