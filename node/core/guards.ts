@@ -10,7 +10,7 @@ import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
 import { isActingLeader } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
-import type { LeaderState, NodeState } from './state.ts';
+import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
 export const WALL_LIMIT_MESSAGE = 'the time limit of the run was reached';
 
@@ -89,7 +89,10 @@ function localLimits(state: NodeState): void {
   const overtimeMs = nowMs - state.manifestSeenMs - wallMs - hardLimitMs(state);
   // An observer costs nothing, and the run goes on while it is away. It waits for as long as a report may be kept for it.
   if (isObserver(config) && !chain.voters.has(config.self)) {
-    if (overtimeMs > config.timing.observerWaitMs) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
+    // Without a roster it cannot tell a swarm that never formed from a run whose start it has missed.
+    const manifest = chain.manifest ?? firstManifest(state)?.manifest;
+    const endMs = manifest === undefined ? state.bootedMs + formMsMax : state.manifestSeenMs + manifest.wallMsMax + hardLimitMs(state);
+    if (nowMs - endMs > config.timing.observerWaitMs) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
     return;
   }
   const orphanMs = nowMs - state.orphanSinceMs;
