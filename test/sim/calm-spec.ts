@@ -3,20 +3,20 @@
 // running load.
 
 import type { Shard } from '../../node/plan/plan-types.ts';
-import { drawSpec } from '../../tools/sim/draw.ts';
+import { drawPlainSpec } from '../../tools/sim/draw.ts';
 import type { FaultKind, FaultSpec, SimSpec, Target } from '../../tools/sim/spec.ts';
 
 const DURATION_MS = 30_000;
 
 function firstCalmSeed(): number {
   for (let seed = 1; ; seed++) {
-    const { isFaultFree, nodes, expectWitnesses, plan } = drawSpec(seed);
+    const { isFaultFree, nodes, expectWitnesses, plan } = drawPlainSpec(seed);
     if (isFaultFree && nodes.length >= 6 && nodes.length <= 9 && expectWitnesses === 0 && plan.shards.length < 60) return seed;
   }
 }
 
 export function calmSpec(changes: Partial<SimSpec> = {}): SimSpec {
-  const spec = drawSpec(firstCalmSeed());
+  const spec = drawPlainSpec(firstCalmSeed());
   const isChanged = (changes.faults?.length ?? 0) > 0;
   const shards = spec.plan.shards.map((shard): Shard => ({ ...shard, startMs: 0, stopMs: DURATION_MS }));
   const plan = { ...spec.plan, shards, durationMs: DURATION_MS };

@@ -1,6 +1,8 @@
 // What time, distance and work cost in a simulation that has a cost model (`SimSpec.costs`). The model leaves out TCP slow
 // start, idle work of libp2p, garbage collection, and the load itself, which runs in other processes.
 
+import { createChance, PURPOSE } from './chance.ts';
+
 /**
  * Milliseconds of one thread. "Measured" is a whole seed (noise, yamux, codec, LevelDB, collector, run folder) that served
  * 200 real meshes on a quiet AMD EPYC core, with windows of a real SIP, WebRTC and HTTP run.
@@ -50,6 +52,18 @@ export interface CostSpec {
   readonly regions: readonly number[];
   /** How long a disk sync takes. Cloud disks were not measured. */
   readonly syncMs: number;
+}
+
+/** The share of ordinary seeds that have a cost model. They are a little slower to play. */
+const DRAWN_SHARE = 0.2;
+
+/** For an ordinary seed: its nodes in up to six regions, or nothing. */
+export function drawCosts(seed: number, nodeCount: number): { costs?: CostSpec } {
+  const chance = createChance(seed, PURPOSE.costs);
+  if (!chance.yes(DRAWN_SHARE)) return {};
+  const regionCount = chance.whole(1, REGIONS.length);
+  const regions = Array.from({ length: nodeCount }, () => chance.whole(0, regionCount - 1));
+  return { costs: { regions, syncMs: chance.mostlyLow(0.5, 10) } };
 }
 
 export const oneWayMs = ({ regions }: CostSpec, from: number, to: number): number => ROUND_TRIP_MS[regions[from]!]![regions[to]!]! / 2;

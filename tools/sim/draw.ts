@@ -9,6 +9,7 @@ import { type Chance, createChance, PURPOSE } from './chance.ts';
 import { DRIFT_MAX } from './clock.ts';
 import { ALL, drawFaults, HARMLESS } from './draw-faults.ts';
 import { drawPlan } from './draw-plan.ts';
+import { withVariants } from './draw-variants.ts';
 import type { NetworkSpec, NodeSpec, SimSpec } from './spec.ts';
 
 interface Sizes {
@@ -108,7 +109,10 @@ function drawManifest(chance: Chance, seed: number, plan: Plan, isFaultFree: boo
   };
 }
 
-export function drawSpec(seed: number): SimSpec {
+export const drawSpec = (seed: number): SimSpec => withVariants(drawPlainSpec(seed));
+
+/** With the default timing, every node able to vote, and no cost model. */
+export function drawPlainSpec(seed: number): SimSpec {
   const chance = createChance(seed, PURPOSE.draw);
   const isFaultFree = chance.yes(0.2);
   const isUnharmed = isFaultFree && chance.yes(0.4);

@@ -37,7 +37,7 @@ function cut(world: World, fault: FaultSpec, isCut: (from: SimNode, to: SimNode)
   };
   change(1);
   let isOver = false;
-  for (const [from, to] of pairs) {
+  for (const [from, to] of fault.kind === 'outage' ? [] : pairs) {
     agenda.after(chance.network.between(300, NOTICE_MS), () => {
       if (!isOver) disconnect(world, from, to, 50);
     });
@@ -135,6 +135,7 @@ export function strike(world: World, fault: FaultSpec): void {
     case 'one-way':
       return partition(world, fault);
     case 'isolate':
+    case 'outage':
       return isolate(world, fault, target);
     case 'collect-garbage':
     case 'sigstop':

@@ -11,7 +11,7 @@ import { isUp, type SimNode, type World } from './world.ts';
 const D = 4;
 const D_LOW = 3;
 const D_HIGH = 8;
-const D_LAZY = 4;
+const D_LAZY = 1;
 const HEARTBEAT_MS = 1000;
 const ANNOUNCED_HEARTBEATS = 3;
 /** The author, sequence number, key and signature. */

@@ -4,6 +4,7 @@
 
 import { createAgenda } from './agenda.ts';
 import { createChance, PURPOSE } from './chance.ts';
+import { checkAvailability } from './checkers/availability.ts';
 import { type Checker, combine, type PromiseName, SimAlarm } from './checkers/checker.ts';
 import { createGhost, watchGhosts } from './checkers/ghost.ts';
 import { checkOneCoordinator } from './checkers/promise-1.ts';
@@ -23,7 +24,7 @@ import { heal, strike, submit } from './faults.ts';
 import { createPeers, maintainMeshes } from './gossip-mesh.ts';
 import { createNetwork } from './network.ts';
 import { deliver, startNode, stepNode } from './node-runner.ts';
-import { endBoundMs, type NodeSpec, type SimSpec } from './spec.ts';
+import { endBoundMs, type NodeSpec, observerOf, type SimSpec } from './spec.ts';
 import { createTrace } from './trace.ts';
 import { createWorkers } from './workers.ts';
 import { isUp, type Sabotage, type SimNode, type World } from './world.ts';
@@ -131,6 +132,7 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Wo
     checkNothingLost,
     checkOnlyInvited,
     checkReport,
+    checkAvailability,
   ];
   world.checkers = combine(checks.map((check) => check(world)));
   return world;
@@ -192,6 +194,11 @@ export function playOnce(spec: SimSpec, options: SeedOptions, linesKept: number)
   }
   world.counts.virtualSeconds = Math.round(world.agenda.nowMs / 1000);
   world.counts.faultFree = spec.isFaultFree ? 1 : 0;
+  world.counts.costModels = Number(spec.costs !== undefined);
+  world.counts.observers = Number(observerOf(spec) !== undefined);
+  world.counts.minNodeSwarms = Number((spec.minNodes ?? spec.expectNodes) < spec.expectNodes);
+  world.counts.harmlessStalls = Number(spec.isHarmless && spec.faults.some(({ kind }) => kind === 'sigstop' || kind === 'outage'));
+  world.counts.turnovers = Number(spec.mustComplete === true);
   return { seed: spec.seed, traceHash: world.trace.hash, counts: world.counts, failure };
 }
 

@@ -47,6 +47,8 @@ export type FaultKind =
   | 'partition'
   | 'one-way'
   | 'isolate'
+  /** The node is cut off, and its connections outlast that. */
+  | 'outage'
   | 'collect-garbage'
   | 'sigstop'
   | 'crash-restart'
@@ -100,13 +102,19 @@ export interface SimSpec {
   /** Nothing at all goes wrong: the checkers then expect the exact plan and exit 0. */
   readonly isFaultFree: boolean;
   /**
-   * No faults, or only such as must not change how the run ends: intruders, forged orders, short pauses, clock steps.
+   * No faults, or only such as must not change how the run ends: intruders, forged orders, clock steps, a
+   * coordinator that stalls within its timeout, an observer that is away.
    */
   readonly isHarmless: boolean;
+  /** The faults cost load, but the run must reach its planned end. */
+  readonly mustComplete?: boolean;
 }
 
 /** The first witness, or the first node of a swarm that has none. */
 export const founderOf = ({ nodes }: SimSpec): NodeId => (nodes.find(({ role }) => role === 'witness') ?? nodes[0]!).id;
+
+/** A founder that does not vote. */
+export const observerOf = (spec: SimSpec): NodeSpec | undefined => spec.nodes.find(({ id, voter }) => !voter && id === founderOf(spec));
 
 /** How long witnesses wait for a coordinator: longer than the others, as seeds do. */
 export const witnessAloneMs = ({ timing }: SimSpec): number => timing.graceMs * 3;
@@ -117,5 +125,6 @@ export function endBoundMs(spec: SimSpec): number {
   const setupMs = timing.formMsMax + manifest.setupMsMax + timing.startLeadMs;
   const endMs = timing.ownerLeaseMs + timing.stopMs + plan.gracefulStopMs + timing.flushMs + timing.graceMs * 2;
   const witnessMs = spec.nodes.some(({ role }) => role === 'witness') ? witnessAloneMs(spec) - timing.graceMs : 0;
-  return spec.healMs + witnessMs + setupMs + plan.durationMs + endMs + 20_000;
+  const observerMs = observerOf(spec) === undefined ? 0 : manifest.wallMsMax + timing.observerWaitMs;
+  return spec.healMs + observerMs + witnessMs + setupMs + plan.durationMs + endMs + 20_000;
 }

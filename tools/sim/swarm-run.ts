@@ -70,6 +70,8 @@ const STEADY_TO_MS = 6000;
 /** Long enough for the leases of lost nodes to run out and their shards to move. */
 const FAULT_GAP_MS = 20_000;
 const STORY_LINES_MAX = 60;
+/** An alarm may name every node. */
+const ALARM_LENGTH_MAX = 600;
 
 interface Run {
   readonly world: World;
@@ -216,6 +218,23 @@ export function runSwarm(swarm: SwarmCase): SwarmResult {
   return result;
 }
 
+const START_MS_MAX = 10_000;
+const SUCCESSOR_MS_MAX = 4000;
+
+/** The goals of swarm-1000 that a swarm has missed. */
+export function missedGoals(result: SwarmResult): string[] {
+  const goals: Record<string, boolean> = {
+    'no promise is broken': result.alarm === null,
+    'the run completes with a verdict': result.end === 'completed' && result.hasVerdict,
+    'the load starts within 10 s of the last join': result.startMs !== null && result.startMs <= START_MS_MAX,
+    'there is no election without a fault': result.needlessElections === 0,
+    'a successor leads within 4 s': result.successorMs !== null && result.successorMs <= SUCCESSOR_MS_MAX,
+    'no load stops': result.stoppedShards === 0,
+    'every window of a survivor is in the report': result.survivorWindows > 0 && result.missingWindows === 0,
+  };
+  return Object.keys(goals).filter((goal) => !goals[goal]);
+}
+
 const seconds = (ms: number | null): string => (ms === null ? 'never' : `${(ms / 1000).toFixed(1)} s`);
 const percent = (share: number): string => `${Math.round(100 * share)} %`;
 
@@ -232,6 +251,6 @@ export function describeSwarm(result: SwarmResult): string {
     `seed sent ${(result.seedSentBytes / 1e6).toFixed(1)} MB`,
     `coordinator loop ${percent(result.loopUtilization)}`,
     `statistics thread ${percent(result.statisticsUtilization)}`,
-    ...(result.alarm === null ? [] : [`ALARM ${result.alarm}`]),
+    ...(result.alarm === null ? [] : [`ALARM ${result.alarm.slice(0, ALARM_LENGTH_MAX)}`]),
   ].join(', ');
 }

@@ -2,7 +2,7 @@
 // the cost model, and a network that loses nothing by itself. swarm-run.ts adds the faults.
 
 import { createHash } from 'node:crypto';
-import { DEFAULT_TIMING } from '../../node/core/config.ts';
+import { timingFor } from '../../node/core/config.ts';
 import type { Manifest } from '../../node/core/messages.ts';
 import type { Plan, Shard } from '../../node/plan/plan-types.ts';
 import { type Chance, createChance, PURPOSE } from './chance.ts';
@@ -94,7 +94,7 @@ export function swarmSpec(shape: SwarmShape): SimSpec {
     expectNodes: loadNodes,
     expectWitnesses: 1 + dedicatedVoters,
     ticketSeeds: 1,
-    timing: DEFAULT_TIMING,
+    timing: timingFor({ expectNodes: loadNodes }),
     plan,
     manifest: {
       runId: `run-${seed}`,

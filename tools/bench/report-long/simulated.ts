@@ -8,7 +8,7 @@ import type { NodeState } from '../../../node/core/state.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import type { Window } from '../../../node/report/stats-types.ts';
 import type { JudgeInput } from '../../../node/runtime/collector.ts';
-import { drawSpec } from '../../sim/draw.ts';
+import { drawPlainSpec } from '../../sim/draw.ts';
 import { loadWindows } from '../../sim/load-windows.ts';
 import { runSeed } from '../../sim/run-seed.ts';
 import type { NodeSpec, SimSpec } from '../../sim/spec.ts';
@@ -42,7 +42,7 @@ function nodeSpec(index: number): NodeSpec {
 }
 
 function specOf(durationMs: number): SimSpec {
-  const drawn = drawSpec(1);
+  const drawn = drawPlainSpec(1);
   const shards = Array.from(
     { length: SHARDS },
     (_, id): Shard => ({

@@ -65,7 +65,10 @@ function count(world: World, node: SimNode, nowMs: number, effects: Effects): vo
     if (report.event === 'became-coordinator') world.counts.elections += 1;
     else if (report.event === 'moved') world.counts.moves += 1;
   }
-  for (const entry of effects.persist) if (entry.kind === 'down') world.counts.downs += 1;
+  for (const entry of effects.persist) {
+    if (entry.kind === 'down') world.counts.downs += 1;
+    if (entry.kind === 'committee' && entry.body.outgoing.length === 0) world.counts.committees += 1;
+  }
 }
 
 export function watchGhosts(world: World): Checker {

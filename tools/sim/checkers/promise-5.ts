@@ -6,7 +6,7 @@
 import { WALL_LIMIT_MESSAGE } from '../../../node/core/guards.ts';
 import { hasQuorum } from '../../../node/core/quorum.ts';
 import { DRIFT_MAX } from '../clock.ts';
-import { endBoundMs, witnessAloneMs } from '../spec.ts';
+import { endBoundMs, observerOf, witnessAloneMs } from '../spec.ts';
 import { runningCount } from '../workers.ts';
 import { isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
@@ -31,13 +31,14 @@ interface Bounds {
 function boundsOf(world: World): Bounds {
   const { timing, plan, manifest } = world.spec;
   const drift = 1 + 2 * DRIFT_MAX;
+  const observerWaitMs = observerOf(world.spec) === undefined ? 0 : timing.observerWaitMs;
   const windDownMs = timing.stopMs + plan.gracefulStopMs + timing.flushMs;
   return {
     // P3 is exact about leases; here it only matters that load ends although nobody is there to stop it.
     loadMs: (timing.ownerLeaseMs + timing.stopMs) * drift + SLACK_MS,
     lonelyMs: (timing.graceMs + windDownMs) * drift + SLACK_MS,
     sealedMs: windDownMs * drift + SLACK_MS,
-    judgeMs: (windDownMs + timing.graceMs * 2) * drift + SLACK_MS,
+    judgeMs: (windDownMs + Math.max(timing.graceMs * 2, observerWaitMs)) * drift + SLACK_MS,
     wallMs: (manifest.wallMsMax + windDownMs + timing.graceMs) * drift + SLACK_MS,
     formMs: (timing.formMsMax + timing.graceMs) * drift + SLACK_MS,
     endMs: endBoundMs(world.spec),
@@ -49,6 +50,7 @@ const ago = (ms: number): string => `${Math.round(ms)} ms`;
 export function checkNothingLeft(world: World): Checker {
   const bounds = boundsOf(world);
   const { agenda } = world;
+  const observer = observerOf(world.spec);
   const judges = new Set<SimNode>();
   /** Entries may lie there for long before the votes behind them come, and a seal may be void. */
   const lastFormingMs = new Map<SimNode, number>();
@@ -63,6 +65,8 @@ export function checkNothingLeft(world: World): Checker {
     // Entries without the votes behind them leave a node forming; which bound holds is the one thing asked of the node
     // itself.
     const phase = world.core.phaseOf(node.state!);
+    // An observer costs nothing, so only the bound of the whole simulation holds for it until it has the verdict.
+    if (node.spec === observer && phase !== 'sealed') return void lastOpenMs.set(node, nowMs);
     if (phase === 'forming') lastFormingMs.set(node, nowMs);
     if (phase !== 'sealed') lastOpenMs.set(node, nowMs);
     const aloneSinceMs = Math.max(ghost.contactMs, ghost.rosterMs, lastFormingMs.get(node) ?? 0);

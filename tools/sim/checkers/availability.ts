@@ -1,0 +1,33 @@
+// What a swarm must outlast (P4). Harmless faults, such as a coordinator that stalls within its timeout or an observer that
+// is away, stop no shard, and the observer gets the verdict. A swarm that loses its nodes one at a time replaces its voters and completes the run.
+
+import type { EndReason } from '../../../node/core/messages.ts';
+import { observerOf } from '../spec.ts';
+import type { World } from '../world.ts';
+import { alarm, type Checker } from './checker.ts';
+
+/** The time that an observer needs to connect again and catch up. */
+const RETURN_MS = 15_000;
+
+export function checkAvailability({ spec, runs, nodes }: World): Checker {
+  let endedWith: EndReason | null = null;
+  const faults = (): string => spec.faults.map(({ kind }) => kind).join(', ') || 'nothing';
+  return {
+    runEnds(node, { shard }) {
+      if (spec.isHarmless && !runs[shard]!.at(-1)!.isFinished)
+        alarm('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);
+    },
+    judges(_node, { reason }) {
+      endedWith = reason;
+    },
+    atEnd() {
+      const observer = nodes[observerOf(spec)?.index ?? -1];
+      const sealedMs = Math.min(...nodes.map(({ ghost }) => ghost.sealedMs).filter((atMs) => atMs >= 0));
+      const isBackInTime = spec.healMs + RETURN_MS < sealedMs + spec.timing.observerWaitMs;
+      if (spec.isHarmless && observer !== undefined && isBackInTime && observer.exit !== 'pass')
+        alarm('P4', `the observer left with ${observer.exit}, although it was back in time for the verdict`);
+      if (spec.mustComplete === true && endedWith !== 'completed')
+        alarm('P4', `the run ended with ${endedWith ?? 'no verdict'}, although every lost node had been replaced`);
+    },
+  };
+}
