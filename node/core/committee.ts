@@ -91,8 +91,8 @@ export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   return [...new Set([...nodes, ...voters])].slice(0, size);
 }
 
-function decide(state: NodeState, effects: Effects, leader: LeaderState, committee: Committee): void {
-  append(state, effects, 'committee', { term: leader.term, previous: state.chain.tip, ...committee });
+function decide(state: NodeState, effects: Effects, leader: LeaderState, { voters, outgoing }: Committee): void {
+  append(state, effects, 'committee', { term: leader.term, previous: state.chain.tip, voters, outgoing });
   leader.committeeDecidedMs = state.nowMs;
 }
 
