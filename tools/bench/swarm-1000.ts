@@ -7,6 +7,7 @@
 // seed and joins, of which the seed makes some voters. `npm run sim:swarm -- --seed S` tells the story of one seed.
 
 import { availableParallelism } from 'node:os';
+import { environmentVariable } from '../../node/adapters/environment.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { describeSwarm, missedGoals, SWARM_1000, type SwarmResult } from '../sim/swarm-run.ts';
@@ -21,7 +22,7 @@ const FULL = { nodes: SWARM_1000.loadNodes, seeds: 20 };
 const THREADS_MAX = 2;
 
 function setting(name: string, fallback: number, min: number): number {
-  const text = process.env[name] ?? String(fallback);
+  const text = environmentVariable(name) ?? String(fallback);
   if (!/^\d+$/.test(text) || Number(text) < min) throw new Error(`${name} needs a whole number of at least ${min}, not '${text}'`);
   return Number(text);
 }

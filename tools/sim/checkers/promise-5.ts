@@ -70,7 +70,9 @@ export function checkNothingLeft(world: World): Checker {
     if (phase === 'forming') lastFormingMs.set(node, nowMs);
     if (phase !== 'sealed') lastOpenMs.set(node, nowMs);
     const aloneSinceMs = Math.max(ghost.contactMs, ghost.rosterMs, lastFormingMs.get(node) ?? 0);
-    if (phase !== 'forming' && nowMs - aloneSinceMs > lonelyMsOf(node)) {
+    // The writer of the verdict may wait alone for an observer, within the bound of a sealed run.
+    const isKeepingReport = phase === 'sealed' && judges.has(node);
+    if (phase !== 'forming' && !isKeepingReport && nowMs - aloneSinceMs > lonelyMsOf(node)) {
       alarm('P5', `${node.id} is still there ${ago(nowMs - aloneSinceMs)} after it last heard a coordinator`);
     }
     if (phase === 'forming' && nowMs - node.bornMs > bounds.formMs && nowMs - ghost.contactMs > bounds.lonelyMs)
