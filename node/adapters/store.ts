@@ -26,8 +26,6 @@ export interface Store {
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
   /** In order of number, those of [from, to] that are held. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
-  /** Of whom any windows are here, this node included. */
-  windowNodes(): Promise<NodeId[]>;
   /**
    * What this folder knows, for node `self` that starts again. Entries that no longer decode or verify are left out:
    * peers have them.
@@ -106,46 +104,18 @@ function assemble(database: Database, { folder, codec, verifyEntry }: StoreInit)
       }
       return windows;
     },
-    windowNodes: () => windowNodes(database),
     async restore(self) {
       const entries: Entry[] = [];
       for await (const bytes of database.values(range('e/'))) {
         const entry = codec.decode(plain(bytes));
         if (entry.ok && verifyEntry(entry.value)) entries.push(entry.value);
       }
-      const held: Record<NodeId, number> = {};
-      for (const node of await windowNodes(database)) {
-        if (node !== self) held[node] = (await windowNumbers(database, node)).contiguous;
-      }
-      return { entries, windowLast: (await windowNumbers(database, self)).last, held };
+      const spool = keyOf('w', self);
+      const [newest] = await database.keys({ ...range(spool), reverse: true, limit: 1 }).all();
+      return { entries, windowLast: Number(newest?.slice(spool.length) ?? 0) };
     },
     close: () => database.close(),
   };
-}
-
-/** One step per node, not per window: from each node found, straight to the next. */
-async function windowNodes(database: Database): Promise<NodeId[]> {
-  const nodes: NodeId[] = [];
-  let after = 'w/';
-  for (;;) {
-    const [key] = await database.keys({ gt: after, lt: 'w0', limit: 1 }).all();
-    const node = key?.split('/')[1];
-    if (node === undefined) return nodes;
-    nodes.push(node);
-    after = `w/${node}0`;
-  }
-}
-
-/** `contiguous`: every number from 1 to here is held. `last`: the highest. 0 = none. */
-async function windowNumbers(database: Database, node: NodeId): Promise<{ contiguous: number; last: number }> {
-  const prefix = keyOf('w', node);
-  let contiguous = 0;
-  let last = 0;
-  for await (const key of database.keys(range(prefix))) {
-    last = Number(key.slice(prefix.length));
-    if (last === contiguous + 1) contiguous = last;
-  }
-  return { contiguous, last };
 }
 
 /** LevelDB hands out Buffers, whose methods differ from those of the Uint8Array they claim to be. */

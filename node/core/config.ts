@@ -126,14 +126,10 @@ export const BOUNDS = {
   pendingEntriesMax: 10_000,
   /** Entries in one direct message. */
   entriesPerMessageMax: 400,
-  /** Windows in one status report: limits what a returning node sends at once. */
-  windowsPerReportMax: 30,
   /** Direct neighbours that a node dials for anti-entropy; more only costs messages. */
   neighboursMax: 4,
   termMax: 1_000_000,
   /** Five voters survive the loss of two. Each further voter costs every node a connection. */
   votersMax: 5,
   meetingFactsPerEntryMax: 64,
-  /** Nodes that keep a lost node's windows. */
-  custodiansMax: 2,
 } as const;

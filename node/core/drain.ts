@@ -6,6 +6,7 @@ import { append, sayHello } from './append.ts';
 import type { Effects } from './events.ts';
 import { goneNodes, resign } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
+import type { NodeId } from './messages.ts';
 import { meetingsOf, stopShards } from './owned.ts';
 import { type NodeState, ordersOf } from './state.ts';
 
@@ -60,13 +61,13 @@ export function undoDrain(state: NodeState, effects: Effects): void {
  * itself takes it along.
  */
 function isTaken(state: NodeState): boolean {
-  const { config, owner, coordinator, facts, chain, held } = state;
+  const { config, owner, coordinator, facts, chain, windows } = state;
   const isStaying = coordinator !== null && !facts.byes.has(coordinator.node) && !facts.leaving.has(coordinator.node);
-  const successor = isStaying ? coordinator.term : null;
-  const keepsMore = chain.phase !== 'sealed' && [...goneNodes(state)].some((node) => node !== config.self && (held.get(node) ?? 0) > 0);
-  if (keepsMore && owner.custodyTakenTerm !== successor) return false;
+  const isSuccessor = (node: NodeId | null | undefined): boolean => isStaying && node === coordinator.node;
+  const keepsMore = chain.phase !== 'sealed' && [...goneNodes(state)].some((node) => node !== config.self && windows.held.has(node));
+  if (keepsMore && !isSuccessor(windows.handedOverTo)) return false;
   if (config.role === 'witness') return true;
-  return owner.windowsAckedTerm === successor && owner.doneWritten && owner.windowsAcked >= owner.windowLast;
+  return isSuccessor(windows.confirmed?.by) && owner.doneWritten && (windows.confirmed?.upTo ?? 0) >= owner.windowLast;
 }
 
 /** Gives everything back and leaves: a machine that is being reclaimed hands over at once instead of being missed. */

@@ -3,6 +3,7 @@
 // order written: nothing is published or sent before what it promises is on disk (etcd/raft's rule).
 
 import type { ExitName } from '../base/errors.ts';
+import type { NumberSet } from '../base/number-set.ts';
 import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
 import type {
   Claim,
@@ -17,6 +18,14 @@ import type {
   SignedOrder,
   WindowFrame,
 } from './messages.ts';
+
+/** What this node's replica (delivery/replica.ts) holds. Windows themselves never pass through the core. */
+export interface HeldWindows {
+  /** For each node whose windows changed, all of them that count. */
+  readonly held: ReadonlyMap<NodeId, NumberSet>;
+  readonly isCaughtUp: boolean;
+  readonly handedOverTo: NodeId | null;
+}
 
 export type NodeEvent =
   /** The runtime calls at least every 50 ms, and no later than State.wakeAtMs when it can. */
@@ -55,6 +64,10 @@ export type NodeEvent =
     }
   /** A window was closed and is in the spool. */
   | { readonly type: 'window-closed'; readonly nowMs: number; readonly window: WindowFrame }
+  /** The first one after a start describes the batch log as it was found on disk. */
+  | ({ readonly type: 'windows-held'; readonly nowMs: number } & HeldWindows)
+  /** The coordinator `by` has counted this node's own windows up to `upTo`. */
+  | { readonly type: 'windows-confirmed'; readonly nowMs: number; readonly by: NodeId; readonly upTo: number }
   /** An order from this machine's operator (control socket), or one that a peer forwarded. */
   | { readonly type: 'order'; readonly nowMs: number; readonly order: SignedOrder }
   /** What this node has to say about faults, for the log (goblin/words.ts). */
@@ -96,11 +109,6 @@ export type Start =
   /** The load has ended: close the open window now instead of at the end of its second; answer 'window-closed'. */
   | { readonly what: 'close-window' }
   | { readonly what: 'teardown'; readonly claim: Claim; readonly meetings: readonly number[] }
-  /**
-   * Coordinator: merge every window that this node's store holds (own spool, custody, earlier terms); more will come
-   * through `store`. Idempotent.
-   */
-  | { readonly what: 'collect'; readonly term: number }
   /** Coordinator: all windows that will come are here; write the report, answer 'judged'. */
   | { readonly what: 'judge'; readonly reason: EndReason; readonly message: string; readonly missing: readonly MissingWindows[] };
 
@@ -178,27 +186,11 @@ export interface Effects {
   persist: Entry[];
   /** 1b. Entries of others: on disk some time; anti-entropy repairs what a crash loses. */
   keep: Entry[];
-  /**
-   * 1c. Coordinator or custodian: windows to store (synced) and, when `merge`, to fold into the run's series.
-   * Idempotent by (node, number).
-   */
-  store: { node: NodeId; windows: readonly WindowFrame[]; merge: boolean }[];
   /** 2. */
   publish: Gossip[];
   /** 3. `dial` first: address book entries and neighbours to keep connected. */
   dial: { peer: NodeId; addresses: readonly string[]; connect: boolean }[];
   send: { to: NodeId; message: Message }[];
-  /**
-   * 3b. Read windows [first, last] of `node` (this node's spool, or custody) from the store and send them within a
-   * status report / as custody.
-   */
-  sendWindows: {
-    to: NodeId;
-    node: NodeId;
-    first: number;
-    last: number;
-    as: 'custody' | { statusReport: Extract<Message, { type: 'status-report' }> };
-  }[];
   /** 4. */
   start: Start[];
   /** 5. */
@@ -212,11 +204,9 @@ export interface Effects {
 export const noEffects = (): Effects => ({
   persist: [],
   keep: [],
-  store: [],
   publish: [],
   dial: [],
   send: [],
-  sendWindows: [],
   start: [],
   stop: [],
   report: [],
@@ -230,6 +220,4 @@ export interface Restored {
   readonly entries: readonly Entry[];
   /** Highest window number in the node's own spool. */
   readonly windowLast: number;
-  /** Windows of others held (as coordinator or custodian): highest contiguous number by node. */
-  readonly held: Readonly<Record<NodeId, number>>;
 }

@@ -6,7 +6,7 @@
 
 import { append } from './append.ts';
 import { lead } from './clock.ts';
-import { BOUNDS, isLargeSwarm } from './config.ts';
+import { isLargeSwarm } from './config.ts';
 import type { Effects } from './events.ts';
 import { type EntryBodies, GAVE_BACK, type Heartbeat, type Message, type NodeId } from './messages.ts';
 import { quorumValue } from './quorum.ts';
@@ -54,7 +54,6 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     heartbeatSentMs: new Map(),
     echoedMs,
     grantedMs: new Map(),
-    custodyMax: new Map(),
     goneCount: 0,
     lostMs: nowMs,
     actsUntilMs: Number.NEGATIVE_INFINITY,
@@ -73,11 +72,8 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     probe: null,
     sealedMs: Number.POSITIVE_INFINITY,
   };
-  // Its own spool is part of what it holds; 'collect' merges it.
-  state.held.set(config.self, Math.max(state.held.get(config.self) ?? 0, state.owner.windowLast));
   lead(state.clock, term);
   effects.report.push({ event: 'became-coordinator', term });
-  effects.start.push({ what: 'collect', term });
 }
 
 /** Until when this coordinator may act: the majority's oldest echo plus the lease. */
@@ -145,74 +141,10 @@ function grants(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: n
   return isRecentEcho(state, echoedMs) && leader.term === state.coordinator?.term;
 }
 
-/**
- * Windows of `node` arrived: as a status report, as custody, or as this coordinator's own. Contiguous numbers only; the sender
- * repeats the rest. Returns the highest number held.
- */
-export function acceptWindows(
-  state: NodeState,
-  effects: Effects,
-  node: NodeId,
-  windows: readonly { number: number; payload: Uint8Array }[],
-): number {
-  let upTo = state.held.get(node) ?? 0;
-  const fresh = [];
-  for (const window of windows) {
-    if (window.number !== upTo + 1) continue;
-    fresh.push(window);
-    upTo = window.number;
-  }
-  if (fresh.length > 0) {
-    effects.store.push({ node, windows: fresh, merge: isLeading(state) });
-    state.held.set(node, upTo);
-  }
-  return upTo;
-}
-
 /** Nodes that nobody can ask for their windows any more: counted out, or gone by their own word before the end. */
 export function goneNodes({ chain, facts }: NodeState): ReadonlySet<NodeId> {
   if (facts.byes.size === 0 || chain.phase === 'sealed') return chain.down;
   return new Set([...chain.down, ...facts.byes]);
-}
-
-function answerCustody(
-  state: NodeState,
-  effects: Effects,
-  from: NodeId,
-  custody: Readonly<Record<NodeId, number>>,
-): Record<NodeId, number> {
-  const answer: Record<NodeId, number> = {};
-  for (const [node, has] of Object.entries(custody)) {
-    answer[node] = state.held.get(node) ?? 0;
-    if (has > (state.leader?.custodyMax.get(node) ?? 0)) state.leader?.custodyMax.set(node, has);
-  }
-  if (!isCustodian(state, from)) return answer;
-  // Its own too: nobody else gets them, and it may be lost like everybody.
-  const gone = goneNodes(state);
-  const kept = state.config.role === 'load' ? [...gone, state.config.self] : gone;
-  for (const node of kept) {
-    const held = state.held.get(node) ?? 0;
-    const has = custody[node] ?? 0;
-    if (has >= held) continue;
-    effects.sendWindows.push({ to: from, node, first: has + 1, last: Math.min(held, has + BOUNDS.windowsPerReportMax), as: 'custody' });
-  }
-  return answer;
-}
-
-/**
- * The first live voters by id keep the windows of nodes that are gone, and those of the coordinator, so that losing it
- * does not lose them too (P6).
- */
-function isCustodian(state: NodeState, node: NodeId): boolean {
-  const { voters, down } = state.chain;
-  const isLive = (voter: NodeId): boolean => voter !== state.config.self && !down.has(voter) && !state.facts.byes.has(voter);
-  if (!voters.has(node) || !isLive(node)) return false;
-  let before = 0;
-  for (const voter of voters) {
-    if (voter < node && isLive(voter)) before += 1;
-    if (before >= BOUNDS.custodiansMax) return false;
-  }
-  return true;
 }
 
 export function onStatusReport(
@@ -228,7 +160,6 @@ export function onStatusReport(
   if (!isActingLeader(state)) return;
   const granted = grants(state, leader, from, echoed);
   if (granted) leader.grantedMs.set(from, state.nowMs);
-  const windowsUpTo = acceptWindows(state, effects, from, statusReport.windows);
   effects.send.push({
     to: from,
     message: {
@@ -237,11 +168,9 @@ export function onStatusReport(
       heartbeat: leader.heartbeat,
       reportSentMs: statusReport.sentMs,
       swarmMs: swarmNow(state),
-      windowsUpTo,
       decision: state.chain.tip,
       granted,
       settled: state.nowMs >= leader.settledAtMs,
-      custody: answerCustody(state, effects, from, statusReport.custody),
     },
   });
 }

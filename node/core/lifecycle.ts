@@ -13,12 +13,13 @@ import { lostTerm } from './coordinator-loss.ts';
 import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingObstacle } from './forming.ts';
-import { declareDown, goneNodes, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
+import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import { type EndReason, GAVE_BACK, type NodeId, type Phase } from './messages.ts';
 import { decisiveTip } from './owned.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } from './state.ts';
+import { noteGone, windowsMissing } from './windows.ts';
 
 /** A review looks at every node, so a large swarm gets fewer of them. Decisions wait for the next review. */
 const REVIEW_MS = { small: 20, large: 200 } as const;
@@ -226,54 +227,6 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
     end(state, effects, leader, 'completed', 'the planned load is complete');
   }
-}
-
-/** Heartbeats within which everybody has said what it keeps of the lost, and sent the first of it. */
-const CUSTODY_BEATS = 3;
-
-/** Since when nobody more is gone: whoever keeps windows of the last that went says so with its next status reports. */
-function noteGone(state: NodeState, leader: LeaderState): void {
-  const count = goneNodes(state).size;
-  if (count === leader.goneCount) return;
-  leader.goneCount = count;
-  leader.lostMs = state.nowMs;
-}
-
-/** Windows of a lost node may be in somebody's keeping: its former coordinator's, a custodian's. */
-function mayStillCome(state: NodeState, leader: LeaderState, lost: NodeId, held: number): boolean {
-  return state.nowMs - leader.lostMs < state.config.timing.heartbeatMs * CUSTODY_BEATS || held < (leader.custodyMax.get(lost) ?? 0);
-}
-
-/** Windows that will not come, by node; null while some may still. */
-function windowsMissing(state: NodeState, leader: LeaderState): { node: NodeId; from: number; to: number | null }[] | null {
-  const { flushMs, stopMs } = state.config.timing;
-  const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
-  // The drain's clock runs across terms. A successor still gets half of the flush time to hear from every node.
-  const late = state.nowMs - state.drainingSinceMs > waitMs && state.nowMs - leader.sinceMs > flushMs / 2;
-  const missing: { node: NodeId; from: number; to: number | null }[] = [];
-  for (const member of state.chain.roster.values()) {
-    if (member.role === 'witness') continue;
-    const held = state.held.get(member.node) ?? 0;
-    const done = state.facts.done.get(member.node);
-    const gone = state.chain.down.has(member.node) || state.facts.byes.has(member.node);
-    if (done !== undefined && held >= done.windowLast) continue;
-    if (!late && (!gone || mayStillCome(state, leader, member.node, held))) return null;
-    missing.push({ node: member.node, from: held + 1, to: done?.windowLast ?? null });
-  }
-  return [...missing, ...strandedWindows(state)];
-}
-
-/**
- * Joiners that only a deposed coordinator admitted: they claimed load by a decision that is void, and what they recorded
- * went to nobody who can be asked. Nobody waits for them, and how much it is they alone would say.
- */
-function strandedWindows({ facts, chain, held }: NodeState): { node: NodeId; from: number; to: null }[] {
-  const stranded = new Set<NodeId>();
-  for (const authors of facts.claims.values()) for (const node of authors) if (!chain.roster.has(node)) stranded.add(node);
-  return [...stranded]
-    .filter((node) => facts.hellos.get(node)?.body.role === 'load')
-    .sort()
-    .map((node) => ({ node, from: (held.get(node) ?? 0) + 1, to: null }));
 }
 
 function draining(state: NodeState, effects: Effects, leader: LeaderState): void {

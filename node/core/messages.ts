@@ -295,26 +295,21 @@ export type Message =
   /** Election, between voters. A granted vote (not a pre-vote) is also an entry, sent with `entries`. */
   | VoteRequest
   | { readonly type: 'vote-response'; readonly term: number; readonly pre: boolean; readonly granted: boolean; readonly termMax: number }
-  /** From every node to its coordinator: acknowledges the last heartbeat heard and delivers windows. */
+  /** From every node to its coordinator: acknowledges the last heartbeat heard. */
   | {
       readonly type: 'status-report';
       readonly term: number;
       /** Last heartbeat of that term that this node has heard. */
       readonly heartbeat: number;
       readonly sentMs: number;
-      readonly windows: readonly WindowFrame[];
-      /** Windows of lost nodes that this node keeps: highest contiguous number by node. */
-      readonly custody: Readonly<Record<NodeId, number>>;
     }
-  /** The answer: renews the owner's lease from the moment the status report was SENT, acknowledges windows, gives the time. */
+  /** The answer: renews the owner's lease from the moment the status report was SENT, gives the time. */
   | {
       readonly type: 'status-ack';
       readonly term: number;
       readonly heartbeat: number;
       readonly reportSentMs: number;
       readonly swarmMs: number;
-      /** Highest contiguous window number of this node that the coordinator has stored. */
-      readonly windowsUpTo: number;
       /** Last decision of the coordinator's chain: a lease is renewed only for an owner that knows it. */
       readonly decision: DecisionRef | null;
       /** False: heard, but no lease (stale echo, not in the roster, down). */
@@ -323,11 +318,7 @@ export type Message =
        * True once every lease of earlier terms has run out: only then may load START; running load may go on before.
        */
       readonly settled: boolean;
-      /** What the coordinator holds of the nodes listed in the status report's custody. */
-      readonly custody: Readonly<Record<NodeId, number>>;
-    }
-  /** Windows of a node that is down, handed to other nodes for safe keeping (P6), and back to a new coordinator. */
-  | { readonly type: 'custody'; readonly node: NodeId; readonly windows: readonly WindowFrame[] };
+    };
 
 /** One closed window: `payload` is opaque to the core (stats.ts encodes and merges it). */
 export interface WindowFrame {

@@ -18,7 +18,7 @@ import { createElection, electionTick, onVoteRequest, onVoteResponse } from './e
 import { type Departure, type Effects, type NodeEvent, noEffects, type Restored, type SignalMode } from './events.ts';
 import { absorb, createFacts } from './facts.ts';
 import { forgive, guardTick } from './guards.ts';
-import { acceptWindows, goneNodes, leaderTick, noteExit, onStatusReport } from './leader.ts';
+import { leaderTick, noteExit, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
 import { asWord, type Gossip, type Message, type NodeId, type SignedOrder } from './messages.ts';
@@ -27,6 +27,7 @@ import { onLocal, ownerTick } from './owner.ts';
 import { countRefused, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { askMore, createSync, onSyncMessage, peerDown, peerUp, syncTick } from './sync.ts';
+import { createWindows, onWindowsHeld, restoreRunAge } from './windows.ts';
 
 /** The longest a node sleeps: bounds how late a deadline that nobody announced is noticed. */
 const TICK_MS_MAX = 250;
@@ -41,18 +42,8 @@ function restore(state: NodeState, restored: Restored): void {
     if (refusal !== null) countRefused(state, refusal);
     for (const one of accepted) absorb(state.facts, one, state.config.verifyOrder);
   }
-  for (const [node, upTo] of Object.entries(restored.held)) state.held.set(node, upTo);
   for (const [term, votes] of state.facts.votes)
     if (votes.has(state.config.self)) state.election.votedTerm = Math.max(state.election.votedTerm, term);
-}
-
-/**
- * How long a restarted node has known the manifest, at the least: a node that carries load closes a window each second
- * from then on, one that carries none holds those of others. In the middle of them, so that no single node can say it.
- */
-function knownForMs({ windowLast, held }: Restored): number {
-  const counts = windowLast > 0 ? [windowLast] : Object.values(held).sort((a, b) => a - b);
-  return 1000 * (counts[(counts.length - 1) >> 1] ?? 0);
 }
 
 /** A node at its start. `restored` is what its data folder held; the first step announces it. */
@@ -90,7 +81,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     drainingSinceMs: Number.POSITIVE_INFINITY,
     orphanSinceMs: nowMs,
     supersededMs: new Map(),
-    held: new Map(),
+    windows: createWindows(),
     meetings: null,
     leave: 'no',
     departure: null,
@@ -103,7 +94,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
   if (restored !== undefined) restore(state, restored);
   refreshDerived(state);
   // The run's limit is counted from the manifest: a restart must not begin it anew.
-  if (restored !== undefined && firstManifest(state) !== null) state.manifestSeenMs = nowMs - knownForMs(restored);
+  if (restored !== undefined && firstManifest(state) !== null) restoreRunAge(state, restored.windowLast);
   return state;
 }
 
@@ -164,11 +155,6 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
       return onStatusReport(state, effects, from, message);
     case 'status-ack':
       return onStatusAck(state, effects, from, message);
-    case 'custody':
-      if (!goneNodes(state).has(message.node) && !(message.node === from && from === state.coordinator?.node))
-        return countRefused(state, 'custody-of-a-live-node');
-      acceptWindows(state, effects, message.node, message.windows);
-      return;
     default:
       unreachable(message);
   }
@@ -240,6 +226,11 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       return;
     case 'clock-jumped':
       effects.report.push({ event: 'clock-jumped', byMs: event.byMs });
+      return;
+    case 'windows-held':
+      return onWindowsHeld(state, event);
+    case 'windows-confirmed':
+      state.windows.confirmed = { by: event.by, upTo: event.upTo };
       return;
     case 'prepared':
     case 'meetings-provisioned':

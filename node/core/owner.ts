@@ -9,12 +9,10 @@ import { BOUNDS } from './config.ts';
 import { drain, leave, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
-import { acceptWindows, isLeading } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Claim, DecisionRef, MeetingFacts } from './messages.ts';
 import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
 import { type NodeState, type OwnedShard, ordersOf } from './state.ts';
-import { reportStatusNow } from './status-report.ts';
 
 /**
  * A first start that is later than this is a restart: its endpoints come back through the ramp limiter instead of all
@@ -174,12 +172,9 @@ export function onLocal(state: NodeState, effects: Effects, event: NodeEvent): v
     case 'window-closed':
       if (owner.doneWritten) return;
       owner.windowLast = event.window.number;
-      if (isLeading(state)) acceptWindows(state, effects, state.config.self, [event.window]);
       if (owner.lastWindowAfter === 0 || event.window.number < owner.lastWindowAfter) return;
       owner.doneWritten = true;
       append(state, effects, 'done', { windowLast: event.window.number, teardownFailures: owner.teardownFailures });
-      // The verdict waits for this window.
-      reportStatusNow(state);
       return;
     default:
       return;

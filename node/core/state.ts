@@ -3,6 +3,7 @@
 // `nowMs`.
 
 import type { ExitName } from '../base/errors.ts';
+import type { NumberSet } from '../base/number-set.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
 import type { Assignment } from './assign.ts';
@@ -126,11 +127,9 @@ export interface LeaderState {
   readonly echoedMs: Map<NodeId, number>;
   /** By node: when its last status report that was granted a lease arrived. */
   readonly grantedMs: Map<NodeId, number>;
-  /** By lost node: the most windows of it that anybody said to hold. */
-  readonly custodyMax: Map<NodeId, number>;
   /**
-   * How many are gone, and when the last of them went or this coordinator took the lead: whoever keeps windows of theirs
-   * has not told it yet.
+   * How many are gone, and when the last of them went or this coordinator took the lead: other voters may hold windows
+   * of theirs that have not arrived yet.
    */
   goneCount: number;
   lostMs: number;
@@ -198,16 +197,26 @@ export interface OwnerState {
   scalesKnown: number;
   /** Window bookkeeping. */
   windowLast: number;
-  windowsAcked: number;
-  windowsAckedTerm: number;
-  /** The coordinator of this term has every window that this node keeps of those who are gone; 0 = nobody said so. */
-  custodyTakenTerm: number;
   nextReportMs: number;
   /** Draining: number of the first window that may be the last one; 0 = load has not stopped. */
   lastWindowAfter: number;
   doneWritten: boolean;
   teardownFailures: number;
   lapsed: boolean;
+}
+
+/** windows.ts: what window delivery (node/delivery) has reported. */
+export interface WindowsState {
+  /** The windows that count on this node, by author. */
+  readonly held: Map<NodeId, NumberSet>;
+  /** No responding voter has a batch that this node lacks. */
+  isCaughtUp: boolean;
+  /** The coordinator that has every batch of this node. */
+  handedOverTo: NodeId | null;
+  /** This coordinator has counted this node's own windows up to this number. */
+  confirmed: { readonly by: NodeId; readonly upTo: number } | null;
+  /** The node restarted within a run and has no spool from which to tell how long it has known the manifest. */
+  isRunAgeUnknown: boolean;
 }
 
 /** clock.ts */
@@ -271,8 +280,7 @@ export interface NodeState {
   orphanSinceMs: number;
   /** coordinator-loss.ts: by term, when this node learned of a later one. */
   readonly supersededMs: Map<number, number>;
-  /** Windows of other nodes in this node's store: highest contiguous number. */
-  readonly held: Map<NodeId, number>;
+  readonly windows: WindowsState;
   /** meetings.ts */
   meetings: MeetingsCache | null;
   leave: 'no' | 'wanted' | 'released' | 'now';

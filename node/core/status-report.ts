@@ -1,13 +1,12 @@
 // Status reports and leases from a node's side. The lease runs from the moment the acknowledged status report was SENT, so it always
 // ends before the coordinator may give a shard away (P3); workers get the same deadline and keep it also while this
-// process is paused. It is renewed only for a node that knows the coordinator's last decision. Windows travel with
-// status reports and are repeated until they are acknowledged (P6).
+// process is paused. It is renewed only for a node that knows the coordinator's last decision.
 
 import { observe } from './clock.ts';
-import { BOUNDS, isLargeSwarm } from './config.ts';
+import { isLargeSwarm } from './config.ts';
 import { heardHeartbeat } from './election.ts';
 import type { Effects } from './events.ts';
-import { goneNodes, isActingLeader, isLeading } from './leader.ts';
+import { isActingLeader, isLeading } from './leader.ts';
 import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
 import { countRefused, type NodeState } from './state.ts';
 import { askAuthor } from './sync.ts';
@@ -43,21 +42,11 @@ const reportPeriodMs = ({ config }: NodeState): number => config.timing.statusRe
 const isMember = ({ chain, config }: NodeState): boolean => chain.roster.has(config.self) && !chain.down.has(config.self);
 
 function sendStatusReport(state: NodeState, effects: Effects, to: NodeId, term: number): void {
-  const { owner, election, config, nowMs } = state;
+  const { owner, election, nowMs } = state;
   owner.nextReportMs = nowMs + (isSettingClock(state) ? clockReportMs(state) : reportPeriodMs(state));
-  const custody: Record<NodeId, number> = {};
-  for (const node of [...goneNodes(state), to]) {
-    const held = state.held.get(node);
-    if (held !== undefined) custody[node] = held;
-  }
   const heartbeat = election.heardTerm === term ? election.heardHeartbeat : 0;
   election.echoedHeartbeat = heartbeat;
-  const statusReport = { type: 'status-report' as const, term, heartbeat, sentMs: nowMs, windows: [], custody };
-  const first = owner.windowsAcked + 1;
-  const last = Math.min(owner.windowLast, owner.windowsAcked + BOUNDS.windowsPerReportMax);
-  if (owner.windowsAckedTerm === term && first <= last)
-    effects.sendWindows.push({ to, node: config.self, first, last, as: { statusReport } });
-  else effects.send.push({ to, message: statusReport });
+  effects.send.push({ to, message: { type: 'status-report', term, heartbeat, sentMs: nowMs } });
 }
 
 function extendGrant(state: NodeState, effects: Effects, untilMs: number): void {
@@ -74,10 +63,6 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
   const isNews = ack.term > state.election.heardTerm || ack.heartbeat > state.election.heardHeartbeat;
   if (!heardHeartbeat(state, ack.term, ack.heartbeat)) return;
   observe(state.clock, ack.term, ack.reportSentMs, nowMs, ack.swarmMs);
-  const acked = owner.windowsAckedTerm === ack.term ? Math.max(owner.windowsAcked, ack.windowsUpTo) : ack.windowsUpTo;
-  const progressed = owner.windowsAckedTerm !== ack.term || acked > owner.windowsAcked;
-  owner.windowsAcked = acked;
-  owner.windowsAckedTerm = ack.term;
   const upToDate = state.chainComplete && sameRef(ack.decision, state.chain.tip);
   if (ack.granted && upToDate) {
     extendGrant(state, effects, ack.reportSentMs + config.timing.ownerLeaseMs);
@@ -88,16 +73,9 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
   if (!upToDate && (owner.wasBehind || !isLarge)) askAuthor(state, effects, from);
   owner.wasBehind = !upToDate;
   // The answer names a heartbeat that did not arrive. A voter's echo renews the coordinator's lease, so it must not wait.
-  if ((isNews && (!isLarge || state.chain.voters.has(config.self))) || (progressed && acked < owner.windowLast)) owner.nextReportMs = nowMs;
+  if (isNews && (!isLarge || state.chain.voters.has(config.self))) owner.nextReportMs = nowMs;
   else if (!isLarge && isMember(state) && (!ack.granted || !upToDate))
     owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + config.timing.syncMs);
-  const isTaken = [...goneNodes(state)].every((node) => (ack.custody[node] ?? 0) >= (state.held.get(node) ?? 0));
-  owner.custodyTakenTerm = isTaken ? ack.term : 0;
-  for (const [node, held] of Object.entries(ack.custody)) {
-    const has = state.held.get(node) ?? 0;
-    if (has <= held) continue;
-    effects.sendWindows.push({ to: from, node, first: held + 1, last: Math.min(has, held + BOUNDS.windowsPerReportMax), as: 'custody' });
-  }
 }
 
 /** A coordinator that acts has its majority's word: its own load runs under the same lease as everybody's. */

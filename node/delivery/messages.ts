@@ -2,14 +2,9 @@
 // Nodes send windows to voters (sender.ts, intake.ts), and voters replicate each other's batch logs (replication.ts).
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
+import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 
-export interface NodeWindow {
-  readonly node: NodeId;
-  readonly frame: WindowFrame;
-}
-
-/** Windows that count entirely or not at all, because merging moved series between them. Their order matters. */
-export type WindowGroup = readonly NodeWindow[];
+export type { NodeWindow, WindowGroup };
 
 /** Both ends are included. */
 export interface Range {

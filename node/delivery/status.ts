@@ -1,33 +1,28 @@
 // What a replica reports to the core: numbers only, and only when they change.
 
+import type { NumberSet } from '../base/number-set.ts';
+import type { HeldWindows } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
-import type { Range } from './messages.ts';
 import type { ReplicaState } from './replica-state.ts';
 import { isCaughtUp, isHandedOver } from './replication.ts';
-
-export interface ReplicaStatus {
-  /** For each node whose windows changed, all of them that count. */
-  readonly held: ReadonlyMap<NodeId, readonly Range[]>;
-  readonly isCaughtUp: boolean;
-  readonly isHandedOver: boolean;
-}
 
 export interface StatusTracker {
   /** The caller adds the author of each window that it counts. */
   readonly changed: Set<NodeId>;
-  isCaughtUp: boolean;
-  isHandedOver: boolean | null;
+  /** Null before the first report. */
+  reported: Omit<HeldWindows, 'held'> | null;
 }
 
-export const createStatusTracker = (): StatusTracker => ({ changed: new Set(), isCaughtUp: true, isHandedOver: null });
+export const createStatusTracker = (): StatusTracker => ({ changed: new Set(), reported: null });
 
 /** Returns null when nothing has changed since the last call. */
-export function takeStatus(state: ReplicaState, tracker: StatusTracker): ReplicaStatus | null {
-  const flags = { isCaughtUp: isCaughtUp(state), isHandedOver: isHandedOver(state) };
-  if (tracker.changed.size === 0 && flags.isCaughtUp === tracker.isCaughtUp && flags.isHandedOver === tracker.isHandedOver) return null;
-  const held = new Map<NodeId, readonly Range[]>();
-  for (const node of tracker.changed) held.set(node, state.held.get(node)?.intervals.map(({ first, last }) => ({ first, last })) ?? []);
-  tracker.changed.clear();
-  Object.assign(tracker, flags);
+export function takeStatus(state: ReplicaState, tracker: StatusTracker): HeldWindows | null {
+  const { changed, reported } = tracker;
+  const flags = { isCaughtUp: isCaughtUp(state), handedOverTo: isHandedOver(state) ? state.view.coordinator : null };
+  if (changed.size === 0 && flags.isCaughtUp === reported?.isCaughtUp && flags.handedOverTo === reported.handedOverTo) return null;
+  const held = new Map<NodeId, NumberSet>();
+  for (const node of changed) held.set(node, { intervals: state.held.get(node)?.intervals.map((range) => ({ ...range })) ?? [] });
+  changed.clear();
+  tracker.reported = flags;
   return { held, ...flags };
 }

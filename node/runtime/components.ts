@@ -62,8 +62,6 @@ export interface RuntimeStore {
   keep(entries: readonly Entry[]): Promise<void>;
   /** Idempotent by (node, number). Synced. */
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
-  /** Nodes of whom any windows are here, this one included. */
-  windowNodes(): Promise<NodeId[]>;
   /** In order of number, those of [from, to] that are there. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
   close(): Promise<void>;

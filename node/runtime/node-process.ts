@@ -28,6 +28,7 @@ import { createLoop, type EventDraft, type Loop } from './loop.ts';
 import { monitorAllowances } from './network-allowances.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
+import { NodeDelivery } from './node-delivery.ts';
 import { NodeGoblin } from './node-goblin.ts';
 import { noteOf } from './node-names.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
@@ -69,6 +70,7 @@ class Running {
   readonly #state: NodeState;
   readonly #loop: Loop;
   readonly #statistics: Statistics;
+  readonly #delivery: NodeDelivery;
   readonly #goblin: NodeGoblin;
   readonly #health;
   readonly #windows;
@@ -84,7 +86,6 @@ class Running {
   readonly #exited = Promise.withResolvers<NodeExit>();
   #pool: WorkerPool | null = null;
   #run: LoadedRun | null = null;
-  #addingStored: Promise<void> = Promise.resolve();
   #adopting: Promise<void> = Promise.resolve();
   readonly #lender: Lender;
   #isEnding = false;
@@ -102,19 +103,18 @@ class Running {
       store,
       codec,
       onEntries: (entries) => this.#onEntries(entries),
-      onWindows: (node, windows) => this.#statistics.add(windows.map((frame) => [{ node, frame }])),
       onStart: (start) => this.#onStart(start),
       onStop: (stop) => this.#pool?.stop(stop),
       onReport: (report) => this.#onReport(report),
       onExit: (exit) => this.#end(exit),
       onStorageFailed: (message) => this.#push({ type: 'storage-failed', message }),
-      count: (what) => this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1),
+      count: (what) => this.#count(what),
     });
     this.#loop = createLoop({
       clock,
       step: (event) => step(this.#state, event),
       wakeAtMs: () => this.#state.wakeAtMs,
-      perform,
+      perform: (effects) => perform(effects).then(() => this.#delivery.update()),
       isVoter: (peer) => this.#state.chain.voters.has(peer),
       tickMsMax: config.role === 'scout' ? SCOUT_TICK_MS_MAX : undefined,
       onFault: (error) => this.#onFault(error),
@@ -139,6 +139,7 @@ class Running {
       own: (durationMs) => [...this.#ownSeries(durationMs), ...(this.#measuresBetweenNodes() ? swarmTime() : [])],
       spool: async (frame, window) => {
         await store.putWindows(config.self, [frame]);
+        this.#delivery.closed(frame);
         // Only what is in the spool will be in the summary.
         this.#outputs?.own(window);
         this.#artifacts?.window(frame);
@@ -151,6 +152,7 @@ class Running {
       notes: this.#notes,
       lostAtMs: this.#lostAtMs,
       uploadMsMax: init.artifacts === undefined ? 0 : UPLOAD_MS_MAX,
+      onReplica: (message) => this.#delivery.fromReplica(message),
       onWindow: (node, window) => {
         this.#outputs?.merged(node, window);
         this.#goblin.window(node, window);
@@ -160,6 +162,7 @@ class Running {
       onFault: (error) => this.#onFault(error),
     });
     if ((init.outputs?.run.length ?? 0) > 0) this.#statistics.subscribe(Number.POSITIVE_INFINITY);
+    this.#delivery = this.#createDelivery();
     this.#artifacts = createNodeArtifacts(init, note);
     this.#goblin = this.#createGoblin();
     init.runFolder.appendEntries(init.restored.entries);
@@ -195,6 +198,7 @@ class Running {
       handlers: {
         gossip: (from, topic, bytes) => this.#inbound.gossip(from, topic, bytes),
         message: (from, bytes) => this.#inbound.message(from, bytes),
+        delivery: (from, bytes) => this.#delivery.receive(from, bytes),
         peerUp: (peer) => this.#push({ type: 'peer-up', peer }),
         peerDown: (peer) => this.#push({ type: 'peer-down', peer }),
         request: (from, protocol, bytes) => this.#onRequest(from, protocol, bytes),
@@ -248,24 +252,34 @@ class Running {
       case 'close-window':
         this.#pool?.flush();
         return this.#windows.closeEarly();
-      case 'collect':
-        this.#statistics.start();
-        this.#addingStored = this.#storedWindows().then(
-          (groups) => this.#statistics.add(groups),
-          (error) => this.#init.log.error({ error: String(error) }, 'stored windows not readable'),
-        );
-        return;
       case 'judge':
-        return void this.#addingStored.then(() => this.#statistics.judge(start));
+        return this.#statistics.judge(start);
     }
   }
 
-  async #storedWindows(): Promise<WindowGroup[]> {
-    const { store } = this.#init;
-    const groups: WindowGroup[] = [];
-    for (const node of await store.windowNodes())
-      for (const frame of await store.windows(node, 1, Number.MAX_SAFE_INTEGER)) groups.push([{ node, frame }]);
-    return groups;
+  async #spooledWindows(): Promise<WindowGroup[]> {
+    const { store, config } = this.#init;
+    return (await store.windows(config.self, 1, Number.MAX_SAFE_INTEGER)).map((frame) => [{ node: config.self, frame }]);
+  }
+
+  #createDelivery(): NodeDelivery {
+    const { clock, mesh, store } = this.#init;
+    return new NodeDelivery({
+      state: this.#state,
+      clock,
+      mesh,
+      store,
+      toReplica: (message) => {
+        if (message.type === 'view') this.#statistics.start();
+        this.#statistics.send({ type: 'replica', message });
+      },
+      emit: (event) => this.#push(event),
+      count: (what) => this.#count(what),
+    });
+  }
+
+  #count(what: string): void {
+    this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1);
   }
 
   /** Without the scenario: its secrets and its data have no business on a host under test. */
@@ -497,6 +511,7 @@ class Running {
     this.#windows.stop();
     this.#pool?.close();
     this.#loop.stop();
+    this.#delivery.stop();
     this.#health.close();
     this.#done = (): void => {
       log.flush();
@@ -542,6 +557,6 @@ class Running {
     const { endReason, phase } = this.#state.chain;
     if (phase === 'sealed') return;
     const reason = endReason === null || endReason === 'completed' ? (END_REASON_OF[exit.exit] ?? 'coordinator-lost') : endReason;
-    await this.#statistics.judgeAlone({ reason, message: exit.message }, () => this.#storedWindows());
+    await this.#statistics.judgeAlone({ reason, message: exit.message }, () => this.#spooledWindows());
   }
 }

@@ -4,18 +4,16 @@
 // peer, and anti-entropy repairs what is lost.
 
 import type { Effects, Report, Start, Stop } from '../core/events.ts';
-import type { Entry, Gossip, Message, NodeId, WindowFrame } from '../core/messages.ts';
+import type { Entry, Gossip, Message, NodeId } from '../core/messages.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
 import type { RuntimeMesh, RuntimeStore } from './components.ts';
 
 export interface PerformInit {
   readonly mesh: Pick<RuntimeMesh, 'publish' | 'send' | 'learn' | 'dial'>;
-  readonly store: Pick<RuntimeStore, 'appendOwn' | 'keep' | 'putWindows' | 'windows'>;
+  readonly store: Pick<RuntimeStore, 'appendOwn' | 'keep'>;
   readonly codec: MessageCodec;
   /** Entries that became part of the log, own and others', after they were handed to the store. */
   readonly onEntries: (entries: readonly Entry[]) => void;
-  /** Stored windows that count (coordinator). */
-  readonly onWindows: (node: NodeId, windows: readonly WindowFrame[]) => void;
   readonly onStart: (start: Start) => void;
   readonly onStop: (stop: Stop) => void;
   readonly onReport: (report: Report) => void;
@@ -25,11 +23,6 @@ export interface PerformInit {
   readonly count: (what: string) => void;
 }
 
-/**
- * One status report with its windows stays below the mesh's message bound; the coordinator's acknowledgement makes the rest
- * follow.
- */
-const WINDOW_BYTES_PER_MESSAGE_MAX = 3 * 1024 * 1024;
 /** Below the mesh's bounds for direct messages (4 MiB) and gossip (128 KiB): what is larger goes in parts. */
 const MESSAGE_BYTES_MAX = 3 * 1024 * 1024;
 const GOSSIP_BYTES_MAX = 120 * 1024;
@@ -67,11 +60,10 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
     );
   };
 
-  /** False when own entries or windows are not safely on disk. */
+  /** False when own entries are not safely on disk. */
   const persist = async (effects: Effects): Promise<boolean> => {
     try {
       if (effects.persist.length > 0) await store.appendOwn(effects.persist);
-      for (const { node, windows } of effects.store) await store.putWindows(node, windows);
     } catch (error) {
       init.onStorageFailed((error as Error).message);
       return false;
@@ -81,26 +73,13 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
     return true;
   };
 
-  const sendWindows = async ({ to, node, first, last, as }: Effects['sendWindows'][number]): Promise<void> => {
-    const windows: WindowFrame[] = [];
-    let sizeBytes = 0;
-    for (const frame of await store.windows(node, first, last)) {
-      sizeBytes += frame.payload.byteLength;
-      if (sizeBytes > WINDOW_BYTES_PER_MESSAGE_MAX && windows.length > 0) break;
-      windows.push(frame);
-    }
-    send(to, as === 'custody' ? { type: 'custody', node, windows } : { ...as.statusReport, windows });
-  };
-
   return async (effects) => {
     if (!(await persist(effects))) return;
     if (effects.persist.length > 0) init.onEntries(effects.persist);
     if (effects.keep.length > 0) init.onEntries(effects.keep);
-    for (const { node, windows, merge } of effects.store) if (merge) init.onWindows(node, windows);
     for (const gossip of effects.publish) publish(gossip);
     for (const each of effects.dial) dial(each);
     for (const { to, message } of effects.send) send(to, message);
-    for (const each of effects.sendWindows) await sendWindows(each);
     for (const start of effects.start) init.onStart(start);
     for (const stop of effects.stop) init.onStop(stop);
     for (const report of effects.report) init.onReport(report);

@@ -1,84 +1,123 @@
-// Runs the replica state machine (delivery/replica.ts) with its batch log and its timer. It takes bytes and gives bytes
-// and plain data, so it can run in the statistics thread, away from the event loop that holds the lease.
+// Runs the replica state machine (delivery/replica.ts) with its batch log and its timer. It exchanges only bytes and
+// plain data with the main thread (node-delivery.ts), so it can run in the statistics thread.
 
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { HeldWindows } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { DeliveryView, WindowGroup } from '../delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../delivery/replica.ts';
 import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../delivery/replica-state.ts';
-import { createStatusTracker, type ReplicaStatus, takeStatus } from '../delivery/status.ts';
+import { createStatusTracker, takeStatus } from '../delivery/status.ts';
 import { decodeDelivery, encodeBatches, encodeDelivery } from '../wire/delivery-codec.ts';
 import { type BatchLog, openBatchLog } from './batch-log.ts';
 import type { RuntimeClock } from './components.ts';
 
-export const BATCH_LOG_FILE = 'batches.log';
+/** In the data folder. Without a file extension, it is not uploaded as an artifact. */
+export const BATCH_LOG_FILE = 'batch-log';
+/** The main thread is told in steps of this size how much of its queue was taken. */
+const TAKEN_BYTES_STEP = 1024 * 1024;
+/** How often a restarted replica checks whether its log can be replayed. */
+const READY_CHECK_MS = 50;
+
+export type ToReplica =
+  | { readonly type: 'view'; readonly view: DeliveryView }
+  /** `from` is authenticated and has passed the gate. */
+  | { readonly type: 'message'; readonly from: NodeId; readonly bytes: Uint8Array };
+
+export type FromReplica =
+  | { readonly type: 'send'; readonly to: NodeId; readonly bytes: Uint8Array }
+  /** Follows the call of `count` for the windows that it names. */
+  | { readonly type: 'held'; readonly status: HeldWindows }
+  | { readonly type: 'taken'; readonly bytes: number }
+  | { readonly type: 'refused'; readonly reason: string }
+  /** The log cannot be read or written, and the replica does nothing more. */
+  | { readonly type: 'failed'; readonly message: string };
+
+/** The memory that a message takes in the queue between the threads. */
+export const queueBytes = (bytes: Uint8Array): number => bytes.byteLength + 512;
 
 export interface ReplicaInit extends ReplicaConfig {
   /** The node's data folder. */
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
-  /** Receives each group that counts, once; at the start, those of the log. */
+  /** Receives each group that counts, once; after a restart, first those of the log. */
   readonly count: (groups: readonly WindowGroup[]) => void;
-  readonly send: (to: NodeId, bytes: Uint8Array) => void;
-  /** Called after `count` for the windows that the status names. */
-  readonly onStatus: (status: ReplicaStatus) => void;
-  readonly onRefused: (reason: string) => void;
-  /** The log cannot be read or written. The replica does nothing more. */
-  readonly onFailure: (message: string) => void;
+  /** Whether `count` can take the whole log of an earlier process without keeping it in memory. */
+  readonly isReady: () => boolean;
+  readonly post: (message: FromReplica) => void;
 }
 
-export interface Replica {
-  view(view: DeliveryView): void;
-  /** `from` is authenticated and a member of the swarm. */
-  receive(from: NodeId, bytes: Uint8Array): void;
-  /** Writes and counts the windows that are still waiting, then closes the log. */
-  close(): Promise<void>;
-}
-
-export const openReplica = (init: ReplicaInit): Replica => new RunningReplica(init);
-
-class RunningReplica implements Replica {
+export class Replica {
   readonly #init: ReplicaInit;
+  readonly #path: string;
   readonly #state: ReplicaState;
   readonly #tracker = createStatusTracker();
-  /** Null after a failure and after closing. */
+  #view: DeliveryView | null = null;
+  /** Null before the log is opened, after a failure and after closing. */
   #log: BatchLog | null = null;
+  #hasOpened = false;
   #writing: Promise<void> = Promise.resolve();
+  #takenBytes = 0;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #cancelTimer: () => void = () => {};
 
   constructor(init: ReplicaInit) {
     this.#init = init;
+    this.#path = join(init.folder, BATCH_LOG_FILE);
     this.#state = createReplica(init, init.clock.nowMs());
-    try {
-      this.#log = openBatchLog(join(init.folder, BATCH_LOG_FILE), (batch) => this.#count(applyBatch(this.#state, batch)));
-    } catch (error) {
-      this.#fail(error);
-    }
   }
 
-  view(view: DeliveryView): void {
-    this.#step({ type: 'view', view });
+  handle(message: ToReplica): void {
+    if (message.type === 'message') return this.#receive(message.from, message.bytes);
+    this.#view = message.view;
+    if (this.#hasOpened) this.#step({ type: 'view', view: message.view });
+    else this.#openWhenReady();
   }
 
-  receive(from: NodeId, bytes: Uint8Array): void {
-    const message = decodeDelivery(bytes);
-    if (message === null || message.type === 'ack') this.#init.onRefused('malformed-delivery');
-    else this.#step({ type: 'message', from, message });
-  }
-
+  /** Writes and counts the windows that are still waiting, then closes the log. */
   async close(): Promise<void> {
     this.#step({ type: 'flush' });
     while (this.#log !== null && this.#state.writing !== null) await this.#writing;
     this.#cancelTimer();
+    this.#hasOpened = true;
     this.#log?.close();
     this.#log = null;
   }
 
+  #openWhenReady(): void {
+    const { clock, isReady } = this.#init;
+    this.#cancelTimer();
+    try {
+      if (!isReady() && (statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) > 0) {
+        this.#cancelTimer = clock.after(READY_CHECK_MS, () => this.#openWhenReady());
+        return;
+      }
+      this.#hasOpened = true;
+      this.#log = openBatchLog(this.#path, (batch) => this.#count(applyBatch(this.#state, batch)));
+    } catch (error) {
+      return this.#fail(error);
+    }
+    if (this.#view !== null) this.#step({ type: 'view', view: this.#view });
+  }
+
+  #receive(from: NodeId, bytes: Uint8Array): void {
+    const { post } = this.#init;
+    this.#takenBytes += queueBytes(bytes);
+    if (this.#takenBytes >= TAKEN_BYTES_STEP) {
+      post({ type: 'taken', bytes: this.#takenBytes });
+      this.#takenBytes = 0;
+    }
+    const message = decodeDelivery(bytes);
+    if (message === null || message.type === 'ack') post({ type: 'refused', reason: 'malformed-delivery' });
+    else this.#step({ type: 'message', from, message });
+  }
+
   #fail(error: unknown): void {
+    this.#hasOpened = true;
     this.#log = null;
     this.#cancelTimer();
-    this.#init.onFailure(`the batch log in ${this.#init.folder} failed: ${(error as Error).message}`);
+    this.#init.post({ type: 'failed', message: `the batch log ${this.#path} failed: ${(error as Error).message}` });
   }
 
   #count(groups: readonly WindowGroup[]): void {
@@ -87,38 +126,42 @@ class RunningReplica implements Replica {
   }
 
   #step(event: ReplicaEvent): void {
+    const { clock, post } = this.#init;
     const log = this.#log;
     if (log === null) return;
-    const effects = stepReplica(this.#state, event, this.#init.clock.nowMs());
+    const effects = stepReplica(this.#state, event, clock.nowMs());
     if (effects.write.length > 0) {
       this.#writing = log.append(effects.write).then(
         () => this.#step({ type: 'written' }),
         (error) => this.#fail(error),
       );
     }
+    this.#count(effects.count);
     try {
       this.#send(log, effects);
     } catch (error) {
       return this.#fail(error);
     }
-    this.#count(effects.count);
-    for (const reason of effects.refused) this.#init.onRefused(reason);
+    for (const reason of effects.refused) post({ type: 'refused', reason });
     const status = takeStatus(this.#state, this.#tracker);
-    if (status !== null) this.#init.onStatus(status);
+    if (status !== null) post({ type: 'held', status });
     this.#schedule();
   }
 
   #send(log: BatchLog, effects: ReplicaEffects): void {
-    for (const { to, origin, first, last } of effects.sendBatches) this.#init.send(to, encodeBatches(log.read(origin, first, last)));
-    for (const { to, message } of effects.send) this.#init.send(to, encodeDelivery(message));
+    const { post } = this.#init;
+    for (const { to, origin, first, last } of effects.sendBatches)
+      post({ type: 'send', to, bytes: encodeBatches(log.read(origin, first, last)) });
+    for (const { to, message } of effects.send) post({ type: 'send', to, bytes: encodeDelivery(message) });
   }
 
   #schedule(): void {
+    const { clock } = this.#init;
     const { wakeAtMs } = this.#state;
     if (wakeAtMs >= this.#timerAtMs) return;
     this.#cancelTimer();
     this.#timerAtMs = wakeAtMs;
-    this.#cancelTimer = this.#init.clock.after(Math.max(1, wakeAtMs - this.#init.clock.nowMs()), () => {
+    this.#cancelTimer = clock.after(Math.max(1, wakeAtMs - clock.nowMs()), () => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
       this.#step({ type: 'tick' });
     });

@@ -5,12 +5,14 @@
 import { unreachable } from '../base/assert.ts';
 import { createNode } from '../core/node.ts';
 import { type NodeState, swarmNow } from '../core/state.ts';
-import type { NodeWindow } from '../report/merge-windows.ts';
+import { mergeWindows, type NodeWindow } from '../report/merge-windows.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { DecodedWindow } from '../report/window-groups.ts';
 import { Collector } from './collector.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
+import { mergeRulesOf } from './merge-rules.ts';
+import { Replica } from './replica.ts';
 import type { RunFolder } from './run-folder.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
@@ -38,6 +40,7 @@ export class StatisticsHost {
   readonly collector: Collector;
   readonly log: Pick<RuntimeLog, 'info' | 'warn' | 'error'>;
   readonly post: (message: FromHost) => void;
+  readonly #replica: Replica;
   readonly #calls: HostCalls;
   #run: LoadedRun | null = null;
   #actingTerm: number | null = null;
@@ -65,11 +68,23 @@ export class StatisticsHost {
       note: (note) => post({ type: 'note', note }),
       onAbortWanted: post,
     });
+    this.#replica = new Replica({
+      self: setup.config.self,
+      incarnation: setup.config.incarnation,
+      folder: setup.dataFolder,
+      clock,
+      merge: (windows) => mergeWindows(windows, mergeRulesOf(this.state)),
+      count: (groups) => this.collector.add(groups),
+      isReady: () => this.collector.isReady(),
+      post: (message) => post({ type: 'replica', message }),
+    });
     this.#calls = {
       views: () => this.collector.views(),
       timeline: (fromMs) => this.collector.timeline(fromMs),
       judge: (request) => this.collector.judge(request),
+      closeReplica: () => this.#replica.close(),
       close: async () => {
+        await this.#replica.close();
         await this.collector.stop();
         runFolder.close();
       },
@@ -96,6 +111,8 @@ export class StatisticsHost {
       case 'subscribe':
         this.#ageMsMax = message.ageMsMax;
         return;
+      case 'replica':
+        return this.#replica.handle(message.message);
       case 'call':
         return void this.#answer(message);
       default:

@@ -10,6 +10,7 @@ import type { Note } from '../report/notes.ts';
 import type { AbortWanted, Judgement, JudgeRequest, LiveTimeline, LiveViews } from './collector.ts';
 import type { LogFields } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
+import type { FromReplica, ToReplica } from './replica.ts';
 
 export interface HostSetup {
   readonly config: Omit<NodeConfig, 'seal' | 'verifyOrder'>;
@@ -32,6 +33,8 @@ export interface HostCalls {
   views(): LiveViews;
   timeline(fromMs: number | undefined): LiveTimeline | null;
   judge(request: JudgeRequest): Promise<Judgement>;
+  /** Everything that the replica has received is counted when it returns, and it takes nothing more. */
+  closeReplica(): Promise<void>;
   /** Everything is on disk when it returns. */
   close(): Promise<void>;
 }
@@ -43,10 +46,12 @@ export type ToHost =
   | { readonly type: 'add'; readonly groups: readonly WindowGroup[] }
   /** Asks for the counted windows that are at most this old; 0 asks for none. */
   | { readonly type: 'subscribe'; readonly ageMsMax: number }
+  | { readonly type: 'replica'; readonly message: ToReplica }
   | { readonly type: 'call'; readonly id: number; readonly name: keyof HostCalls; readonly argument: unknown };
 
 export type FromHost =
   | AbortWanted
+  | { readonly type: 'replica'; readonly message: FromReplica }
   | { readonly type: 'counted'; readonly windows: readonly NodeWindow[] }
   | { readonly type: 'note'; readonly note: Note }
   | { readonly type: 'log-line'; readonly level: 'info' | 'warn' | 'error'; readonly fields: LogFields; readonly text: string }

@@ -19,6 +19,7 @@ import type { LoadedRun } from './load-run.ts';
 import type { EventDraft } from './loop.ts';
 import type { NodeProcessInit } from './node-contract.ts';
 import type { NoteList } from './note-list.ts';
+import type { FromReplica } from './replica.ts';
 import { boardFacts } from './run-facts.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
@@ -32,6 +33,7 @@ export interface StatisticsInit
   readonly uploadMsMax: number;
   /** Gets the counted windows that `subscribe` asks for. */
   readonly onWindow: (node: NodeId, window: Window) => void;
+  readonly onReplica: (message: FromReplica) => void;
   readonly emit: (event: EventDraft) => void;
   readonly onFault: (error: unknown) => void;
 }
@@ -155,6 +157,8 @@ export class Statistics {
     switch (event.type) {
       case 'counted':
         return this.#passOn(event.windows);
+      case 'replica':
+        return this.#init.onReplica(event.message);
       case 'note':
         return notes.add(event.note);
       case 'log-line':
@@ -242,6 +246,7 @@ export class Statistics {
     await this.#judging;
     if (this.#report !== null || this.#run === null) return;
     const link = this.#link ?? this.#connect(undefined);
+    await link.call('closeReplica');
     this.add(await stored());
     await this.#write(link, { ...input, missing: [], madeAloneBy: nodeName(state, state.config.self) });
   }

@@ -5,9 +5,9 @@
 
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
-import { type Entry, type Gossip, type Message, WIRE_VERSION, type WindowFrame } from '../core/messages.ts';
+import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../core/messages.ts';
 import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
-import { countShape, decisionShape, nodeShape } from './entry-shapes.ts';
+import { countShape, decisionShape } from './entry-shapes.ts';
 import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from './shape-check.ts';
 
 /** Decoded, with the number of entries that were refused. Signatures are not checked yet. */
@@ -32,7 +32,6 @@ export interface MessageCodec {
 /** Their signatures are checked in one go, which holds the loop for a tenth of a second at most. */
 const entriesShape = listOf(bytesOf(1, ENTRY_BYTES_MAX), 1000);
 const vectorShape = recordOf(countShape, 10_000);
-const windowsShape = listOf(fields<WindowFrame>({ number: countShape, payload: bytesOf(0, 4 * 1024 * 1024) }), 1000);
 const version = oneOf(WIRE_VERSION);
 
 /** The fields of one type, all of them: one added to messages.ts does not compile until its shape is written. */
@@ -58,21 +57,16 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
     term: countShape,
     heartbeat: countShape,
     sentMs: numberShape,
-    windows: windowsShape,
-    custody: vectorShape,
   }),
   'status-ack': message('status-ack', {
     term: countShape,
     heartbeat: countShape,
     reportSentMs: numberShape,
     swarmMs: numberShape,
-    windowsUpTo: countShape,
     decision: nullOr(decisionShape),
     granted: flagShape,
     settled: flagShape,
-    custody: vectorShape,
   }),
-  custody: message('custody', { node: nodeShape, windows: windowsShape }),
 };
 
 export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {

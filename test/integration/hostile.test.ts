@@ -12,13 +12,17 @@ import { multiaddr } from '@multiformats/multiaddr';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { decodeTicket, type Ticket } from '../../bootstrap/ticket.ts';
 import { wallNowMs } from '../../node/adapters/clock.ts';
-import { makeIdentity } from '../../node/adapters/identity.ts';
+import { type Identity, makeIdentity } from '../../node/adapters/identity.ts';
 import { createHost, type Host } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
-import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, Order } from '../../node/core/messages.ts';
+import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, Order, WindowFrame } from '../../node/core/messages.ts';
+import type { DeliveryMessage } from '../../node/delivery/messages.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
+import { encodeWindow } from '../../node/report/window-codec.ts';
 import { socketPathOf } from '../../node/runtime/control.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
+import { readWindowFile } from '../../node/runtime/window-file.ts';
+import { encodeDelivery } from '../../node/wire/delivery-codec.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../node/wire/message-codec.ts';
 import { signOrder } from '../../node/wire/order-codec.ts';
@@ -28,6 +32,7 @@ import { expectPassed } from '../support/verdicts.ts';
 
 const RUBBISH = randomBytes(10 * 1024 * 1024);
 const SLOW_STRANGERS = 40;
+const FLOOD_MESSAGES = 5000;
 
 let kit: SwarmKit;
 const cleanups: (() => unknown)[] = [];
@@ -122,24 +127,20 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
 
 function hostileMessages(status: StatusView): Message[] {
   const term = 999_999;
-  const windows = [{ number: 1, payload: RUBBISH.subarray(0, 1000) }];
   const ack = {
     heartbeat: 9,
     reportSentMs: 0,
     swarmMs: -1e15,
-    windowsUpTo: 1e9,
     decision: null,
     granted: true,
     settled: true,
-    custody: {},
   };
   return [
     { type: 'vote-request', term, pre: false, chainTerm: term, chainLength: 1e9 },
     { type: 'vote-response', term: status.term, pre: false, granted: true, termMax: term },
-    { type: 'status-report', term: status.term, heartbeat: 1e9, sentMs: 0, windows, custody: {} },
+    { type: 'status-report', term: status.term, heartbeat: 1e9, sentMs: 0 },
     { type: 'status-ack', term: status.term, ...ack },
     { type: 'status-ack', term, ...ack },
-    { type: 'custody', node: status.nodes[1]?.node ?? '', windows },
     { type: 'have', have: Object.fromEntries(Array.from({ length: 5000 }, (_, index) => [`nobody-${index}`, 1e6])), digest: 1, full: true },
     { type: 'want', after: {}, full: true },
   ];
@@ -178,9 +179,46 @@ async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
   ];
   for (const ask of asks) await say(host, `/quilt/2/${swarmId}/control`, [framed(Buffer.from(ask))]);
   await say(host, `/quilt/2/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
-  const ours = ['direct', 'control', 'blob'].map((name) => `/quilt/2/${swarmId}/${name}`);
+  const ours = ['direct', 'delivery', 'control', 'blob'].map((name) => `/quilt/2/${swarmId}/${name}`);
   const libraries = ['/meshsub/1.2.0', '/ipfs/id/1.0.0', '/libp2p/circuit/relay/0.2.0/hop'];
   await Promise.all([...ours, ...libraries].map((protocol) => say(host, protocol, [RUBBISH])));
+}
+
+/**
+ * As a member with a hello of its own: forges a victim's windows and acknowledgements, repeats its own window, and floods.
+ * The member never reports its status, so it gets no load.
+ */
+async function attackDelivery(
+  host: Host,
+  me: Identity,
+  { swarmId }: Ticket,
+  status: StatusView,
+  isKnown: () => Promise<unknown>,
+): Promise<void> {
+  const entryCodec = createEntryCodec(swarmId);
+  const capabilities = { types: [], cores: 1, memoryMb: 1, capacityMillicores: 0, labels: {} };
+  const body = { incarnation: 1, voter: false, role: 'load' as const, capabilities, addresses: [], version: '99' };
+  const hello = entryCodec.seal({ author: me.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, (hash) => me.sign(hash));
+  await say(host, `/quilt/2/${swarmId}/direct`, createMessageCodec(entryCodec).encodeEntries([hello], 1e6).map(framed));
+  await isKnown();
+
+  const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+  const frame = (number: number, metric: string): WindowFrame => {
+    const series = [{ metric, tags: {}, data: { kind: 'counter' as const, sum: 1 } }];
+    return { number, payload: encodeWindow({ number, startMs: 0, durationMs: 1000, series, errors: [], health, load: [] }) };
+  };
+  const victim = status.nodes.find(({ load }) => load)?.node ?? '';
+  const groups = Array.from({ length: 30 }, (_, index) => [{ node: victim, frame: frame(index + 1, 'forged') }]);
+  const origin = `${victim}/1`;
+  const own: DeliveryMessage = { type: 'windows', serial: 1, last: 1, isFirstOffer: true, frames: [frame(1, 'repeated')] };
+  const messages: DeliveryMessage[] = [
+    { type: 'progress', origin, have: { [origin]: 1 }, want: [], request: 1, serving: 0, sent: {}, unmergeable: [] },
+    { type: 'batches', batches: [{ origin, seq: 1, groups }] },
+    { type: 'ack', serial: 2 ** 40, upTo: 2 ** 40, missing: [], credit: 0 },
+    { ...own, isFirstOffer: false },
+  ];
+  const flood = Buffer.concat(new Array<Uint8Array>(FLOOD_MESSAGES).fill(framed(encodeDelivery(own))));
+  await say(host, `/quilt/2/${swarmId}/delivery`, [...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed), flood]);
 }
 
 function attackSockets(ports: readonly number[], controlPath: string): void {
@@ -209,8 +247,12 @@ it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2
       ),
     ),
   ];
-  const host = await insider(ticket.value, makeIdentity().seed, addresses);
+  const me = makeIdentity();
+  const host = await insider(ticket.value, me.seed, addresses);
   await attackLog(host, ticket.value, status);
+  const isKnown = () => kit.untilStatus(seed, 'the member is known', ({ nodes }) => nodes.some(({ node }) => node === me.nodeId));
+  await attackDelivery(host, me, ticket.value, status, isKnown);
+  await kit.untilStatus(seed, 'the flood is cut off', ({ counters }) => (counters['delivery-over-limit'] ?? 0) > 0);
   await attackStreams(host, ticket.value);
   attackSockets(
     addresses.map((address) => Number(address.split('/')[4])),
@@ -222,6 +264,8 @@ it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2
     .join('\n');
   for (const what of ['malformed-message', 'malformed-gossip', 'bad-signature', 'malformed\n', 'refusedRequests', 'log broken-chain'])
     expect(counted).toContain(what);
+  for (const what of ['batches-of-a-non-voter', 'progress-of-a-non-voter', 'ack-of-a-non-voter', 'malformed-delivery'])
+    expect(counted).toContain(what);
 
   expectPassed(await ran.ended, ran.out(), ran.err());
   const summary = JSON.parse(ran.out()) as Summary;
@@ -229,5 +273,8 @@ it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2
   expect(summary.load.total).toMatchObject({ livesDue: 12, started: 12, finished: 12 });
   expect(summary.nodes.map(({ state }) => state)).not.toContain('lost');
   expect(summary.integrity.gaps).toEqual([]);
+  const stored = [...readWindowFile(join(folder, 'windows.bin'))];
+  expect(stored.filter(({ node }) => node === me.nodeId)).toHaveLength(1);
+  expect(stored.filter(({ frame }) => Buffer.from(frame.payload).includes('forged'))).toEqual([]);
   expect(kit.processes()).toEqual([]);
 });

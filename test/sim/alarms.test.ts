@@ -48,7 +48,7 @@ function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
     type: 'message',
     nowMs: 0,
     from,
-    message: { type: 'status-report', term: leader.term, heartbeat: leader.heartbeat, sentMs: 0, windows: [], custody: {} },
+    message: { type: 'status-report', term: leader.term, heartbeat: leader.heartbeat, sentMs: 0 },
   };
 }
 
@@ -224,14 +224,23 @@ const BUGS: readonly Bug[] = [
   {
     name: 'windows are acknowledged and not stored',
     spec: calmSpec(),
-    sabotage: { effects: (effects, _event, _node, world) => (isPast(world, 12_000) ? { ...effects, store: [] } : effects) },
+    sabotage: {
+      replica: (effects, world) =>
+        isPast(world, 12_000) ? { ...effects, write: effects.write.map((batch) => ({ ...batch, groups: [] })) } : effects,
+    },
     alarm: /^P6: .* acknowledges .* but has stored them up to/,
   },
   {
     name: 'windows are stored and not counted',
     spec: calmSpec(),
-    sabotage: { effects: (effects) => ({ ...effects, store: effects.store.map((store) => ({ ...store, merge: false })) }) },
+    sabotage: { replica: (effects) => ({ ...effects, count: effects.count.filter(([window]) => window?.frame.number !== 15) }) },
     alarm: /^P6: window \d+ of .* neither in the report/,
+  },
+  {
+    name: 'windows are counted twice',
+    spec: calmSpec(),
+    sabotage: { replica: (effects) => ({ ...effects, count: [...effects.count, ...effects.count] }) },
+    alarm: /^P6: .* counts window \d+ of .* twice/,
   },
   {
     name: 'the gap of a lost node is not told',

@@ -126,7 +126,7 @@ export class DeliveryWorld {
   }
 
   #receive(member: Member, from: NodeId, bytes: Uint8Array): void {
-    const arrival = { from, isMember: true, type: deliveryTypeOf(bytes), bytes: bytes.byteLength };
+    const arrival = { from, role: 'load' as const, type: deliveryTypeOf(bytes), bytes: bytes.byteLength };
     const refusal = checkArrival(member.gate, member.view, arrival, this.agenda.nowMs);
     if (refusal !== null) return this.#refuse(refusal);
     const message = decodeDelivery(bytes);

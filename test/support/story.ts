@@ -129,9 +129,21 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   const wire = (delayMs: number, from: NodeId, to: NodeId, event: Local): void => {
     if (!cuts.has(`${from} ${to}`)) post(delayMs, to, structuredClone(event));
   };
+  /** Stands in for node/delivery: every voter that the node can reach holds all of its windows at once. */
+  const deliver = (id: NodeId, number: number): void => {
+    const state = nodes.get(id);
+    const coordinator = state?.coordinator?.node ?? null;
+    const held = new Map([[id, { intervals: [{ first: 1, last: number }] }]]);
+    for (const voter of state?.chain.voters ?? []) {
+      wire(DELAY_MS.direct, id, voter, { type: 'windows-held', held, isCaughtUp: true, handedOverTo: coordinator });
+      if (voter === coordinator && alive.has(voter))
+        wire(2 * DELAY_MS.direct, voter, id, { type: 'windows-confirmed', by: voter, upTo: number });
+    }
+  };
   const nextWindow = (id: NodeId): Local => {
     const number = (windows.get(id) ?? 0) + 1;
     windows.set(id, number);
+    deliver(id, number);
     return { type: 'window-closed', window: { number, payload: new Uint8Array() } };
   };
   const answer = (id: NodeId, start: Start): void => {
@@ -162,11 +174,6 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
       post(1, id, { type: 'peer-up', peer });
     }
     for (const { to, message } of effects.send) wire(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
-    for (const { to, node, first, last, as } of effects.sendWindows) {
-      const frames = Array.from({ length: last - first + 1 }, (_, index) => ({ number: first + index, payload: new Uint8Array() }));
-      const message = as === 'custody' ? { type: 'custody' as const, node, windows: frames } : { ...as.statusReport, windows: frames };
-      wire(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
-    }
     for (const start of effects.start) {
       const text = describeStart(start);
       if (text !== null) say(`starts ${text}`);

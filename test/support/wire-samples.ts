@@ -112,9 +112,6 @@ export function sampleEntries(): Entry[] {
   });
 }
 
-const windows = [{ number: 8, payload: new Uint8Array([1, 2, 3]) }];
-const custody = { [author.nodeId]: 12 };
-
 export function sampleGossip(): { readonly [T in Gossip['type']]: Extract<Gossip, { type: T }> } {
   return {
     entries: { type: 'entries', entries: sampleEntries().slice(0, 2) },
@@ -130,19 +127,16 @@ export function sampleMessages(): { readonly [T in Message['type']]: Extract<Mes
     heartbeat: sampleGossip().heartbeat,
     'vote-request': { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 },
     'vote-response': { type: 'vote-response', term: 4, pre: false, granted: true, termMax: 4 },
-    'status-report': { type: 'status-report', term: 3, heartbeat: 77, sentMs: 5000.5, windows, custody },
+    'status-report': { type: 'status-report', term: 3, heartbeat: 77, sentMs: 5000.5 },
     'status-ack': {
       type: 'status-ack',
       term: 3,
       heartbeat: 78,
       reportSentMs: 5000.5,
       swarmMs: 6000,
-      windowsUpTo: 8,
       decision,
       granted: true,
       settled: false,
-      custody,
     },
-    custody: { type: 'custody', node: author.nodeId, windows },
   };
 }

@@ -124,7 +124,7 @@ describe('a voter', () => {
     const effects = before.hear('a', campaign({ term: 4 }));
     const entries = [...before.state.log.authors.values()].flat();
     expect(written(effects, 'vote')).toHaveLength(1);
-    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0, held: {} });
+    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0 });
     expect(voteResponse(one, 'c', { term: 5 })).toMatchObject({ granted: false });
     one.at(leaseMs);
     expect(voteResponse(one, 'c', { term: 4 })).toMatchObject({ granted: false });
@@ -142,7 +142,7 @@ describe('a voter in a changing committee', () => {
     expect(written(before.one.learn([decision]), 'accept')).toMatchObject([{ body: { term: 1, length: 2 } }]);
     expect(written(before.one.tick(100), 'accept')).toEqual([]);
     const entries = [...before.one.state.log.authors.values()].flat().filter((entry) => entry !== decision);
-    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0, held: {} });
+    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0 });
     one.tick(3 * leaseMs);
     expect(one.state.election.campaign, 'it lacks what it accepted').toBeNull();
     expect(voteResponse(one, 'c')).toMatchObject({ granted: false });

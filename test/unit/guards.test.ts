@@ -86,10 +86,22 @@ describe('a node leaves by itself', () => {
 
   it('by a limit that a restart does not begin anew: it had recorded 20 s', () => {
     const { scribe } = member({ wallMsMax: 30_000 });
-    const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 20, held: {} });
+    const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 20 });
     one.give({ type: 'plan-loaded', plan: STORY_PLAN });
     const { atMs, exit } = exitOf(one, 400_000);
     expect(exit).toBe('budgetReached');
+    expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
+  });
+
+  it('by a limit that a restart does not begin anew: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
+    const { scribe } = member({ wallMsMax: 30_000 });
+    const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 0 });
+    one.give({ type: 'plan-loaded', plan: STORY_PLAN });
+    const held = new Map([20, 20, 9000].map((last, index) => [`n${index}`, { intervals: [{ first: 1, last }] }]));
+    one.give({ type: 'windows-held', held, isCaughtUp: true, handedOverTo: null });
+    const { atMs, exit } = exitOf(one, 400_000);
+    expect(exit).toBe('budgetReached');
+    expect(atMs).toBeGreaterThan(10_000);
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
   });
 

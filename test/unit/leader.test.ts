@@ -10,7 +10,7 @@ import { createOne, type OneNode, sentTo, VOTERS, written } from '../support/one
 import { createScribe, type Scribe } from '../support/scribe.ts';
 import { STORY_PLAN } from '../support/story.ts';
 
-const { leaseMs, ownerLeaseMs, stopMs, downMarginMs, heartbeatMs } = DEFAULT_TIMING;
+const { leaseMs, ownerLeaseMs, stopMs, downMarginMs } = DEFAULT_TIMING;
 /** Clocks may differ by a little: the coordinator trusts this share of what voters promise. */
 const actsMs = leaseMs * 0.97;
 const overdueMs = ownerLeaseMs + stopMs + downMarginMs;
@@ -33,7 +33,7 @@ function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Sc
 }
 
 const statusReport = (term: number, heartbeat: number, over: Partial<Extract<Message, { type: 'status-report' }>> = {}) =>
-  ({ type: 'status-report', term, heartbeat, sentMs: 0, windows: [], custody: {}, ...over }) as const;
+  ({ type: 'status-report', term, heartbeat, sentMs: 0, ...over }) as const;
 /** The heartbeat that the leader sent last, echoed by this node; what the leader answers. */
 const echo = (one: OneNode, from: NodeId, over: Parameters<typeof statusReport>[2] = {}, heartbeat = one.state.leader?.heartbeat ?? 0) =>
   sentTo(one.hear(from, statusReport(one.state.leader?.term ?? 0, heartbeat, over)), from, 'status-ack')[0];
@@ -148,42 +148,5 @@ describe('a lease for load', () => {
     one.at(1600);
     const effects = one.learn([scribe.write('e', 'release', { claims: [], reason: 'leaves' })]);
     expect(written(effects, 'down')).toMatchObject([{ body: { nodes: [{ node: 'e' }] } }]);
-  });
-});
-
-describe('windows', () => {
-  const window = (number: number) => ({ number, payload: new Uint8Array() });
-
-  it('are taken without gaps, each once, and acknowledged as far as they go', () => {
-    const { one } = leaderA(2, 1000, true);
-    one.tick(1000 + heartbeatMs);
-    const stored: number[] = [];
-    const send = (...numbers: number[]): number => {
-      const effects = one.hear('b', statusReport(2, one.state.leader?.heartbeat ?? 0, { windows: numbers.map(window) }));
-      for (const { node, windows } of effects.store) if (node === 'b') stored.push(...windows.map(({ number }) => number));
-      return sentTo(effects, 'b', 'status-ack')[0]?.windowsUpTo ?? -1;
-    };
-    expect([send(1, 2), send(2, 3), send(5), send(4, 5), send()]).toEqual([2, 3, 3, 5, 5]);
-    expect(stored).toEqual([1, 2, 3, 4, 5]);
-  });
-
-  it('of a coordinator that carries load go to two others, who may have to report without it', () => {
-    const { one } = leaderA(2, 1000, true);
-    one.tick(1000 + heartbeatMs);
-    for (const number of [1, 2, 3]) one.give({ type: 'window-closed', window: window(number) });
-    const handed = ['b', 'c', 'd'].map((from) =>
-      one
-        .hear(from, statusReport(2, one.state.leader?.heartbeat ?? 0, { custody: { a: 1 } }))
-        .sendWindows.map(({ to, node, first, last }) => [to, node, first, last]),
-    );
-    expect(handed).toEqual([[['b', 'a', 2, 3]], [['c', 'a', 2, 3]], []]);
-  });
-
-  it('of a node that is there are taken from nobody else', () => {
-    const { one } = leaderA(2, 1000, true);
-    one.at(1100);
-    const effects = one.hear('c', { type: 'custody', node: 'b', windows: [window(1)] });
-    expect(effects.store).toEqual([]);
-    expect(one.state.refused.get('custody-of-a-live-node')).toBe(1);
   });
 });

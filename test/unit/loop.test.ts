@@ -179,12 +179,9 @@ function performer(appendOwn: () => Promise<void>): { perform: (effects: Effects
         calls.push('persist');
       },
       keep: async () => void calls.push('keep'),
-      putWindows: async () => void calls.push('store'),
-      windows: async () => [{ number: 1, payload: bytes }],
     },
     codec: { encodeGossip: () => bytes, encodeMessage: () => bytes, encodeEntries: () => [bytes] },
     onEntries: call('entries'),
-    onWindows: call('merge'),
     onStart: call('start'),
     onStop: call('stop'),
     onReport: call('report'),
@@ -199,7 +196,6 @@ function everything(): Effects {
   return {
     ...noEffects(),
     persist: [entry(1)],
-    store: [{ node: 'b', windows: [{ number: 1, payload: bytes }], merge: true }],
     publish: [{ type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 0 }],
     dial: [{ peer: 'b', addresses: [], connect: false }],
     send: [{ to: 'b', message: { type: 'vote-response', term: 1, pre: true, granted: true, termMax: 1 } }],
@@ -214,7 +210,7 @@ describe('performing effects', () => {
   it('keeps the order that the core relies on', async () => {
     const { perform, calls } = performer(async () => {});
     await perform(everything());
-    expect(calls).toEqual(['persist', 'store', 'entries', 'merge', 'publish', 'learn', 'send', 'start', 'stop', 'report', 'exit']);
+    expect(calls).toEqual(['persist', 'entries', 'publish', 'learn', 'send', 'start', 'stop', 'report', 'exit']);
   });
 
   it('does nothing that follows from an entry which is not on disk', async () => {

@@ -36,11 +36,9 @@ const ack = (last: Entry | null, reportSentMs: number, over: Partial<Extract<Mes
     heartbeat: 1,
     reportSentMs,
     swarmMs: reportSentMs,
-    windowsUpTo: 0,
     decision: last === null ? null : refOf(last),
     granted: true,
     settled: true,
-    custody: {},
     ...over,
   }) as const;
 

@@ -82,9 +82,8 @@ describe('windows', () => {
     await store.putWindows('ant2', frames(2));
     expect(await store.windows('ant', 2, 11)).toEqual(frames(2, 3, 5));
     expect(await store.windows('nobody', 1, 9)).toEqual([]);
-    expect(await store.windowNodes()).toEqual([author.nodeId, 'ant', 'ant2']);
     await closeAll();
-    expect(await (await opened()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4, held: { ant: 3, ant2: 0 } });
+    expect(await (await opened()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4 });
   });
 
   it('stored twice are held once', async () => {

@@ -2,7 +2,9 @@
 // really ran (on whatever node), and how many of these the report can know of, because their window was merged. In true
 // time, and from what the simulator saw; nothing here asks a node but for when the load began and ended.
 
+import { hasNumber } from '../../node/base/number-set.ts';
 import { toTrueMs } from './clock.ts';
+import { numbersOf } from './disk.ts';
 import { groupName, windowAt } from './load-windows.ts';
 import type { ShardRun, SimNode, World } from './world.ts';
 
@@ -79,16 +81,16 @@ export function accountOf(world: World, judge: SimNode, { t0Ms, endMs }: { reado
     for (const run of world.runs[id]!) {
       add(account.ran, run.beginMs - t0Ms, run.endMs - t0Ms, count);
       const node = world.nodes[run.nodeIndex]!;
-      const merged = judge.disk.held.get(node.id)?.merged;
+      const merged = numbersOf(judge.disk.counted, node.id);
       const missed = unknown.get(node) ?? new Set();
       unknown.set(node, missed);
       const first = windowAt(node.ghost.windows, run.beginMs);
-      if (merged?.has(first) === true) account.startsKnown += count;
-      if (run.isTornOff && merged?.has(windowAt(node.ghost.windows, run.endMs)) === true) tornOff += count;
+      if (hasNumber(merged, first)) account.startsKnown += count;
+      if (run.isTornOff && hasNumber(merged, windowAt(node.ghost.windows, run.endMs))) tornOff += count;
       for (const number of windowsOf(node, run)) {
         const { openedMs, closedMs } = node.ghost.windows[number]!;
         const fromMs = Math.max(openedMs, run.beginMs) - t0Ms;
-        if (merged?.has(number) !== true) {
+        if (!hasNumber(merged, number)) {
           if (closedMs > t0Ms) missed.add(number);
         } else if (closedMs - openedMs < PAUSED_MS) add(account.known, fromMs, Math.min(closedMs, run.endMs) - t0Ms, count);
         else hasPause = true;

@@ -13,9 +13,12 @@ export const COST_MS = {
   send: 0.2,
   /** Measured: a message with one window takes 1.6 ms and one with 30 takes 19 ms, so 0.5 ms a write and 0.6 ms a window. */
   write: 0.5,
-  /** The 0.6 ms of a window are divided by estimate: 0.22 ms to decrypt and copy its 11.2 kB, and the rest to merge it. */
+  /** The 0.6 ms of a window are divided by estimate: 0.22 ms to decrypt and copy its 11.2 kB, and the rest to fold it. */
   kilobyte: 0.02,
-  mergeWindow: 0.38,
+  foldWindow: 0.38,
+  /** Measured: merging a window into a group, and folding a window of a merged group. */
+  mergeWindow: 0.25,
+  foldMergedWindow: 0.07,
   /** Measured in a profile of 100 nodes: 0.15 ms for the signature of a new log entry and 0.1 ms in the core. */
   entry: 0.25,
   /** Measured: one end of a connection, with identify and its streams. */
@@ -28,6 +31,9 @@ export const COST_MS = {
 
 /** Measured: a window with 68 metrics in 105 series. */
 export const WINDOW_BYTES = 11_200;
+/** Measured: the window that carries the sums of a merged group, and each other window of the group. */
+export const CARRIER_BYTES = 22_000;
+export const REMAINDER_BYTES = 700;
 /** Estimated: a window of a node that runs no load. */
 export const IDLE_WINDOW_BYTES = 300;
 /** Assumed: 1 Gbit/s from each machine. */

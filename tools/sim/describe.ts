@@ -56,11 +56,9 @@ function messageText(message: Message | Gossip): string {
     case 'vote-response':
       return `${message.pre ? 'pre-' : ''}vote-response t${message.term} ${message.granted ? 'yes' : 'no'}`;
     case 'status-report':
-      return `status-report t${message.term} b${message.heartbeat} windows[${message.windows.map((window) => window.number).join(',')}]`;
+      return `status-report t${message.term} b${message.heartbeat}`;
     case 'status-ack':
-      return `status-ack t${message.term} b${message.heartbeat} windows<=${message.windowsUpTo}`;
-    case 'custody':
-      return `custody ${message.node}[${message.windows.map((window) => window.number).join(',')}]`;
+      return `status-ack t${message.term} b${message.heartbeat}`;
     default:
       return message.type;
   }
@@ -105,8 +103,6 @@ function startText(start: Start): string {
       return `load ${claimText(start.claim)} from ${Math.round(start.fromMs)}`;
     case 'grant':
       return `grant ${Math.round(start.untilMs)}`;
-    case 'collect':
-      return `collect t${start.term}`;
     case 'judge':
       return `judge ${start.reason} missing[${start.missing.map((gap) => `${gap.node}:${gap.from}-${gap.to ?? ''}`).join(' ')}]`;
     default:
@@ -126,20 +122,10 @@ export function describeEffects(effects: Effects): string {
   const parts = [
     ...listed('persist', effects.persist.map(entryText)),
     ...listed('keep', effects.keep.map(entryText)),
-    ...listed(
-      'store',
-      effects.store.map((store) => `${store.node}[${store.windows.map((window) => window.number).join(',')}]`),
-    ),
     ...listed('publish', effects.publish.map(messageText)),
     ...listed(
       'send',
       effects.send.map((send) => `${send.to}: ${messageText(send.message)}`),
-    ),
-    ...listed(
-      'sendWindows',
-      effects.sendWindows.map(
-        (send) => `${send.to}: ${send.node} ${send.first}-${send.last} ${send.as === 'custody' ? 'custody' : 'status-report'}`,
-      ),
     ),
     ...listed('start', effects.start.map(startText)),
     ...listed(

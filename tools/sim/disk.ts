@@ -2,18 +2,11 @@
 // some time and a crash may lose the latest of them, which is all that the core's contract (events.ts, `keep`) allows
 // to be lost.
 
+import { addNumber, createNumberSet, type NumberSet } from '../../node/base/number-set.ts';
 import type { Restored } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
+import type { Batch, Origin, Range } from '../../node/delivery/messages.ts';
 import type { Chance } from './chance.ts';
-
-/** Windows of one node on one disk. */
-export interface HeldWindows {
-  /** Numbers stored, and those of them folded into the run's series. */
-  readonly stored: Set<number>;
-  readonly merged: Set<number>;
-  /** 1..contiguous are all stored. */
-  contiguous: number;
-}
 
 interface Kept {
   readonly entry: Entry;
@@ -25,34 +18,53 @@ export interface Disk {
   kept: Kept[];
   /** Highest number in the node's own spool. */
   windowLast: number;
-  readonly held: Map<NodeId, HeldWindows>;
+  /** The batch log in the order of the file, and by origin. */
+  readonly batches: Batch[];
+  readonly byOrigin: Map<Origin, Batch[]>;
+  /** By author: the windows in the batch log, and those that the present process has folded into the run's series. */
+  readonly stored: Map<NodeId, NumberSet>;
+  readonly counted: Map<NodeId, NumberSet>;
 }
 
 /** How long a write of `keep` may stay in memory; older ones are safe. */
 const UNSYNCED_MS = 3000;
 
-export const createDisk = (): Disk => ({ own: [], kept: [], windowLast: 0, held: new Map() });
+export const createDisk = (): Disk => ({
+  own: [],
+  kept: [],
+  windowLast: 0,
+  batches: [],
+  byOrigin: new Map(),
+  stored: new Map(),
+  counted: new Map(),
+});
 
-export function heldWindowsOf(disk: Disk, node: NodeId): HeldWindows {
-  const known = disk.held.get(node);
-  if (known !== undefined) return known;
-  const held: HeldWindows = { stored: new Set(), merged: new Set(), contiguous: 0 };
-  disk.held.set(node, held);
-  return held;
+export function numbersOf(byNode: Map<NodeId, NumberSet>, node: NodeId): NumberSet {
+  const numbers = byNode.get(node) ?? createNumberSet();
+  byNode.set(node, numbers);
+  return numbers;
 }
 
-/** Idempotent by (node, number). */
-export function storeWindow(held: HeldWindows, number: number, merge: boolean): void {
-  held.stored.add(number);
-  if (merge) held.merged.add(number);
-  while (held.stored.has(held.contiguous + 1)) held.contiguous += 1;
+export function addRange({ intervals }: NumberSet, range: Range): void {
+  const sorted = [...intervals.splice(0), { ...range }].sort((a, b) => a.first - b.first);
+  for (const next of sorted) {
+    const before = intervals.at(-1);
+    if (before !== undefined && next.first <= before.last + 1) before.last = Math.max(before.last, next.last);
+    else intervals.push(next);
+  }
 }
 
-/** The report is rebuilt when a node starts to collect: everything stored counts, and so does its own spool. */
-export function mergeAll(disk: Disk, self: NodeId): void {
-  const own = heldWindowsOf(disk, self);
-  for (let number = 1; number <= disk.windowLast; number++) storeWindow(own, number, true);
-  for (const held of disk.held.values()) for (const number of held.stored) held.merged.add(number);
+export function storeBatch(disk: Disk, batch: Batch): void {
+  disk.batches.push(batch);
+  const log = disk.byOrigin.get(batch.origin) ?? [];
+  disk.byOrigin.set(batch.origin, log);
+  log.push(batch);
+  for (const group of batch.groups) for (const { node, frame } of group) addNumber(numbersOf(disk.stored, node), frame.number);
+}
+
+/** The numbers of the windows of `node` that are in the report of the node with this disk. */
+export function* countedNumbers({ counted }: Disk, node: NodeId): Generator<number> {
+  for (const { first, last } of counted.get(node)?.intervals ?? []) for (let number = first; number <= last; number++) yield number;
 }
 
 /** Loses a random tail of what was not synced yet. */
@@ -65,7 +77,5 @@ export function loseUnsynced(disk: Disk, nowMs: number, chance: Chance): number 
 }
 
 export function restoredFrom(disk: Disk): Restored {
-  const held: Record<NodeId, number> = {};
-  for (const [node, windows] of disk.held) held[node] = windows.contiguous;
-  return { entries: [...disk.own, ...disk.kept.map((kept) => kept.entry)], windowLast: disk.windowLast, held };
+  return { entries: [...disk.own, ...disk.kept.map((kept) => kept.entry)], windowLast: disk.windowLast };
 }

@@ -41,10 +41,13 @@ export function occupy(world: World, thread: Thread, costMs: number): void {
 }
 
 /** What a step costs beyond receiving its event and sending its messages. */
-export function stepCostMs(effects: Effects): number {
-  let costMs = (effects.keep.length + effects.persist.length) * COST_MS.entry;
-  for (const { windows, merge } of effects.store) costMs += COST_MS.write + (merge ? windows.length * COST_MS.mergeWindow : 0);
-  return costMs;
+export const stepCostMs = (effects: Effects): number => (effects.keep.length + effects.persist.length) * COST_MS.entry;
+
+/** How long the next sync of the node's disk takes. */
+export function syncTimeMs(world: World, node: SimNode): number {
+  const { disk } = world.chance;
+  const isSlow = !world.isHealed && world.agenda.nowMs < node.slowDiskUntilMs;
+  return isSlow ? disk.between(0.2, 1) * node.slowDiskSyncMs : (world.spec.costs?.syncMs ?? disk.between(0.2, 3));
 }
 
 /** Calls `run` when the statistics thread has spent `costMs` on it. A pause delays the call, and a crash cancels it. */

@@ -10,6 +10,7 @@ import { isClaimWinner } from '../../node/runtime/claim-winner.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
 import { summaryFacts } from '../../node/runtime/run-facts.ts';
 import type { JudgeStart } from './checkers/checker.ts';
+import { countedNumbers } from './disk.ts';
 import { groupName, loadWindows } from './load-windows.ts';
 import type { SimNode, World } from './world.ts';
 
@@ -36,11 +37,11 @@ export function scenarioOf(plan: Plan): ValidScenario {
 
 function aggregateAt(world: World, judge: SimNode): Aggregate {
   const aggregate = createAggregate({ isWinner: (claimId, node) => isClaimWinner(judge.state!, claimId, node) });
-  for (const [id, { merged }] of judge.disk.held) {
+  for (const [id, { intervals }] of judge.disk.counted) {
     const node = world.nodeById.get(id);
-    if (node === undefined || merged.size === 0) continue;
+    if (node === undefined || intervals.length === 0) continue;
     const windowOf = loadWindows(world, node);
-    for (const number of merged) absorb(aggregate, id, windowOf(number));
+    for (const number of countedNumbers(judge.disk, id)) absorb(aggregate, id, windowOf(number));
   }
   return aggregate;
 }

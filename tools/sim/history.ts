@@ -1,21 +1,46 @@
 // Gives a running swarm a long past without simulating it: every node has closed that many more windows, and they are
 // wherever the protocol would have put them by now. The added windows take no time and hold no load.
+// The batch logs get one batch of the real size for each second, so a new voter needs as long to copy them as it would.
 
-import { heldWindowsOf, storeWindow } from './disk.ts';
-import type { SimNode, World } from './world.ts';
+import type { NodeId } from '../../node/core/messages.ts';
+import type { Batch } from '../../node/delivery/messages.ts';
+import { applyBatch } from '../../node/delivery/replica.ts';
+import { CARRIER_BYTES, REGIONS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
+import { countGroups, HISTORY_AUTHOR, isMerging, runSender } from './delivery.ts';
+import { storeBatch } from './disk.ts';
+import type { World } from './world.ts';
 
-export function addHistory(world: World, coordinator: SimNode, windows: number): void {
+/** Each aggregator makes a carrier for some of the regions. */
+const CARRIERS_PER_SECOND = 2 * REGIONS.length;
+
+export function addHistory(world: World, windows: number): void {
+  const ranges = new Map<NodeId, { first: number; last: number }>();
   for (const node of world.nodes) {
     const last = node.ghost.windows.at(-1);
-    if (node.state === null || node.spec.role !== 'load' || last === undefined) continue;
+    if (node.state === null || node.delivery === null || node.spec.role !== 'load' || last === undefined) continue;
     const empty = { openedMs: last.closedMs, closedMs: last.closedMs, startSwarmMs: last.startSwarmMs + last.durationMs, durationMs: 0 };
     for (let count = 0; count < windows; count++) node.ghost.windows.push(empty);
+    ranges.set(node.id, { first: node.disk.windowLast + 1, last: node.disk.windowLast + windows });
     node.disk.windowLast += windows;
     node.state.owner.windowLast += windows;
-    node.state.owner.windowsAcked += windows;
-    const upTo = (coordinator.state!.held.get(node.id) ?? 0) + windows;
-    coordinator.state!.held.set(node.id, upTo);
-    const held = heldWindowsOf(coordinator.disk, node.id);
-    for (let number = held.contiguous + 1; number <= upTo; number++) storeWindow(held, number, true);
+    node.delivery.sender.last += windows;
+    runSender(world, node, { type: 'tick' });
+  }
+  world.history = { seconds: windows, ranges };
+  const bytes = isMerging(world.spec) ? ranges.size * REMAINDER_BYTES + CARRIERS_PER_SECOND * CARRIER_BYTES : ranges.size * WINDOW_BYTES;
+  const payload = new Uint8Array(bytes);
+  const batches = Array.from({ length: windows }, (_, index): Batch => {
+    const frame = { number: index + 1, payload };
+    return { origin: HISTORY_AUTHOR, seq: index + 1, groups: [[{ node: HISTORY_AUTHOR, frame }]] };
+  });
+  for (const node of world.nodes) {
+    const replica = node.state === null ? null : node.delivery?.replica;
+    if (!replica?.view.replicas.includes(node.id)) continue;
+    for (const batch of batches) {
+      storeBatch(node.disk, batch);
+      countGroups(world, node, applyBatch(replica, batch));
+    }
+    for (const peer of replica.peers.values())
+      if (peer.progress !== null) peer.progress = { ...peer.progress, have: { ...peer.progress.have, [HISTORY_AUTHOR]: windows } };
   }
 }

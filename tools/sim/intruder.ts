@@ -101,7 +101,7 @@ export function intrude(world: World, strength: number): void {
       type: 'message',
       nowMs: 0,
       from: name,
-      message: { type: 'status-report', term: 1, heartbeat: 1, sentMs: 0, windows: [], custody: {} } as never,
+      message: { type: 'status-report', term: 1, heartbeat: 1, sentMs: 0 } as never,
     });
     world.deliver(node, {
       type: 'message',

@@ -2,7 +2,6 @@
 
 import type { Entry, Gossip, Message } from '../../node/core/messages.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
-import { WINDOW_BYTES } from './costs.ts';
 
 /** A short message with its framing. */
 const ENVELOPE_BYTES = 100;
@@ -28,6 +27,5 @@ export function messageBytes(message: Message | Gossip): number {
   if (message.type === 'entries') for (const entry of message.entries) bytes += entryBytes(entry);
   else if (message.type === 'have') bytes += VECTOR_ITEM_BYTES * Object.keys(message.have).length;
   else if (message.type === 'want') bytes += VECTOR_ITEM_BYTES * Object.keys(message.after).length;
-  else if ('windows' in message) bytes += WINDOW_BYTES * message.windows.length;
   return bytes;
 }

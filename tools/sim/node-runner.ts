@@ -6,8 +6,9 @@ import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import { seal, verifyOrder } from './authority.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
+import { startDelivery } from './delivery.ts';
 import { loseUnsynced, restoredFrom } from './disk.ts';
-import { occupy, stepCostMs, type Work } from './event-loop.ts';
+import { occupy, stepCostMs, syncTimeMs, type Work } from './event-loop.ts';
 import { createPeers } from './gossip-mesh.ts';
 import { connect, dropLinks, topologyChanged } from './network.ts';
 import { makeDurable, performEffects } from './perform.ts';
@@ -68,7 +69,7 @@ export function stepNode(world: World, node: SimNode, given: NodeEvent): void {
   world.trace.step(world.agenda.nowMs, node, event, effects);
   world.checkers.afterStep(node, event, effects);
   if (world.spec.costs !== undefined) occupy(world, node.usage.loop, stepCostMs(effects));
-  if (effects.persist.length === 0 && effects.store.length === 0) {
+  if (effects.persist.length === 0) {
     performEffects(world, node, effects);
     if (isUp(node)) scheduleTick(world, node);
     return;
@@ -78,12 +79,9 @@ export function stepNode(world: World, node: SimNode, given: NodeEvent): void {
 
 function startSync(world: World, node: SimNode, effects: Effects): void {
   node.syncing = effects;
-  const { disk } = world.chance;
-  const isSlow = !world.isHealed && world.agenda.nowMs < node.slowDiskUntilMs;
   const life = node.life;
-  const { costs } = world.spec;
   const { loop } = node.usage;
-  const syncMs = isSlow ? disk.between(0.2, 1) * node.slowDiskSyncMs : (costs?.syncMs ?? disk.between(0.2, 3));
+  const syncMs = syncTimeMs(world, node);
   loop.busyMs += syncMs;
   world.agenda.at(Math.max(loop.freeMs, world.agenda.nowMs) + syncMs, () => {
     if (node.life !== life || !isUp(node)) return;
@@ -95,7 +93,7 @@ function startSync(world: World, node: SimNode, effects: Effects): void {
 function finishSync(world: World, node: SimNode): void {
   const effects = node.syncing!;
   node.syncing = null;
-  makeDurable(world, node, effects);
+  makeDurable(node, effects);
   performEffects(world, node, effects);
   if (isUp(node)) scheduleTick(world, node);
   drainInbox(world, node);
@@ -171,6 +169,7 @@ export function startNode(world: World, node: SimNode): void {
   const nowMs = toNodeMs(node.clock, world.agenda.nowMs);
   node.state = world.core.createNode(configOf(world, node), nowMs, isRestart ? restoredFrom(node.disk) : undefined);
   if (world.nodes.length >= SHARING_NODES_MIN) node.state.assignmentOf = sharedAssignmentOf(world, node);
+  startDelivery(world, node);
   if (isRestart) world.checkers.restarted(node);
   topologyChanged(world.network);
   deliver(world, node, { type: 'tick', nowMs: 0 });
@@ -215,7 +214,7 @@ export function resumeNode(world: World, node: SimNode): void {
 
 export function crashNode(world: World, node: SimNode, isMachine: boolean): void {
   if (!isUp(node)) return;
-  if (node.syncing !== null && world.chance.disk.yes(0.5)) makeDurable(world, node, node.syncing);
+  if (node.syncing !== null && world.chance.disk.yes(0.5)) makeDurable(node, node.syncing);
   node.status = 'crashed';
   node.crashedMs = world.agenda.nowMs;
   node.state = null;

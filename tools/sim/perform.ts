@@ -3,26 +3,20 @@
 // seed ordered.
 
 import type { ExitName } from '../../node/base/errors.ts';
-import { BOUNDS } from '../../node/core/config.ts';
 import type { Effects, NodeEvent, Start } from '../../node/core/events.ts';
 import { EXIT_OF_REASON } from '../../node/core/lifecycle.ts';
-import type { MeetingFacts, WindowFrame } from '../../node/core/messages.ts';
+import type { MeetingFacts } from '../../node/core/messages.ts';
 import { countName } from './counts.ts';
-import { heldWindowsOf, mergeAll, storeWindow } from './disk.ts';
+import { updateDeliveryView } from './delivery.ts';
 import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network.ts';
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
-const PAYLOAD = new Uint8Array(0);
 /** The node's runtime asks for the bundle this often before it gives up. */
 const BUNDLE_TRIES = 16;
 
-export function makeDurable(world: World, node: SimNode, effects: Effects): void {
+export function makeDurable(node: SimNode, effects: Effects): void {
   for (const entry of effects.persist) node.disk.own.push(entry);
-  for (const { node: of, windows, merge } of effects.store) {
-    const held = heldWindowsOf(node.disk, of);
-    for (const window of windows) storeWindow(held, window.number, merge);
-  }
 }
 
 /**
@@ -49,29 +43,11 @@ export function performEffects(world: World, node: SimNode, effects: Effects): v
     const peer = world.nodeById.get(dial.peer);
     if (dial.connect && peer !== undefined) connect(world, node, peer);
   }
-  for (const { to, message } of effects.send) {
-    if (message.type === 'status-ack') world.checkers.acknowledges(node, to, message.windowsUpTo);
-    sendMessage(world, node, to, message);
-  }
-  for (const order of effects.sendWindows) sendWindows(world, node, order);
+  for (const { to, message } of effects.send) sendMessage(world, node, to, message);
+  updateDeliveryView(world, node);
   for (const start of effects.start) performStart(world, node, start);
   for (const stop of effects.stop) stopLoad(world, node.workers, stop);
   if (effects.exit !== null) exitNode(world, node, effects.exit.exit);
-}
-
-function sendWindows(world: World, node: SimNode, order: Effects['sendWindows'][number]): void {
-  const windows: WindowFrame[] = [];
-  const isOwn = order.node === node.id;
-  const stored = isOwn ? null : heldWindowsOf(node.disk, order.node).stored;
-  for (let number = order.first; number <= order.last && windows.length < BOUNDS.windowsPerReportMax; number++) {
-    if (stored === null ? number <= node.disk.windowLast : stored.has(number)) windows.push({ number, payload: PAYLOAD });
-  }
-  if (order.as === 'custody') {
-    world.counts.custodies += 1;
-    sendMessage(world, node, order.to, { type: 'custody', node: order.node, windows });
-    return;
-  }
-  sendMessage(world, node, order.to, { ...order.as.statusReport, windows });
 }
 
 function exitNode(world: World, node: SimNode, exit: ExitName): void {
@@ -127,9 +103,6 @@ function performStart(world: World, node: SimNode, start: Start): void {
     }
     case 'close-window':
       world.agenda.after(chance.between(2, 200), node.closeWindow);
-      return;
-    case 'collect':
-      mergeAll(node.disk, node.id);
       return;
     case 'judge':
       world.counts.judged += 1;

@@ -80,6 +80,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     tickAtMs: 0,
     tickStreak: 0,
     disk: createDisk(),
+    delivery: null,
     slowDiskUntilMs: 0,
     slowDiskSyncMs: 0,
     hasBundle: false,

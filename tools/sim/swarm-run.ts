@@ -127,7 +127,7 @@ function measureSteadyState(run: Run): void {
     counts.sort((a, b) => a - b);
     result.connectionsMedian = counts[counts.length >> 1] ?? 0;
     result.connectionsMax = counts.at(-1) ?? 0;
-    if (run.swarm.historyS > 0 && isUp(run.coordinator)) addHistory(world, run.coordinator, run.swarm.historyS);
+    if (run.swarm.historyS > 0 && isUp(run.coordinator)) addHistory(world, run.swarm.historyS);
   });
 }
 

@@ -3,6 +3,7 @@
 
 import { followingSpan } from '../../node/report/window-span.ts';
 import { toNodeMs } from './clock.ts';
+import { runSender } from './delivery.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
 const WINDOW_MS = 1000;
@@ -25,6 +26,7 @@ export function closeWindows(world: World, node: SimNode): void {
     node.disk.windowLast += 1;
     node.ghost.windows[node.disk.windowLast] = window;
     world.counts.windows += 1;
+    runSender(world, node, { type: 'window-closed', number: node.disk.windowLast });
     world.deliver(node, { type: 'window-closed', nowMs: 0, window: { number: node.disk.windowLast, payload: PAYLOAD } });
   };
   const closeEachSecond = (): void => {

@@ -6,6 +6,8 @@ import type { ExitName } from '../../node/base/errors.ts';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import type { Claim, Entry, NodeId } from '../../node/core/messages.ts';
+import type { Range } from '../../node/delivery/messages.ts';
+import type { ReplicaEffects } from '../../node/delivery/replica-state.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { Agenda } from './agenda.ts';
 import type { Chance } from './chance.ts';
@@ -13,6 +15,7 @@ import type { Checkers } from './checkers/checker.ts';
 import type { Clock } from './clock.ts';
 import type { Core, NodeState } from './core.ts';
 import type { Counts } from './counts.ts';
+import type { Delivery } from './delivery.ts';
 import type { Disk } from './disk.ts';
 import type { Usage, Work } from './event-loop.ts';
 import type { Peers } from './gossip-mesh.ts';
@@ -51,6 +54,8 @@ export interface SimNode {
   tickAtMs: number;
   tickStreak: number;
   readonly disk: Disk;
+  /** Null before the first start. */
+  delivery: Delivery | null;
   workers: Workers;
   slowDiskUntilMs: number;
   slowDiskSyncMs: number;
@@ -106,6 +111,8 @@ export interface Sabotage {
   readonly event?: (event: NodeEvent, node: SimNode, world: World) => NodeEvent | null;
   /** What the node does instead. */
   readonly effects?: (effects: Effects, event: NodeEvent, node: SimNode, world: World) => Effects;
+  /** What a replica does instead. */
+  readonly replica?: (effects: ReplicaEffects, world: World) => ReplicaEffects;
   /** What the final report says instead. */
   readonly summary?: (summary: Summary) => Summary;
   /** Workers do not look at their grant. */
@@ -142,6 +149,8 @@ export interface World {
   step: (node: SimNode, event: NodeEvent) => void;
   checkers: Checkers;
   isHealed: boolean;
+  /** The pretended past (history.ts), and the numbers that it takes up in each node's spool. */
+  history?: { readonly seconds: number; readonly ranges: ReadonlyMap<NodeId, Range> };
   /** Set while losing traffic on purpose ('lossy' faults). */
   extraLoss: number;
   /** All entries that a node (or an intruder, as itself) really sealed. */

@@ -83,6 +83,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
     handlers: {
       gossip: (from, topic, bytes) => bound.handlers?.gossip(from, topic, bytes),
       message: (from, bytes) => bound.handlers?.message(from, bytes),
+      delivery: (from, bytes) => bound.handlers?.delivery?.(from, bytes),
       request: (from, protocol, bytes) => bound.handlers?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
       peerUp: (peer) => (bound.handlers === null ? early.push(peer) : bound.handlers.peerUp(peer)),
       peerDown: (peer) => bound.handlers?.peerDown(peer),
@@ -114,7 +115,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
   const node = startNode({
     swarmId: swarm.swarmId,
     config,
-    restored: { entries: [], windowLast: 0, held: {} },
+    restored: { entries: [], windowLast: 0 },
     clock: createRuntimeClock(monotonicNowMs, wallNowMs),
     log: NO_LOG,
     mesh: mesh.value,
@@ -145,7 +146,6 @@ function memoryStore(): RuntimeStore {
       spool.set(node, frames);
       for (const frame of windows) frames.set(frame.number, frame);
     },
-    windowNodes: async () => [...spool.keys()],
     windows: async (node, from, to) =>
       [...(spool.get(node)?.values() ?? [])].filter(({ number }) => number >= from && number <= to).sort((a, b) => a.number - b.number),
     close: async () => {},

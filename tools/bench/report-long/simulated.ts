@@ -8,6 +8,7 @@ import type { NodeState } from '../../../node/core/state.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import type { Window } from '../../../node/report/stats-types.ts';
 import type { JudgeInput } from '../../../node/runtime/collector.ts';
+import { countedNumbers } from '../../sim/disk.ts';
 import { drawPlainSpec } from '../../sim/draw.ts';
 import { loadWindows } from '../../sim/load-windows.ts';
 import { runSeed } from '../../sim/run-seed.ts';
@@ -117,7 +118,7 @@ export function simulate(copies: number, seconds: number): SimulatedRun {
   const hellos = widened(state.facts.hellos, (hello, _node, copy) => ({ ...hello, body: placed(hello.body, copy) }));
   const windows = world.nodes.flatMap((node) => {
     const [windowOf, nodes] = [loadWindows(world, node), copiesOf(node.id)];
-    return [...(judge.disk.held.get(node.id)?.merged ?? [])].map((number) => ({ window: windowOf(number), nodes }));
+    return [...countedNumbers(judge.disk, node.id)].map((number) => ({ window: windowOf(number), nodes }));
   });
   return {
     plan: { ...spec.plan, shards: spec.plan.shards.map((shard) => ({ ...shard, count: shard.count * copies })) },

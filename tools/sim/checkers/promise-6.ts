@@ -1,11 +1,14 @@
 // P6, nothing lost: nobody acknowledges a window that is not on its disk; at judgement every window of every node is
 // either merged or listed as missing, never both; no window of a node that said `done` is missing; and what a lost node
-// had handed over is in, as long as anybody who can still be asked has it. A node's last window closes after its last
+// had handed over is in, as long as a surviving voter has it. A node's last window closes after its last
 // load.
 
+import { contiguousUpTo, hasNumber, holesUpTo } from '../../../node/base/number-set.ts';
 import type { MissingWindows } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
-import { heldWindowsOf } from '../disk.ts';
+import type { Range } from '../../../node/delivery/messages.ts';
+import { isMerging } from '../delivery.ts';
+import { numbersOf } from '../disk.ts';
 import { isUnheardOf, isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
@@ -15,13 +18,17 @@ const HANDOVER_MS = 12_000;
 const covers = (gaps: readonly MissingWindows[], number: number): boolean =>
   gaps.some((gap) => number >= gap.from && (gap.to === null || number <= gap.to));
 
+const numbersIn = ({ first, last }: Range): number[] => Array.from({ length: last - first + 1 }, (_, index) => first + index);
+
 export function checkNothingLost(world: World): Checker {
   const { agenda } = world;
   /** Nodes that ever claimed a shard: the windows of all others hold no load. */
   const claimers = new Set<NodeId>();
 
-  const mergedAt = (judge: SimNode, node: SimNode): ReadonlySet<number> => heldWindowsOf(judge.disk, node.id).merged;
-  /** Whether somebody else who has been up and reachable for long enough holds it. */
+  /** Merged with a window that had counted by another path, so that only its author could supply it again. */
+  const isInRefusedGroup = (judge: SimNode, node: SimNode, number: number): boolean =>
+    isMerging(world.spec) && hasNumber(numbersOf(judge.disk.stored, node.id), number);
+  /** Whether another voter that has been up and reachable for long enough holds it. */
   const isElsewhere = (judge: SimNode, node: SimNode, number: number): boolean => {
     if (!world.isHealed || agenda.nowMs - world.spec.healMs < HANDOVER_MS) return false;
     return world.nodes.some(
@@ -29,7 +36,8 @@ export function checkNothingLost(world: World): Checker {
         peer !== judge &&
         peer.status === 'live' &&
         agenda.nowMs - peer.bornMs > HANDOVER_MS &&
-        peer.disk.held.get(node.id)?.stored.has(number) === true,
+        judge.state!.chain.votersEver.has(peer.id) &&
+        hasNumber(numbersOf(peer.disk.stored, node.id), number),
     );
   };
   /** Up and led for long: whatever it recorded has had its time to arrive. */
@@ -45,22 +53,23 @@ export function checkNothingLost(world: World): Checker {
     return world.runs.some((runs) => runs.some((run) => run.nodeIndex === node.index && run.endMs > openedMs));
   };
   const checkNode = (judge: SimNode, node: SimNode, gaps: readonly MissingWindows[]): void => {
-    const merged = mergedAt(judge, node);
+    const merged = numbersOf(judge.disk.counted, node.id);
     const isDone = (judge.ghost.held.get(node.id) ?? 0) > 0 && node.ghost.doneMs >= 0 && isUp(node) && world.isHealed;
     // Windows after `done` hold no load.
     const last = node.ghost.doneMs >= 0 ? node.ghost.doneWindowLast : node.disk.windowLast;
-    for (let number = 1; number <= last; number++) {
+    // A window that counts after the core decided to judge is in the report, which lists only the gaps that remain.
+    for (const { from, to } of judge.delivery?.reportsWaiting === 0 ? gaps : []) {
+      const both = merged.intervals.find(({ first, last }) => last >= from && first <= (to ?? last));
+      if (both !== undefined) alarm('P6', `window ${Math.max(both.first, from)} of ${node.id} is in the report and listed as missing`);
+    }
+    for (const number of holesUpTo(merged, last).flatMap(numbersIn)) {
       const isListed = covers(gaps, number);
-      if (merged.has(number)) {
-        if (isListed) alarm('P6', `window ${number} of ${node.id} is in the report and listed as missing`);
-        continue;
-      }
       if (!isListed && hasLoad(node, number))
         alarm('P6', `window ${number} of ${node.id} is neither in the report of ${judge.id} nor listed as missing`);
       world.counts.windowsOfLostNodes += 1;
       if ((isDone && agenda.nowMs - world.spec.healMs > HANDOVER_MS) || isSurvivor(node))
         alarm('P6', `window ${number} of surviving ${node.id} is missing in the report of ${judge.id}`);
-      if (isElsewhere(judge, node, number))
+      if (isElsewhere(judge, node, number) && !isInRefusedGroup(judge, node, number))
         alarm('P6', `window ${number} of lost ${node.id} is still held, but missing in the report of ${judge.id}`);
     }
   };
@@ -75,7 +84,7 @@ export function checkNothingLost(world: World): Checker {
       }
     },
     acknowledges(node, to, upTo) {
-      const stored = heldWindowsOf(node.disk, to).contiguous;
+      const stored = contiguousUpTo(numbersOf(node.disk.stored, to));
       if (upTo > stored) alarm('P6', `${node.id} acknowledges ${to}'s windows up to ${upTo} but has stored them up to ${stored}`);
     },
     judges(judge, { missing }) {

@@ -1,0 +1,78 @@
+// What the core knows of windows (P6). They travel outside it (node/delivery); it hears only which of them this node
+// holds, and decides from that when the coordinator has waited long enough to judge the run.
+
+import { contiguousUpTo, createNumberSet, highestNumber, holesUpTo } from '../base/number-set.ts';
+import type { HeldWindows, MissingWindows } from './events.ts';
+import { goneNodes } from './leader.ts';
+import type { NodeId } from './messages.ts';
+import type { LeaderState, NodeState, WindowsState } from './state.ts';
+
+const WINDOW_MS = 1000;
+/** Within this many heartbeats, every responding voter has told the coordinator which batches it holds. */
+const GATHER_HEARTBEATS = 3;
+
+export const createWindows = (): WindowsState => ({
+  held: new Map(),
+  isCaughtUp: true,
+  handedOverTo: null,
+  confirmed: null,
+  isRunAgeUnknown: false,
+});
+
+/** A node closes one window a second from the moment at which it knows the manifest, so its spool dates that moment. */
+export function restoreRunAge(state: NodeState, windowLast: number): void {
+  state.manifestSeenMs = state.nowMs - WINDOW_MS * windowLast;
+  state.windows.isRunAgeUnknown = windowLast === 0;
+}
+
+export function onWindowsHeld(state: NodeState, { held, isCaughtUp, handedOverTo }: HeldWindows): void {
+  const { windows } = state;
+  for (const [node, numbers] of held) windows.held.set(node, numbers);
+  windows.isCaughtUp = isCaughtUp;
+  windows.handedOverTo = handedOverTo;
+  if (!windows.isRunAgeUnknown) return;
+  windows.isRunAgeUnknown = false;
+  // The median, so that no single node can shorten the run.
+  const counts = [...held.values()].map(contiguousUpTo).sort((a, b) => a - b);
+  state.manifestSeenMs = Math.min(state.manifestSeenMs, state.bootedMs - WINDOW_MS * (counts[(counts.length - 1) >> 1] ?? 0));
+}
+
+/** The windows of `node` that this node lacks. `last` is the number of its last window, or null if that is unknown. */
+export function missingOf({ windows }: NodeState, node: NodeId, last: number | null): MissingWindows[] {
+  const held = windows.held.get(node) ?? createNumberSet();
+  const holes = holesUpTo(held, last ?? highestNumber(held)).map((hole) => ({ node, from: hole.first, to: hole.last }));
+  return last === null ? [...holes, { node, from: highestNumber(held) + 1, to: null }] : holes;
+}
+
+/** Notes when the last node went, because other voters may hold windows of it that have not arrived yet. */
+export function noteGone(state: NodeState, leader: LeaderState): void {
+  const count = goneNodes(state).size;
+  if (count === leader.goneCount) return;
+  leader.goneCount = count;
+  leader.lostMs = state.nowMs;
+}
+
+/** Windows that will not come, by node; null while some still may. */
+export function windowsMissing(state: NodeState, leader: LeaderState): MissingWindows[] | null {
+  const { flushMs, stopMs } = state.config.timing;
+  const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
+  // The drain's clock runs across terms. A successor still gets half of the flush time to hear from every node.
+  const late = state.nowMs - state.drainingSinceMs > waitMs && state.nowMs - leader.sinceMs > flushMs / 2;
+  const isGathered = state.windows.isCaughtUp && state.nowMs - leader.lostMs >= state.config.timing.heartbeatMs * GATHER_HEARTBEATS;
+  const missing: MissingWindows[] = [];
+  for (const { node, role } of state.chain.roster.values()) {
+    if (role === 'witness') continue;
+    const gaps = missingOf(state, node, state.facts.done.get(node)?.windowLast ?? null);
+    const isGone = state.chain.down.has(node) || state.facts.byes.has(node);
+    if (gaps.length > 0 && !late && !(isGone && isGathered)) return null;
+    missing.push(...gaps);
+  }
+  return [...missing, ...strandedNodes(state).flatMap((node) => missingOf(state, node, null))];
+}
+
+/** Joiners that only a deposed coordinator admitted. They claimed load by a void decision, and nobody waits for them. */
+function strandedNodes({ facts, chain }: NodeState): NodeId[] {
+  const stranded = new Set<NodeId>();
+  for (const authors of facts.claims.values()) for (const node of authors) if (!chain.roster.has(node)) stranded.add(node);
+  return [...stranded].filter((node) => facts.hellos.get(node)?.body.role === 'load').sort();
+}

@@ -1,0 +1,227 @@
+// Runs the state machines of window delivery (node/delivery) on a simulated node, as node/runtime does: the sender in the
+// event loop, and the replica in the statistics thread. Payloads have only a size. Some small swarms merge too, so that
+// the random seeds cover the paths of large ones.
+
+import { addNumber } from '../../node/base/number-set.ts';
+import { isLargeSwarm } from '../../node/core/config.ts';
+import type { NodeId, WindowFrame } from '../../node/core/messages.ts';
+import { checkArrival, type Gate } from '../../node/delivery/gate.ts';
+import {
+  batchBytes,
+  type DeliveryMessage,
+  type DeliveryView,
+  frameBytes,
+  type NodeWindow,
+  splitFrames,
+  type WindowGroup,
+} from '../../node/delivery/messages.ts';
+import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/delivery/replica.ts';
+import type { ReplicaEffects, ReplicaState } from '../../node/delivery/replica-state.ts';
+import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/delivery/sender.ts';
+import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/delivery/status.ts';
+import { keepsLog, watchDeliveryView } from '../../node/delivery/view.ts';
+import { alarm } from './checkers/checker.ts';
+import { toNodeMs, toTrueMs } from './clock.ts';
+import { CARRIER_BYTES, COST_MS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
+import { addRange, numbersOf, storeBatch } from './disk.ts';
+import { onStatisticsThread, syncTimeMs } from './event-loop.ts';
+import { transmit } from './network.ts';
+import type { SimSpec } from './spec.ts';
+import { isUp, type SimNode, type World } from './world.ts';
+
+/** The author and the origin of the batches that stand for a pretended past. */
+export const HISTORY_AUTHOR = 'history';
+const MERGING_SEED_EVERY = 3;
+const ENVELOPE_BYTES = 100;
+const EMPTY = new Uint8Array(0);
+const PAYLOADS = { raw: new Uint8Array(WINDOW_BYTES), carrier: new Uint8Array(CARRIER_BYTES), remainder: new Uint8Array(REMAINDER_BYTES) };
+
+/** Of one process. */
+export interface Delivery {
+  readonly nextView: () => DeliveryView | null;
+  readonly gate: Gate;
+  readonly sender: SenderState;
+  replica: ReplicaState | null;
+  readonly tracker: StatusTracker;
+  /** Reports of the replica that the core has not stepped yet. */
+  reportsWaiting: number;
+  readonly timerAtMs: { sender: number; replica: number };
+}
+
+export const isMerging = (spec: SimSpec): boolean =>
+  isLargeSwarm(spec) || (spec.costs === undefined && spec.seed % MERGING_SEED_EVERY === 2);
+
+const nowOf = (world: World, node: SimNode): number => toNodeMs(node.clock, world.agenda.nowMs);
+
+/** Runs `run` in the event loop of the present process, after `delayMs`. */
+function inLoop(world: World, node: SimNode, delayMs: number, run: () => void): void {
+  const { life } = node;
+  world.agenda.after(delayMs, () => {
+    if (node.life === life) world.deliver(node, { type: 'job', costMs: 0, run });
+  });
+}
+
+/** One group for each region. */
+function merge(world: World, windows: readonly NodeWindow[]): WindowGroup[] {
+  const { costs } = world.spec;
+  if (costs === undefined) return [windows];
+  const byRegion = Map.groupBy(windows, ({ node }) => costs.regions[world.nodeById.get(node)!.index]);
+  const shrink = ({ node, frame }: NodeWindow, index: number): NodeWindow => ({
+    node,
+    frame: { number: frame.number, payload: index === 0 ? PAYLOADS.carrier : PAYLOADS.remainder },
+  });
+  return [...byRegion.values()].map((group) => (group.length === 1 ? group : group.map(shrink)));
+}
+
+export function startDelivery(world: World, node: SimNode): void {
+  node.disk.counted.clear();
+  node.delivery = {
+    nextView: watchDeliveryView(node.state!, isMerging(world.spec)),
+    gate: new Map(),
+    sender: createSender(node.disk.windowLast, nowOf(world, node)),
+    replica: null,
+    tracker: createStatusTracker(),
+    reportsWaiting: 0,
+    timerAtMs: { sender: Number.POSITIVE_INFINITY, replica: Number.POSITIVE_INFINITY },
+  };
+}
+
+function openReplica(world: World, node: SimNode): void {
+  const delivery = node.delivery!;
+  const replica = createReplica({ self: node.id, incarnation: node.life, merge: (windows) => merge(world, windows) }, nowOf(world, node));
+  delivery.replica = replica;
+  for (const batch of node.disk.batches) countGroups(world, node, applyBatch(replica, batch));
+}
+
+/** Called when the effects of a step of the core are performed. */
+export function updateDeliveryView(world: World, node: SimNode): void {
+  const delivery = node.delivery!;
+  const view = delivery.nextView();
+  if (view === null) return;
+  runSender(world, node, { type: 'view', view });
+  if (delivery.replica === null && keepsLog(view, node.id)) openReplica(world, node);
+  runReplica(world, node, { type: 'view', view }, 0);
+}
+
+function wake(world: World, node: SimNode, part: 'sender' | 'replica', wakeAtMs: number, tick: () => void): void {
+  const { timerAtMs } = node.delivery!;
+  if (wakeAtMs >= timerAtMs[part]) return;
+  timerAtMs[part] = wakeAtMs;
+  inLoop(world, node, Math.max(0, toTrueMs(node.clock, wakeAtMs) - world.agenda.nowMs) + 1, () => {
+    if (timerAtMs[part] !== wakeAtMs) return;
+    timerAtMs[part] = Number.POSITIVE_INFINITY;
+    tick();
+  });
+}
+
+function messageBytes(message: DeliveryMessage): number {
+  if (message.type === 'windows') return message.frames.reduce((sum, frame) => sum + frameBytes(frame), ENVELOPE_BYTES);
+  if (message.type === 'batches') return message.batches.reduce((sum, batch) => sum + batchBytes(batch), ENVELOPE_BYTES);
+  return message.type === 'ack' ? ENVELOPE_BYTES : 10 * ENVELOPE_BYTES;
+}
+
+function send(world: World, node: SimNode, to: NodeId, message: DeliveryMessage): void {
+  const bytes = messageBytes(message);
+  if (to === node.id) inLoop(world, node, 0, () => receive(world, node, to, message));
+  else transmit(world, node, to, bytes, (target) => receiveFromPeer(world, target, node.id, message, bytes));
+}
+
+function receiveFromPeer(world: World, node: SimNode, from: NodeId, message: DeliveryMessage, bytes: number): void {
+  const { gate, sender } = node.delivery!;
+  const arrival = { from, role: node.state!.facts.hellos.get(from)?.body.role ?? null, type: message.type, bytes };
+  if (checkArrival(gate, sender.view, arrival, nowOf(world, node)) === null) receive(world, node, from, message);
+}
+
+function receive(world: World, node: SimNode, from: NodeId, message: DeliveryMessage): void {
+  if (message.type !== 'ack') {
+    const mergedCount = message.type === 'windows' && message.isFirstOffer && isMerging(world.spec) ? message.frames.length : 0;
+    return runReplica(world, node, { type: 'message', from, message }, mergedCount * COST_MS.mergeWindow);
+  }
+  const { sender } = node.delivery!;
+  runSender(world, node, { type: 'ack', from, ack: message });
+  if (from === sender.view.coordinator) world.step(node, { type: 'windows-confirmed', nowMs: 0, by: from, upTo: sender.confirmed });
+}
+
+export function runSender(world: World, node: SimNode, event: SenderEvent): void {
+  const { sender } = node.delivery!;
+  const payload = world.spec.costs === undefined ? EMPTY : PAYLOADS.raw;
+  for (const { to, header, ranges } of stepSender(sender, event, nowOf(world, node))) {
+    const frames: WindowFrame[] = [];
+    for (const { first, last } of ranges) for (let number = first; number <= last; number++) frames.push({ number, payload });
+    if (!header.isFirstOffer) world.counts.retransmissions += frames.length;
+    const parts = splitFrames(frames);
+    const final = parts.pop() ?? [];
+    for (const part of parts) send(world, node, to, { ...header, serial: header.serial - 1, frames: part });
+    send(world, node, to, { ...header, frames: final });
+  }
+  wake(world, node, 'sender', sender.wakeAtMs, () => runSender(world, node, { type: 'tick' }));
+}
+
+/** Adds the pretended windows of every node (history.ts), once the last of their batches counts. */
+function countHistory({ history }: World, { disk, delivery }: SimNode): void {
+  for (const [author, range] of history?.ranges ?? []) {
+    for (const byNode of [disk.stored, disk.counted, delivery!.replica!.held]) addRange(numbersOf(byNode, author), range);
+    delivery!.tracker.changed.add(author);
+  }
+}
+
+export function countGroups(world: World, node: SimNode, groups: readonly WindowGroup[]): void {
+  for (const group of groups) {
+    for (const { node: author, frame } of group) {
+      if (!addNumber(numbersOf(node.disk.counted, author), frame.number))
+        alarm('P6', `${node.id} counts window ${frame.number} of ${author} twice`);
+      if (author !== HISTORY_AUTHOR) node.delivery!.tracker.changed.add(author);
+      else if (frame.number === world.history?.seconds) countHistory(world, node);
+    }
+  }
+}
+
+function foldMs({ history, spec }: World, group: WindowGroup): number {
+  const count = group[0]?.node === HISTORY_AUTHOR ? (history?.ranges.size ?? 0) : group.length;
+  return count * (count > 1 && isMerging(spec) ? COST_MS.foldMergedWindow : COST_MS.foldWindow);
+}
+
+function write(world: World, node: SimNode, batches: ReplicaEffects['write']): void {
+  // A crash before the sync may leave any beginning of the write.
+  const early = world.chance.disk.whole(0, batches.length);
+  for (const batch of batches.slice(0, early)) storeBatch(node.disk, batch);
+  const groups = batches.flatMap((batch) => batch.groups);
+  const costMs = groups.reduce<number>((sum, group) => sum + foldMs(world, group), COST_MS.write);
+  world.counts.mergedGroups += groups.filter(({ length }) => length > 1).length;
+  inLoop(world, node, syncTimeMs(world, node), () => {
+    for (const batch of batches.slice(early)) storeBatch(node.disk, batch);
+    runReplica(world, node, { type: 'written' }, costMs);
+  });
+}
+
+function report(world: World, node: SimNode, delivery: Delivery, replica: ReplicaState): void {
+  const status = takeStatus(replica, delivery.tracker);
+  if (status === null) return;
+  delivery.reportsWaiting += 1;
+  inLoop(world, node, 0, () => {
+    delivery.reportsWaiting -= 1;
+    world.step(node, { type: 'windows-held', nowMs: 0, ...status });
+  });
+}
+
+function runReplica(world: World, node: SimNode, event: ReplicaEvent, costMs: number): void {
+  const delivery = node.delivery!;
+  const { replica } = delivery;
+  if (replica === null) return;
+  onStatisticsThread(world, node, costMs, () => {
+    if (!isUp(node)) return;
+    const stepped = stepReplica(replica, event, nowOf(world, node));
+    const effects = world.sabotage.replica?.(stepped, world) ?? stepped;
+    if (effects.write.length > 0) write(world, node, effects.write);
+    countGroups(world, node, effects.count);
+    for (const { to, origin, first, last } of effects.sendBatches) {
+      send(world, node, to, { type: 'batches', batches: node.disk.byOrigin.get(origin)!.slice(first - 1, last) });
+    }
+    for (const { to, message } of effects.send) {
+      if (message.type === 'ack') world.checkers.acknowledges(node, to, message.upTo);
+      send(world, node, to, message);
+    }
+    report(world, node, delivery, replica);
+    wake(world, node, 'replica', replica.wakeAtMs, () => runReplica(world, node, { type: 'tick' }, 0));
+  });
+}
