@@ -16,14 +16,16 @@ import {
   NO_ADDRESS,
   parseAddresses,
   parsePeer,
-  peerOf,
+  versionProblem,
 } from './mesh/dial.ts';
 import { createDirect, type Direct } from './mesh/direct.ts';
 import { wireGossip } from './mesh/gossip.ts';
 import { createHost, type Host } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
+import { Recovery } from './mesh/recovery.ts';
 import { askOnStream } from './mesh/request.ts';
+import { createSeedKeeper } from './mesh/seeds.ts';
 import {
   GOSSIP_TOPICS,
   type GossipTopic,
@@ -47,6 +49,9 @@ interface Parts {
   readonly inbound: InboundStreams;
   readonly book: AddressBook;
   readonly dialling: Map<NodeId, Promise<Result<null>>>;
+  readonly recovery: Recovery;
+  /** Connected peers that speak this wire version, and what was wrong with the last one that did not. */
+  readonly identified: { readonly peers: Set<NodeId>; problem: Problem | null };
 }
 
 /**
@@ -66,9 +71,13 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     watch.gater,
   );
   const inbound = createInboundStreams(limits, counters, init.handlers);
-  const parts: Parts = { init, limits, counters, host, watch, inbound, book: createAddressBook(limits.bookPeersMax), dialling: new Map() };
-  const direct = createDirect({ limits, counters, open: (peer) => openDirect(parts, peer, 'direct') });
-  const delivery = createDirect({ limits, counters, open: (peer) => openDirect(parts, peer, 'delivery') });
+  const book = createAddressBook(limits.bookPeersMax);
+  const recovery = new Recovery(host, limits, counters);
+  const identified = { peers: new Set<NodeId>(), problem: null };
+  const parts: Parts = { init, limits, counters, host, watch, inbound, book, dialling: new Map(), recovery, identified };
+  const outage = (peer: NodeId): Promise<void> | undefined => recovery.outage(peer);
+  const direct = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'direct') });
+  const delivery = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'delivery') });
   await handleProtocols(parts);
   hearPeers(parts, [direct, delivery]);
   try {
@@ -116,16 +125,21 @@ function hearGossip({ init, limits, counters, host }: Parts): () => void {
 }
 
 function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
-  const { init, limits, counters, host, watch, inbound, book } = parts;
+  const { init, limits, counters, host, watch, inbound, book, recovery, identified } = parts;
   const self = host.peerId.toString();
   const sweepGossip = hearGossip(parts);
-  const seeds = createSeedKeeper(parts);
-  seeds.keep();
+  const seeds = createSeedKeeper({
+    self,
+    seeds: init.seeds,
+    isConnected: (peer) => openConnection(parts, peer) !== undefined,
+    dial: (peer, addresses) => dial(parts, peer, addresses),
+  });
+  void seeds.keep();
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();
     watch.sweep(host.getConnections());
-    seeds.keep();
+    void seeds.keep();
   }, limits.sweepMs);
   sweeper.unref();
 
@@ -149,7 +163,10 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
       counters.gossipOutBytes += bytes.byteLength;
       return true;
     },
-    send: (peer, bytes) => direct.send(peer, bytes),
+    send(peer, bytes) {
+      recovery.expectAnswer(peer);
+      return direct.send(peer, bytes);
+    },
     sendDelivery: (peer, bytes) => delivery.send(peer, bytes),
     async request(peer, protocol, bytes) {
       counters.requestsOut += 1;
@@ -166,7 +183,7 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
       const id = parsePeer(peer);
       if (id !== null) await host.hangUp(id, { signal: AbortSignal.timeout(1000) }).catch(() => {});
     },
-    seedState: () => ({ connected: host.getPeers().length > 0, problem: seeds.problem() }),
+    seedState: () => ({ connected: identified.peers.size > 0, problem: identified.problem ?? seeds.problem() }),
     counters() {
       watch.countWire();
       counters.connections = host.getConnections().length;
@@ -181,16 +198,24 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
   };
 }
 
-function hearPeers({ init, host, book }: Parts, channels: readonly Direct[]): void {
+function hearPeers({ init, host, book, counters, identified }: Parts, channels: readonly Direct[]): void {
   // Who dialled us tells its addresses in identify: the way back, until its hello entry says more.
   host.addEventListener('peer:identify', (event) => {
     const peer = event.detail.peerId.toString();
+    const problem = versionProblem(event.detail.protocols);
+    if (problem !== null) {
+      counters.refusedVersion += 1;
+      identified.problem = problem;
+      return event.detail.connection.abort(new Error(problem.message));
+    }
+    if (event.detail.connection.status === 'open') identified.peers.add(peer);
     if (book.lookUp(peer).length === 0) book.learn(peer, dialableAddresses(event.detail.listenAddrs.map(String)));
   });
   host.addEventListener('peer:connect', (event) => init.handlers.peerUp(event.detail.toString()));
   host.addEventListener('peer:disconnect', (event) => {
     const peer = event.detail.toString();
     for (const channel of channels) channel.forget(peer);
+    identified.peers.delete(peer);
     init.handlers.peerDown(peer);
   });
 }
@@ -251,45 +276,6 @@ function openConnection({ host }: Parts, peer: NodeId): Connection | undefined {
   const id = parsePeer(peer);
   const open = id === null ? [] : host.getConnections(id).filter((connection) => connection.status === 'open');
   return open.find((connection) => connection.direct) ?? open[0];
-}
-
-/**
- * A relayed node needs a slot on two seeds; and nodes that are each content with one seed can form islands that never
- * hear of one another.
- */
-const SEEDS_KEPT = 3;
-
-/**
- * Dials seeds until enough are connected, at every sweep: it heals a swarm that fell apart into parts which know no
- * address of each other.
- */
-function createSeedKeeper(parts: Parts): { keep(): void; problem(): Problem | null } {
-  const { init, host } = parts;
-  const seeds = new Map(
-    init.seeds.flatMap((address) => {
-      const peer = peerOf(address);
-      return peer === null || peer === host.peerId.toString() ? [] : [[peer, address] as const];
-    }),
-  );
-  let dialling = false;
-  let problem: Problem | null = seeds.size > 0 || init.seeds.length === 0 ? null : NO_ADDRESS;
-  const keep = (): void => {
-    if (dialling || seeds.size === 0) return;
-    const connected = new Set(host.getPeers().map(String));
-    const missing = [...seeds.keys()].filter((peer) => !connected.has(peer));
-    const wanted = Math.min(SEEDS_KEPT, seeds.size);
-    if (seeds.size - missing.length >= wanted) return;
-    dialling = true;
-    void Promise.all(missing.map((peer) => dial(parts, peer, [seeds.get(peer) ?? ''])))
-      .then((dialled) => {
-        const failed = dialled.find((result) => !result.ok);
-        problem = failed === undefined || failed.ok ? null : (failed.problems[0] ?? null);
-      })
-      .finally(() => {
-        dialling = false;
-      });
-  };
-  return { keep, problem: () => problem };
 }
 
 /** Loopback only when there is nothing else: another machine would dial itself. */

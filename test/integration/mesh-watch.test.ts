@@ -7,7 +7,7 @@ import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createHost } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
-import { SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
+import { fromText, SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
 import { until } from '../support/until.ts';
 
 const cleanups: (() => unknown)[] = [];
@@ -16,12 +16,13 @@ afterEach(async () => {
 });
 
 /** Passes bytes on to 127.0.0.1:port until frozen; sockets stay open either way. */
-async function startProxy(port: number): Promise<{ port: number; freeze: (frozen: boolean) => void }> {
+async function startProxy(port: number) {
   let frozen = false;
+  const dead = new Set<Socket>();
   const sockets = new Set<Socket>();
   const pass = (from: Socket, to: Socket): void => {
     sockets.add(from);
-    from.on('error', () => {}).on('data', (chunk) => !frozen && to.write(chunk));
+    from.on('error', () => {}).on('data', (chunk) => !frozen && !dead.has(from) && to.write(chunk));
   };
   const server: Server = createServer((near) => {
     const far = connect(port, '127.0.0.1');
@@ -33,7 +34,18 @@ async function startProxy(port: number): Promise<{ port: number; freeze: (frozen
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  return { port: (server.address() as AddressInfo).port, freeze: (value) => (frozen = value) };
+  const ownPort = (server.address() as AddressInfo).port;
+  return {
+    port: ownPort,
+    freeze: (value: boolean) => (frozen = value),
+    /** Nothing new gets through until `restore`, and the existing connections never recover. */
+    cut(): void {
+      for (const socket of sockets) dead.add(socket);
+      server.close();
+    },
+    accepted: () => sockets.size,
+    restore: () => server.listen(ownPort, '127.0.0.1'),
+  };
 }
 
 describe('a connection', () => {
@@ -63,6 +75,54 @@ describe('a connection', () => {
       await a.mesh.send(b.mesh.self, text('after'));
       return b.messages.some((message) => new TextDecoder().decode(message.bytes) === 'after');
     });
+  });
+
+  async function behindProxy() {
+    const limits = { answerMsMax: 200 };
+    const seed = await startMesh({ limits, relay: true });
+    const proxy = await startProxy(Number(seed.mesh.addresses()[0]?.split('/')[4]));
+    const seeds = [`/ip4/127.0.0.1/tcp/${proxy.port}/p2p/${seed.mesh.self}`];
+    const node = await startMesh({ limits, listen: [], relayed: true, seeds });
+    await until('it has a relay slot', () => node.mesh.addresses().length > 0);
+    const send = (words: string) => node.mesh.send(seed.mesh.self, text(words));
+    await send('before');
+    await until('the stream is open', () => seed.messages.length === 1);
+    return { seed, node, proxy, send };
+  }
+
+  it('that an outage left silent is replaced, with its messages, gossip and relay slot', async () => {
+    const { seed, node, proxy, send } = await behindProxy();
+    proxy.cut();
+    await until('it dials again and again', () => {
+      void send('lost');
+      return node.mesh.counters().redials > 1;
+    });
+    void send('held back');
+    proxy.restore();
+    await until('the held message arrives', () => seed.messages.some(({ bytes }) => fromText(bytes) === 'held back'));
+    await until('both directions carry messages and gossip', async () => {
+      void seed.mesh.send(node.mesh.self, text('answer'));
+      await Promise.all([seed, node].map(({ mesh }) => mesh.publish('entries', text('news'))));
+      return node.messages.length > 0 && node.gossip.length > 0 && seed.gossip.length > 0;
+    });
+    expect([seed.downs, node.downs, seed.mesh.counters().connections]).toEqual([[], [], 1]);
+    const other = await startMesh();
+    await until('it can be reached through the relay', async () => {
+      const address = `${seed.mesh.addresses()[0]}/p2p-circuit`;
+      return (await other.mesh.dial(node.mesh.self, [address])).ok;
+    });
+  });
+
+  it('to a paused peer that is still reachable is not dialed again', async () => {
+    const { seed, node, proxy, send } = await behindProxy();
+    proxy.freeze(true);
+    const connections = proxy.accepted();
+    await until('the path has been probed', () => {
+      void send('waiting');
+      return proxy.accepted() > connections;
+    });
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    expect([node.mesh.counters().redials, seed.mesh.counters().replaced]).toEqual([0, 0]);
   });
 
   it('that is idle stays', async () => {

@@ -25,6 +25,7 @@ afterEach(async () => {
 });
 
 export interface MeshKitInit extends Partial<Omit<MeshInit, 'handlers'>> {
+  message?: MeshInit['handlers']['message'];
   request?: MeshInit['handlers']['request'];
 }
 
@@ -40,7 +41,7 @@ export async function startMesh(init: MeshKitInit = {}): Promise<Recorded> {
     ...init,
     handlers: {
       gossip: (from, topic, bytes) => recorded.gossip.push({ from, topic, text: fromText(bytes) }),
-      message: (from, bytes) => recorded.messages.push({ from, bytes }),
+      message: init.message ?? ((from, bytes) => recorded.messages.push({ from, bytes })),
       request: init.request ?? ((_from, _protocol, bytes) => Promise.resolve(bytes)),
       peerUp: (peer) => recorded.ups.push(peer),
       peerDown: (peer) => recorded.downs.push(peer),

@@ -6,7 +6,7 @@ import type { PeerId } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import type { Problem } from '../../base/errors.ts';
-import type { NodeId } from '../../core/messages.ts';
+import { type NodeId, WIRE_VERSION } from '../../core/messages.ts';
 
 const ADDRESSES_PER_PEER_MAX = 16;
 
@@ -88,6 +88,17 @@ export const NO_ADDRESS: Problem = {
   message: 'no usable address is known for the peer',
   hint: 'it has not announced one yet; a node behind NAT needs a seed that relays',
 };
+
+/** The problem with a peer that offers these protocols, if they are those of another wire version. */
+export function versionProblem(protocols: readonly string[]): Problem | null {
+  const versions = protocols.flatMap((protocol) => /^\/quilt\/(\d{1,9})\//.exec(protocol)?.[1] ?? []);
+  if (versions.length === 0 || versions.includes(String(WIRE_VERSION))) return null;
+  return {
+    code: 'QUILT_WIRE_VERSION',
+    message: `the swarm speaks wire version ${versions[0]}, and this program speaks version ${WIRE_VERSION}`,
+    hint: 'run the same version of quilt-swarm on every node; quilt-swarm bundle packs the one that the seed runs',
+  };
+}
 
 /** `reached`: the peer's machine accepted a TCP connection, so the failure lies above it. */
 export function dialProblem(error: unknown, reached: boolean): Problem {

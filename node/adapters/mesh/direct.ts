@@ -25,6 +25,8 @@ export interface DirectInit {
   readonly counters: MeshCounters;
   /** Opens the stream, dialling if need be; null when the peer cannot be reached. Bounded in time. */
   readonly open: (peer: NodeId) => Promise<Stream | null>;
+  /** While the link to the peer is known to be down, resolves when that ends. Messages wait for it in the queue. */
+  readonly outage: (peer: NodeId) => Promise<void> | undefined;
 }
 
 export interface Direct {
@@ -34,7 +36,7 @@ export interface Direct {
   stop(): void;
 }
 
-export function createDirect({ limits, counters, open }: DirectInit): Direct {
+export function createDirect({ limits, counters, open, outage }: DirectInit): Direct {
   const outboxes = new Map<NodeId, Outbox>();
   let stopped = false;
 
@@ -49,7 +51,8 @@ export function createDirect({ limits, counters, open }: DirectInit): Direct {
   };
 
   const attach = async (peer: NodeId, outbox: Outbox): Promise<Stream | null> => {
-    if (outbox.stream !== null) return outbox.stream;
+    await outage(peer);
+    if (outbox.stream?.status === 'open') return outbox.stream;
     const stream = await open(peer);
     if (stream === null || stopped) return null;
     outbox.stream = stream;

@@ -10,7 +10,7 @@
 //   anti-entropy delivers later.
 
 import { type GossipSub, gossipsub, type Message, StrictSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
-import type { Connection } from '@libp2p/interface';
+import type { Connection, PeerId } from '@libp2p/interface';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
@@ -19,7 +19,28 @@ export type GossipService = GossipSub;
 
 const MIB = 1024 * 1024;
 
-export function gossipService(topics: readonly string[], limits: MeshLimits) {
+/**
+ * Gossipsub opens its streams to new peers one after another, a round trip each. A voter with 1,000 peers at 300 ms would
+ * need five minutes, and one unresponsive peer would hold up all others.
+ */
+function openStreamsConcurrently(service: GossipService): GossipService {
+  const internals = service as unknown as { createOutboundStream(peer: PeerId, connection: Connection): Promise<void> };
+  const open = internals.createOutboundStream.bind(service);
+  const lastByPeer = new Map<string, Promise<void>>();
+  internals.createOutboundStream = async (peer, connection) => {
+    const id = peer.toString();
+    const opened = (lastByPeer.get(id) ?? Promise.resolve()).then(() => open(peer, connection));
+    lastByPeer.set(id, opened);
+    void opened.then(() => lastByPeer.get(id) === opened && lastByPeer.delete(id));
+  };
+  return service;
+}
+
+export function gossipService(topics: readonly string[], limits: MeshLimits): ReturnType<typeof gossipsub> {
+  return (components) => openStreamsConcurrently(configuredGossipsub(topics, limits)(components));
+}
+
+function configuredGossipsub(topics: readonly string[], limits: MeshLimits) {
   return gossipsub({
     globalSignaturePolicy: StrictSign,
     emitSelf: false,

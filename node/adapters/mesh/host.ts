@@ -17,19 +17,25 @@ import { noise } from '@chainsafe/libp2p-noise';
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { identify } from '@libp2p/identify';
-import type { ComponentLogger, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
+import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
 import { preSharedKey } from '@libp2p/pnet';
 import { tcp } from '@libp2p/tcp';
+import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../wire/ed25519.ts';
 import { type GossipService, gossipService } from './gossip.ts';
+import { limitHandshakes } from './handshakes.ts';
 import { streamMuxer } from './muxer.ts';
 import type { MeshInit, MeshLimits } from './types.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-export type Host = Libp2p<{ gossip: GossipService }>;
+interface Transports {
+  dial(address: Multiaddr, options: { signal: AbortSignal; onProgress: (event: { type: string }) => void }): Promise<Connection>;
+}
+
+export type Host = Libp2p<{ gossip: GossipService; transports: Transports }>;
 
 /** Not started: handlers must be in place before the first connection. */
 export async function createHost(init: MeshInit, limits: MeshLimits, topics: readonly string[], gater: ConnectionGater): Promise<Host> {
@@ -41,7 +47,10 @@ export async function createHost(init: MeshInit, limits: MeshLimits, topics: rea
       maxMessageSize: 16 * KIB,
     }),
     gossip: gossipService(topics, limits),
-    ...(init.relay === true ? { relay: relayServer() } : {}),
+    transports: ({ transportManager }: { transportManager: Transports }): Transports => ({
+      dial: (address, options) => transportManager.dial(address, options),
+    }),
+    ...(init.relay === true ? { relay: relayServer(limits) } : {}),
   };
   return createLibp2p({
     start: false,
@@ -51,15 +60,15 @@ export async function createHost(init: MeshInit, limits: MeshLimits, topics: rea
     transports: [
       // A burst of joiners waits in the kernel's queue instead of being reset.
       tcp({
-        backlog: 1024,
+        backlog: limits.connectionsMax,
         inboundSocketInactivityTimeout: limits.silenceMsMax * 2,
         outboundSocketInactivityTimeout: limits.silenceMsMax * 2,
       }),
       circuitRelayTransport({ maxInboundStopStreams: limits.connectionsMax, maxOutboundStopStreams: limits.connectionsMax }),
     ],
     connectionProtector: inParts(preSharedKey({ psk: swarmKeyFile(init.swarmKey) })),
-    connectionEncrypters: [noise()],
-    streamMuxers: [streamMuxer(muxerOptions(limits))],
+    connectionEncrypters: [(components) => limitHandshakes(noise()(components))],
+    streamMuxers: [streamMuxer(muxerOptions(init, limits))],
     connectionGater: gater,
     connectionManager: connectionManagerOptions(limits),
     connectionMonitor: { enabled: false },
@@ -103,9 +112,9 @@ function connectionManagerOptions(limits: MeshLimits) {
     maxConnections: limits.connectionsMax,
     // Per second and host. All nodes of a machine, or behind one NAT, are one host and dial the seed in the same
     // second.
-    inboundConnectionThreshold: 1000,
-    // Handshakes under way. Each costs about 2 ms of CPU, so a full queue is worked off within dialMsMax.
-    maxIncomingPendingConnections: 1000,
+    inboundConnectionThreshold: limits.connectionsMax,
+    // Handshakes that run or wait for their turn (handshakes.ts).
+    maxIncomingPendingConnections: limits.connectionsMax,
     inboundUpgradeTimeout: limits.dialMsMax,
     dialTimeout: limits.dialMsMax,
     // One dead address among several (a private one, seen from outside) must not use up the time of the others.
@@ -120,15 +129,15 @@ function connectionManagerOptions(limits: MeshLimits) {
   };
 }
 
-function muxerOptions(limits: MeshLimits) {
+function muxerOptions({ relay, relayed }: MeshInit, limits: MeshLimits) {
   return {
     enableKeepAlive: true,
     // Three pings within the time after which a silent connection is cut.
     keepAliveInterval: Math.ceil(limits.silenceMsMax / 3),
     // Streams a peer may open on one connection, all protocols together. Relayed connections are streams of the relay's
     // connection.
-    maxInboundStreams: 512,
-    maxOutboundStreams: 1024,
+    maxInboundStreams: relay === true || relayed === true ? limits.connectionsMax : 512,
+    maxOutboundStreams: limits.connectionsMax,
     streamOptions: {
       // What a peer can make us buffer per stream while a handler is not reading.
       maxStreamWindowSize: 1 * MIB,
@@ -141,12 +150,12 @@ function muxerOptions(limits: MeshLimits) {
 }
 
 /** Relays of a seed are for the swarm's own nodes: no data or time limit, one slot for every node. */
-function relayServer() {
+function relayServer({ connectionsMax }: MeshLimits) {
   return circuitRelayServer({
-    maxInboundHopStreams: 1024,
-    maxOutboundHopStreams: 1024,
-    maxOutboundStopStreams: 1024,
-    reservations: { maxReservations: 1024, applyDefaultLimit: false },
+    maxInboundHopStreams: connectionsMax,
+    maxOutboundHopStreams: connectionsMax,
+    maxOutboundStopStreams: connectionsMax,
+    reservations: { maxReservations: connectionsMax, applyDefaultLimit: false },
   });
 }
 

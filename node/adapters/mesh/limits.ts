@@ -22,6 +22,8 @@ export const DEFAULT_MESH_LIMITS: MeshLimits = {
   bookPeersMax: 8192,
   // On a machine that starts hundreds of nodes at once a handshake takes seconds of waiting for the CPU.
   dialMsMax: 12_000,
+  // More than a round trip between any two regions.
+  answerMsMax: 1_000,
   requestMsMax: 30_000,
   sweepMs: 5_000,
   silenceMsMax: 45_000,
@@ -50,6 +52,9 @@ export function newCounters(): MeshCounters {
     refusedOwn: 0,
     dropped: 0,
     refusedRequests: 0,
+    refusedVersion: 0,
+    redials: 0,
+    replaced: 0,
     cutSilent: 0,
     cutGossipless: 0,
   };

@@ -5,7 +5,7 @@
 import { yamux } from '@chainsafe/libp2p-yamux';
 import type { StreamMuxerFactory } from '@libp2p/interface';
 
-/** The private members of the package's stream and muxer that are needed here. mesh.test.ts fails if they change. */
+/** The private members of the package's stream and muxer that are needed here. mesh-scale.test.ts fails if they change. */
 interface YamuxStream {
   readonly recvWindow: number;
   readonly recvWindowCapacity: number;

@@ -55,6 +55,8 @@ export interface MeshLimits {
   /** Peers in the address book. */
   readonly bookPeersMax: number;
   readonly dialMsMax: number;
+  /** A peer that sends nothing for this long after a direct message is pinged, and then probed (recovery.ts). */
+  readonly answerMsMax: number;
   readonly requestMsMax: number;
   /** Period of the one housekeeping timer; a frame that made no progress for two of them is cut off. */
   readonly sweepMs: number;
@@ -75,7 +77,7 @@ export interface MeshInit {
   readonly listen: readonly string[];
   /** Multiaddrs to tell others instead of those listened on (public address of a NATed instance). */
   readonly announce?: readonly string[];
-  /** Multiaddrs with /p2p/ID. Dialled at start and again whenever no seed is connected. */
+  /** Multiaddrs with /p2p/ID. Up to three of these seeds are kept connected. */
   readonly seeds: readonly string[];
   /** Offer relaying to nodes that cannot be dialled (seeds do). */
   readonly relay?: boolean;
@@ -119,6 +121,11 @@ export type MeshCounters = {
    */
   dropped: number;
   refusedRequests: number;
+  /** Connections closed because the peer speaks another wire version. */
+  refusedVersion: number;
+  /** Dials to a peer whose connection was silent, and connections that a newer one replaced. */
+  redials: number;
+  replaced: number;
   /** Connections cut because nothing came in for silenceMsMax, or because their gossip stream had died. */
   cutSilent: number;
   cutGossipless: number;
@@ -144,7 +151,7 @@ export interface Mesh {
   learn(peer: NodeId, addresses: readonly string[]): void;
   peers(): NodeId[];
   disconnect(peer: NodeId): Promise<void>;
-  /** Whether anybody is connected, and else why the first seed could not be reached; null while that is being tried. */
+  /** Whether a peer of this wire version is connected, and else why no seed could be reached; null while that is being tried. */
   seedState(): { readonly connected: boolean; readonly problem: Problem | null };
   counters(): MeshCounters;
   stop(): Promise<void>;

@@ -61,10 +61,12 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
   };
 
   const sweepGossipless = (connections: readonly Connection[]): void => {
+    // Gossipsub uses one connection of a pair that dialed each other at once; the other is only idle.
+    const gossiping = new Set(connections.filter(carriesGossip).map(({ remotePeer }) => remotePeer.toString()));
     for (const connection of connections) {
-      const sweeps = carriesGossip(connection) ? 0 : (gossiplessSweeps.get(connection) ?? 0) + 1;
+      const sweeps = gossiping.has(connection.remotePeer.toString()) ? 0 : (gossiplessSweeps.get(connection) ?? 0) + 1;
       gossiplessSweeps.set(connection, sweeps);
-      if (sweeps <= sweepsMax || hasGossipTwin(connection, connections)) continue;
+      if (sweeps <= sweepsMax) continue;
       counters.cutGossipless += 1;
       connection.abort(new Error('the connection carries no gossip'));
     }
@@ -99,9 +101,4 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
       }
     },
   };
-}
-
-/** Gossipsub uses one connection of a pair that dialled each other at once; the other is only idle. */
-function hasGossipTwin(connection: Connection, connections: readonly Connection[]): boolean {
-  return connections.some((other) => other !== connection && other.remotePeer.equals(connection.remotePeer) && carriesGossip(other));
 }

@@ -1,0 +1,38 @@
+// Admission control for inbound handshakes. One costs about 13 ms of CPU time, and a new voter gets one from every node in
+// the same second. Run all at once, they would block its event loop and then time out together. So a few run at a time,
+// in the order of arrival. Only peers that hold the swarm key get this far, so strangers cannot occupy the slots.
+
+import type { ConnectionEncrypter } from '@libp2p/interface';
+
+/** Enough to keep a core busy at a round trip of 300 ms. */
+export const HANDSHAKES_MAX = 32;
+/** A peer that is slower than this continues without its slot. */
+const SLOT_MS_MAX = 1000;
+
+export function limitHandshakes<Encrypter extends ConnectionEncrypter>(encrypter: Encrypter): Encrypter {
+  const secureInbound = encrypter.secureInbound.bind(encrypter);
+  const waiting: (() => void)[] = [];
+  let running = 0;
+
+  const release = (): void => {
+    const next = waiting.shift();
+    if (next === undefined) running -= 1;
+    else setImmediate(next);
+  };
+
+  encrypter.secureInbound = async (connection, options) => {
+    if (running < HANDSHAKES_MAX) running += 1;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    const slot = Promise.withResolvers<void>();
+    const timer = setTimeout(slot.resolve, SLOT_MS_MAX).unref();
+    void slot.promise.then(release);
+    try {
+      if (connection.status !== 'open') throw new Error('the peer gave up before its handshake began');
+      return await secureInbound(connection, options);
+    } finally {
+      clearTimeout(timer);
+      slot.resolve();
+    }
+  };
+  return encrypter;
+}

@@ -1,0 +1,159 @@
+// Makes a connection usable soon after an outage. TCP doubles its retransmission timeout, so after 8 s without a link it
+// may wait as long again. Where Linux allows it (6.15 and later), the timeout is capped at one second. Everywhere, the
+// dialing side notices silence after a send and replaces the connection once the peer is reachable. A peer whose kernel
+// accepts connections is merely slow or paused, and is left alone: a handshake from every node would slow it further.
+
+import { connect, type Socket } from 'node:net';
+import type { Connection, StreamMuxer } from '@libp2p/interface';
+import type { NodeId } from '../../core/messages.ts';
+import { linuxCalls } from '../../media/udp-linux-calls.ts';
+import { parsePeer } from './dial.ts';
+import type { Host } from './host.ts';
+import type { MeshCounters, MeshLimits } from './types.ts';
+
+const IPPROTO_TCP = 6;
+const TCP_RTO_MAX_MS = 44;
+/** The smallest value that Linux accepts. */
+const RETRANSMISSION_MS_MAX = new Int32Array(new ArrayBuffer(4)).fill(1000);
+
+/** The following times are multiples of `limits.answerMsMax`. A new dial starts this often while the link is down. */
+const DIAL_PERIOD = 0.25;
+/** A dial that the peer has not answered by then is given up; later ones are under way. */
+const UNANSWERED_DIAL = 2;
+/** A reachable peer that stays silent this long is dialed anyway, because a NAT may have forgotten the connection. */
+const SLOW_PEER = 12;
+/** Connections opened closer together than this come from two peers dialing each other. */
+const SIMULTANEOUS = 2;
+
+/** The private members of libp2p's connection. A relayed connection has no socket. */
+interface Internals {
+  readonly maConn: { readonly socket?: Socket };
+  readonly muxer: StreamMuxer & { ping(): Promise<number> };
+}
+const internalsOf = (connection: Connection): Internals => connection as unknown as Internals;
+
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms).unref());
+
+/** Older kernels refuse the option, and nothing changes. */
+function capRetransmissionTimeout(socket: Socket): void {
+  if (socket.remoteAddress === socket.localAddress) return;
+  const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+  const calls = linuxCalls();
+  calls?.setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, calls.addressOf(RETRANSMISSION_MS_MAX.buffer), RETRANSMISSION_MS_MAX.byteLength);
+}
+
+/** Whether the peer's kernel accepts a connection from the same local address. If not, the link is down or has changed. */
+function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Socket, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const probe = connect({ host: remoteAddress, port: remotePort, timeout: timeoutMs }).unref();
+    const answer = (isIntact: boolean): void => {
+      probe.destroy();
+      resolve(isIntact);
+    };
+    probe.once('connect', () => answer(probe.localAddress === localAddress));
+    probe.once('timeout', () => answer(false));
+    probe.once('error', () => answer(false));
+  });
+}
+
+export class Recovery {
+  readonly #host: Host;
+  readonly #limits: MeshLimits;
+  readonly #counters: MeshCounters;
+  readonly #watched = new Set<NodeId>();
+  readonly #outages = new Map<NodeId, Promise<void>>();
+
+  constructor(host: Host, limits: MeshLimits, counters: MeshCounters) {
+    this.#host = host;
+    this.#limits = limits;
+    this.#counters = counters;
+    host.addEventListener('connection:open', ({ detail }) => this.#onOpen(detail));
+  }
+
+  /** A message for `peer` was queued, so something should come back. */
+  expectAnswer(peer: NodeId): void {
+    if (this.#watched.has(peer)) return;
+    this.#watched.add(peer);
+    void this.#watch(peer).finally(() => this.#watched.delete(peer));
+  }
+
+  /** While the link to `peer` is down, resolves when that ends. What is written meanwhile would be lost with the connection. */
+  outage(peer: NodeId): Promise<void> | undefined {
+    return this.#outages.get(peer);
+  }
+
+  /** A peer dials again only when it has given up its earlier connection. */
+  #onOpen(opened: Connection): void {
+    const { socket } = internalsOf(opened).maConn;
+    if (socket !== undefined) capRetransmissionTimeout(socket);
+    for (const earlier of this.#host.getConnections(opened.remotePeer)) {
+      if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.answerMsMax) continue;
+      this.#counters.replaced += 1;
+      earlier.abort(new Error('a new connection replaces this one'));
+    }
+  }
+
+  async #watch(peer: NodeId): Promise<void> {
+    const { answerMsMax } = this.#limits;
+    const id = parsePeer(peer);
+    const connection = id === null ? undefined : this.#host.getConnections(id).find(({ direction }) => direction === 'outbound');
+    const socket = connection === undefined ? undefined : internalsOf(connection).maConn.socket;
+    const readBytes = socket?.bytesRead;
+    await sleep(answerMsMax);
+    if (connection === undefined || socket === undefined) return;
+    const isSilent = (): boolean => connection.status === 'open' && socket.bytesRead === readBytes;
+    if (!isSilent()) return;
+    internalsOf(connection)
+      .muxer.ping()
+      .catch(() => {});
+    await sleep(answerMsMax);
+    if (isSilent() && (await isPathIntact(socket, answerMsMax))) {
+      for (let waited = 0; waited < SLOW_PEER && isSilent(); waited++) await sleep(answerMsMax);
+      if (isSilent()) await this.#dial(connection, new AbortController().signal, () => {});
+      return;
+    }
+    if (!isSilent()) return;
+    const outage = this.#redial(connection, isSilent).finally(() => this.#outages.delete(peer));
+    this.#outages.set(peer, outage);
+    await outage;
+  }
+
+  /**
+   * Dials at a fixed rate until the old connection speaks or closes, because a single dial would back off like the old
+   * connection. The first dial that the peer answers goes on alone.
+   */
+  async #redial(silent: Connection, isSilent: () => boolean): Promise<void> {
+    const { answerMsMax } = this.#limits;
+    const unanswered = new Set<AbortController>();
+    const giveUp = (dial: AbortController): void => void (unanswered.delete(dial) && dial.abort());
+    const answered = new Set<AbortController>();
+    const ended = Promise.withResolvers<void>();
+    silent.addEventListener('close', () => ended.resolve(), { once: true });
+    while (isSilent()) {
+      if (answered.size === 0) {
+        const dial = new AbortController();
+        unanswered.add(dial);
+        void sleep(UNANSWERED_DIAL * answerMsMax).then(() => giveUp(dial));
+        const onAnswer = (): void => {
+          unanswered.delete(dial);
+          answered.add(dial);
+          unanswered.forEach(giveUp);
+        };
+        void this.#dial(silent, dial.signal, onAnswer).then(() => answered.delete(dial));
+      }
+      await Promise.race([sleep(DIAL_PERIOD * answerMsMax), ended.promise]);
+    }
+    for (const dial of [...unanswered, ...(silent.status === 'open' ? answered : [])]) dial.abort();
+  }
+
+  /** Bypasses libp2p's dial queue, which would merge concurrent dials to one peer. */
+  async #dial({ remoteAddr }: Connection, signal: AbortSignal, onAnswer: () => void): Promise<void> {
+    this.#counters.redials += 1;
+    await this.#host.services.transports
+      .dial(remoteAddr, {
+        signal: AbortSignal.any([signal, AbortSignal.timeout(this.#limits.dialMsMax)]),
+        onProgress: ({ type }) => void (type === 'upgrader:encrypt-outbound-connection' && onAnswer()),
+      })
+      .catch(() => {});
+  }
+}

@@ -1,0 +1,56 @@
+// Keeps a few of the ticket's seeds connected. Each node ranks the seeds in an order of its own, so that a large swarm
+// spreads over them, and takes the next one at once when a dial fails. Dialing again at every sweep heals a swarm that
+// fell apart into parts that know no address of each other.
+
+import type { Problem, Result } from '../../base/errors.ts';
+import { hashString } from '../../base/rng.ts';
+import type { NodeId } from '../../core/messages.ts';
+import { NO_ADDRESS, peerOf } from './dial.ts';
+
+/** A relayed node needs a slot on two seeds, and nodes that each keep only one can form islands. */
+const SEEDS_KEPT = 3;
+
+export interface SeedKeeperInit {
+  readonly self: NodeId;
+  /** Multiaddrs with /p2p/ID; a seed may have several. */
+  readonly seeds: readonly string[];
+  readonly isConnected: (peer: NodeId) => boolean;
+  readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<Result<null>>;
+}
+
+export interface SeedKeeper {
+  keep(): Promise<void>;
+  /** Why the last failed dial of the latest round failed. */
+  problem(): Problem | null;
+}
+
+export function createSeedKeeper({ self, seeds, isConnected, dial }: SeedKeeperInit): SeedKeeper {
+  const addresses = Map.groupBy(seeds, peerOf);
+  const rankOf = (peer: NodeId): number => hashString(peer, hashString(self));
+  const ranked = [...addresses.keys()]
+    .filter((peer): peer is NodeId => peer !== null && peer !== self)
+    .sort((a, b) => rankOf(a) - rankOf(b));
+  let isDialing = false;
+  let problem: Problem | null = ranked.length > 0 || seeds.length === 0 ? null : NO_ADDRESS;
+
+  return {
+    async keep() {
+      const missing = ranked.filter((peer) => !isConnected(peer));
+      const wanted = Math.min(SEEDS_KEPT, ranked.length) - (ranked.length - missing.length);
+      if (isDialing || wanted <= 0) return;
+      isDialing = true;
+      let failure: Problem | null = null;
+      const dialOne = async (): Promise<void> => {
+        for (let peer = missing.shift(); peer !== undefined; peer = missing.shift()) {
+          const dialed = await dial(peer, addresses.get(peer) ?? []);
+          if (dialed.ok) return;
+          failure = dialed.problems[0] ?? null;
+        }
+      };
+      await Promise.all(Array.from({ length: wanted }, dialOne));
+      problem = failure;
+      isDialing = false;
+    },
+    problem: () => problem,
+  };
+}

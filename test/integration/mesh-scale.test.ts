@@ -1,0 +1,111 @@
+// What keeps a mesh affordable with many peers or a flooding one: few packets for a message, limits for each peer, joiners
+// spread over the seeds, and a clear refusal of another wire version.
+
+import { randomBytes } from 'node:crypto';
+import { multiaddr } from '@multiformats/multiaddr';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HANDSHAKES_MAX, limitHandshakes } from '../../node/adapters/mesh/handshakes.ts';
+import { createHost } from '../../node/adapters/mesh/host.ts';
+import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
+import { createSeedKeeper } from '../../node/adapters/mesh/seeds.ts';
+import { fail, ok } from '../../node/base/errors.ts';
+import { SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
+import { until } from '../support/until.ts';
+
+async function bareHost() {
+  const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: ['/ip4/127.0.0.1/tcp/0'], seeds: [] };
+  const host = await createHost({ ...init, handlers: undefined as never }, DEFAULT_MESH_LIMITS, [], {});
+  onTestFinished(() => host.stop());
+  return host;
+}
+
+describe('a peer', () => {
+  it('does not answer every small message with a window update', async () => {
+    const [a, b] = await Promise.all([startMesh(), startMesh()]);
+    await a.mesh.dial(b.mesh.self, b.mesh.addresses());
+    await Promise.all(Array.from({ length: 500 }, () => a.mesh.send(b.mesh.self, text('small'))));
+    await until('all arrived', () => b.messages.length === 500);
+    // An update for each would add 15 kB.
+    expect(b.mesh.counters().wireOutBytes).toBeLessThan(10_000);
+  });
+
+  it('that floods a full queue is held back by its stream, and heard again afterward', async () => {
+    const arrivals: string[] = [];
+    const b = await startMesh({ message: () => arrivals.push('message') > 1 });
+    const a = await startMesh();
+    a.mesh.learn(b.mesh.self, b.mesh.addresses());
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    for (let count = 0; count < 100; count++) void a.mesh.send(b.mesh.self, new Uint8Array(100_000));
+    while (arrivals.length === 0) await new Promise(setImmediate);
+    for (let count = 0; count < 20; count++) await a.mesh.request(b.mesh.self, 'control', text('round trip'));
+    expect(b.mesh.counters().wireInBytes).toBeLessThan(1_500_000);
+    vi.advanceTimersByTime(1000);
+    vi.useRealTimers();
+    await until('the rest arrived', () => arrivals.length === 100);
+  });
+
+  it('that floods gossip has the excess dropped at the first hop', async () => {
+    const limits = { sweepMs: 600_000 };
+    const [a, b] = await Promise.all([startMesh({ limits }), startMesh({ limits })]);
+    await a.mesh.dial(b.mesh.self, b.mesh.addresses());
+    await until('gossip flows', async () => (await a.mesh.publish('entries', text('first'))) && b.gossip.length > 0);
+    for (let count = 0; count < 30; count++) await a.mesh.publish('entries', new Uint8Array(100_000));
+    await until('the excess was refused', () => b.mesh.counters().refusedGossip >= 9);
+    expect(b.mesh.counters().gossipInBytes).toBeLessThan(2_200_000);
+  });
+
+  it('that is slow to open its gossip stream holds up nobody else', async () => {
+    const a = await startMesh({ limits: { dialMsMax: 600_000 } });
+    const slow = await bareHost();
+    await slow.start();
+    slow.addEventListener('peer:identify', ({ detail }) => {
+      const { muxer } = detail.connection as unknown as { muxer: { onRemoteStream: () => void } };
+      muxer.onRemoteStream = () => {};
+    });
+    await slow.dial(multiaddr(a.mesh.addresses()[0]));
+    await until('it is identified', () => a.mesh.seedState().connected);
+    const b = await startMesh({ seeds: a.mesh.addresses() });
+    await until('gossip reaches the next peer', async () => (await a.mesh.publish('entries', text('news'))) && b.gossip.length > 0);
+    expect(a.mesh.peers()).toHaveLength(2);
+  });
+
+  it('of another wire version is refused with a message that names both', async () => {
+    const old = await bareHost();
+    await old.handle(`/quilt/1/${SWARM_ID}/direct`, () => {});
+    await old.start();
+    const { mesh } = await startMesh({ seeds: old.getMultiaddrs().map(String) });
+    await until('it is refused', () => mesh.counters().refusedVersion > 0 && mesh.peers().length === 0);
+    const message = 'the swarm speaks wire version 1, and this program speaks version 2';
+    expect(mesh.seedState()).toMatchObject({ connected: false, problem: { code: 'QUILT_WIRE_VERSION', message } });
+  });
+});
+
+it('runs a bounded number of inbound handshakes at once, and all in the end', async () => {
+  let [running, runningMax] = [0, 0];
+  const secureInbound = async (): Promise<void> => {
+    runningMax = Math.max(runningMax, ++running);
+    await new Promise(setImmediate);
+    running -= 1;
+  };
+  const encrypter = limitHandshakes({ secureInbound } as unknown as Parameters<typeof limitHandshakes>[0]);
+  await Promise.all(Array.from({ length: 1000 }, () => encrypter.secureInbound({ status: 'open' } as never)));
+  expect([running, runningMax]).toEqual([0, HANDSHAKES_MAX]);
+});
+
+it('spreads joiners over the seeds that answer, three for each', async () => {
+  const seeds = [...'abcdefgh'].map((seed) => `/dns/${seed}/tcp/1/p2p/${seed}`);
+  const joiners = new Map<string, number>();
+  for (let index = 0; index < 700; index++) {
+    const connected = new Set<string>();
+    const dial = async (peer: string) => {
+      if (peer === 'a') return fail({ code: 'QUILT_DIAL_REFUSED', message: '' });
+      connected.add(peer);
+      joiners.set(peer, (joiners.get(peer) ?? 0) + 1);
+      return ok(null);
+    };
+    await createSeedKeeper({ self: `node-${index}`, seeds, isConnected: (peer) => connected.has(peer), dial }).keep();
+    expect(connected.size).toBe(3);
+  }
+  expect(Math.max(...joiners.values())).toBeLessThan(360);
+});
