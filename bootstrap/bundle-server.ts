@@ -26,8 +26,8 @@ export interface BundleServerInit {
   readonly machines: number;
 }
 
-export interface BundleServer {
-  readonly port: number;
+/** What instances must know to download a bundle from a server. */
+export interface BundlePaths {
   /** Path of the whole bundle; the caller knows by which address machines reach this one. */
   readonly path: string;
   /**
@@ -35,6 +35,10 @@ export interface BundleServer {
    * list.
    */
   readonly spread: { readonly path: string; readonly scriptSha256: string; readonly blocksSha256: string };
+}
+
+export interface BundleServer extends BundlePaths {
+  readonly port: number;
   counters(): BundleCounters;
   close(): Promise<void>;
 }
@@ -73,13 +77,24 @@ interface Served {
   readonly counted: Counted;
 }
 
+/** It is beside this module in the sources, and beside the program in dist/, where tools/build.ts puts it. */
+const readSpreadScript = (): Buffer => readFileSync(new URL('./spread.py', import.meta.url));
+
+const pathsOf = (bundle: ProgramBundle, token: string, blocksSha256: string): BundlePaths => ({
+  path: `/${token}/${bundleName(bundle)}`,
+  spread: { path: `/${token}`, scriptSha256: createHash('sha256').update(readSpreadScript()).digest('hex'), blocksSha256 },
+});
+
+/** The paths that a server of this bundle has on another machine. */
+export const bundlePaths = async (bundle: ProgramBundle, token: string): Promise<BundlePaths> =>
+  pathsOf(bundle, token, encodeBlockList(await readBlockList(bundle)).sha256);
+
 /** Problem: QUILT_BUNDLE_PORT. */
 export async function serveBundle({ bundle, host, port, token, machines }: BundleServerInit): Promise<Result<BundleServer>> {
   const counted: Counted = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
   const blocks = await readBlockList(bundle);
   const encoded = encodeBlockList(blocks);
-  // Beside this module in the sources, and beside the program in dist/, where tools/build.ts puts it.
-  const script = readFileSync(new URL('./spread.py', import.meta.url));
+  const script = readSpreadScript();
   const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
   const tracker = createTracker({ blockCount: blocks.sha256.length, expected: machines, random });
   const routes = routesOf({ bundle, blocks, blocksText: encoded.text, script, tracker, counted });
@@ -103,8 +118,7 @@ export async function serveBundle({ bundle, host, port, token, machines }: Bundl
   }
   return ok({
     port: (server.address() as AddressInfo).port,
-    path: `/${token}/${bundleName(bundle)}`,
-    spread: { path: `/${token}`, scriptSha256: createHash('sha256').update(script).digest('hex'), blocksSha256: encoded.sha256 },
+    ...pathsOf(bundle, token, encoded.sha256),
     counters: () => ({ ...counted, fetched: counted.served + tracker.complete() }),
     close: () =>
       new Promise((resolve) => {

@@ -1,11 +1,13 @@
 // What a rented machine does from its first second: renders cloud-init user data, and the shell script in it, as a pure
 // function. The order is the point: first the operating system's own kill timer (kill-timer.ts); then the program bundle,
-// by its hash, from the other machines that boot (spread.py) or, where that gets nowhere, from one of its addresses; then
-// `quilt-swarm join`; and whatever happens, power off. The only secret is the run's ticket, which expires. JSON is YAML,
+// by its hash, from the other machines that boot (spread.py) or, where that gets nowhere, from one of its addresses (a
+// committee instance gets it from the launcher: committee-boot.ts); then `quilt-swarm join`; and whatever happens, power off.
+// The only secret is the run's ticket, which expires, or the key that decrypts it. JSON is YAML,
 // so values are quoted by JSON.stringify there and as single-quoted words in the shell; nothing is pasted. How a vendor
 // encodes the text is the vendor's file.
 
 import { fail, ok, type Result } from '../node/base/errors.ts';
+import { type CommitteeBoot, mirrorSteps, receiveSteps } from './committee-boot.ts';
 import { AGAIN_UNIT, againUnit, everyBoot, killTimer } from './kill-timer.ts';
 
 /** How machines fetch the bundle from each other before they try its addresses. */
@@ -20,13 +22,24 @@ export interface BootSpread {
   readonly listen: string | null;
 }
 
-export interface BootInit {
+/** An instance that has its ticket from the start and downloads the bundle. */
+export interface DownloadBoot extends CommonBoot {
   /** Joins the swarm; good until it expires. */
   readonly ticket: string;
   /** Tried in turn, all of them several times: a signed URL of the artifact store, the seed, seeds elsewhere. */
   readonly bundleUrls: readonly string[];
   /** Absent: every machine fetches the whole bundle from `bundleUrls`. */
   readonly spread?: BootSpread;
+  /**
+   * Where the machine asks how others see it (most vendors' public addresses are on no interface), and the port that is
+   * reached there. Absent: it announces what it listens on.
+   */
+  readonly announce?: { readonly url: string; readonly port: number };
+}
+
+export type BootInit = DownloadBoot | (CommonBoot & { readonly committee: CommitteeBoot });
+
+export interface CommonBoot {
   /** Hex. A bundle with another hash is not started. */
   readonly bundleSha256: string;
   /** From the first second: then the machine goes, whatever runs on it. Whole seconds. */
@@ -38,11 +51,6 @@ export interface BootInit {
   readonly isDeletedByVendor?: boolean;
   /** region, vendor and the like: `--label` of the node. */
   readonly labels: Readonly<Record<string, string>>;
-  /**
-   * Where the machine asks how others see it (most vendors' public addresses are on no interface), and the port that is
-   * reached there. Absent: it announces what it listens on.
-   */
-  readonly announce?: { readonly url: string; readonly port: number };
   /** Further words for `join`, such as `--listen` and its value. */
   readonly joinFlags: readonly string[];
   /** Where everything of the run lies on the machine; for scripts it may be relative to where they are started. */
@@ -86,12 +94,45 @@ rm -f spread.py`;
 }
 
 /** Leaves words for `join`, or none when the answer is no address. */
-const announceSteps = ({ url, port }: NonNullable<BootInit['announce']>): string => `announce=
+const announceSteps = ({ url, port }: NonNullable<DownloadBoot['announce']>): string => `announce=
 if fetch ${shellWord(url)} address; then
   address=$(head -c 45 address)
   case "$address" in '' | *[!0-9.]*) say "no address that others see: $address" ;; *) announce="--announce /ip4/$address/tcp/${port}" ;; esac
 fi
 `;
+
+/** Lines that leave the ticket and bundle.tar.gz with the wanted hash, or exit. */
+const downloadSteps = ({ ticket, bundleUrls, spread }: DownloadBoot): string => `printf '%s\\n' ${shellWord(ticket)} >ticket
+
+fetch() {
+  if command -v curl >/dev/null; then curl --silent --show-error --fail --location --connect-timeout 10 --max-time ${FETCH_S_MAX} --continue-at - --output "$2" "$1"
+  else wget --quiet --timeout=30 --continue --output-document="$2" "$1"; fi
+}
+size() { if [ -f bundle.tar.gz ]; then wc -c <bundle.tar.gz; else echo 0; fi; }
+isFetched=no${spread === undefined ? '' : spreadSteps(spread)}
+round=1
+while [ "$isFetched" = no ] && [ "$round" -le ${FETCH_ROUNDS} ]; do
+  for url in ${bundleUrls.map(shellWord).join(' ')}; do
+    before=$(size)
+    fetch "$url" bundle.tar.gz; code=$?
+    if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; break; fi
+    say "round $round: no bundle from \${url%%\\?*} (code $code)"
+    # A part is kept, and the next try goes on from there; what is complete and wrong, or grows no more, is not.
+    if [ "$code" = 0 ] || [ "$(size)" = "$before" ]; then rm -f bundle.tar.gz; fi
+  done
+  [ "$isFetched" = yes ] || sleep ${FETCH_PAUSE_S}
+  round=$((round + 1))
+done
+if [ "$isFetched" = no ]; then say 'no source had the bundle with the hash of this run'; exit 1; fi`;
+
+const uploadSteps = (committee: CommitteeBoot): string => `${receiveSteps(committee)}
+hasHash "$wanted" bundle.tar.gz || { say 'the uploaded bundle does not have the hash of this run'; exit 1; }`;
+
+/** Lines for after the bundle is unpacked. They may leave words for `join` in $announce. */
+function beforeJoinSteps(init: BootInit): string {
+  if ('committee' in init) return mirrorSteps(init.committee);
+  return `rm -f bundle.tar.gz\n${init.announce === undefined ? 'announce=\n' : announceSteps(init.announce)}`;
+}
 
 const POWER_OFF = 'say "the end, exit $code: power off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
 const LEFT_TO_VENDOR = 'say "the end, exit $code: the launch or the vendor deletes this machine"; sync';
@@ -108,7 +149,7 @@ const LAST_LINES = 8;
  * alone.
  */
 function bootSteps(init: BootInit, isRented: boolean): string {
-  const { ticket, bundleUrls, bundleSha256, spread, labels, announce, joinFlags, folder, isDeletedByVendor } = init;
+  const { bundleSha256, labels, joinFlags, folder, isDeletedByVendor } = init;
   const flags = [...Object.entries(labels).flatMap(([name, value]) => ['--label', `${name}=${value}`]), ...joinFlags];
   return `umask 077
 folder=${shellWord(folder)}
@@ -121,36 +162,14 @@ say() { line="$(date -u +%FT%TZ) $*"; echo "$line"; tell "$line"; }
 leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || tell "$(tail -n ${LAST_LINES} "$folder/boot.log")"; ${isDeletedByVendor ? LEFT_TO_VENDOR : POWER_OFF}; exit "$code"; }
 trap leave EXIT
 trap 'exit 143' TERM INT HUP
-printf '%s\\n' ${shellWord(ticket)} >ticket
-
-fetch() {
-  if command -v curl >/dev/null; then curl --silent --show-error --fail --location --connect-timeout 10 --max-time ${FETCH_S_MAX} --continue-at - --output "$2" "$1"
-  else wget --quiet --timeout=30 --continue --output-document="$2" "$1"; fi
-}
 wanted=${shellWord(bundleSha256)}
 hasHash() { [ -f "$2" ] && echo "$1  $2" | sha256sum --check --status; }
-size() { if [ -f bundle.tar.gz ]; then wc -c <bundle.tar.gz; else echo 0; fi; }
-isFetched=no${spread === undefined ? '' : spreadSteps(spread)}
-round=1
-while [ "$isFetched" = no ] && [ "$round" -le ${FETCH_ROUNDS} ]; do
-  for url in ${bundleUrls.map(shellWord).join(' ')}; do
-    before=$(size)
-    fetch "$url" bundle.tar.gz; code=$?
-    if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; break; fi
-    say "round $round: no bundle from \${url%%\\?*} (code $code)"
-    # A part is kept, and the next try goes on from there; what is complete and wrong, or grows no more, is not.
-    if [ "$code" = 0 ] || [ "$(size)" = "$before" ]; then rm -f bundle.tar.gz; fi
-  done
-  [ "$isFetched" = yes ] || sleep ${FETCH_PAUSE_S}
-  round=$((round + 1))
-done
-if [ "$isFetched" = no ]; then say 'no source had the bundle with the hash of this run'; exit 1; fi
+${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init)}
 say 'bundle fetched, hash as ordered'
 tar -xzf bundle.tar.gz || { say 'the bundle cannot be unpacked'; exit 1; }
-rm -f bundle.tar.gz
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
-${announce === undefined ? '' : announceSteps(announce)}say 'joining'
-./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellWord).join(' ')}${announce === undefined ? '' : ' $announce'} &
+${beforeJoinSteps(init)}say 'joining'
+./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellWord).join(' ')} $announce &
 node=$!
 trap 'kill -TERM "$node"; wait "$node"; exit 143' TERM INT HUP
 wait "$node"
@@ -186,12 +205,14 @@ export function renderUserData(init: BootInit, userDataBytesMax: number): Result
   return fail({ code: 'QUILT_USER_DATA_SIZE', message, hint: 'fewer labels, seeds in the ticket, or bundle URLs' });
 }
 
-function wrongValue({ bundleUrls, bundleSha256, spread, announce, killAfterS, folder }: BootInit): string | null {
+function wrongValue(init: BootInit): string | null {
+  const { bundleSha256, killAfterS, folder } = init;
+  const { bundleUrls = [], spread, announce }: Partial<DownloadBoot> = init;
   if (!Number.isSafeInteger(killAfterS) || killAfterS < 1) return `a kill timer of ${killAfterS} s`;
   const hashes = [bundleSha256, ...(spread === undefined ? [] : [spread.scriptSha256, spread.blocksSha256])];
   const noHash = hashes.find((hash) => !/^[0-9a-f]{64}$/.test(hash));
   if (noHash !== undefined) return `'${noHash}' is no SHA-256`;
-  if (bundleUrls.length === 0) return 'no URL of the bundle';
+  if (bundleUrls.length === 0 && !('committee' in init)) return 'no URL of the bundle';
   const strange = [...bundleUrls, ...(spread === undefined ? [] : [spread.url]), ...(announce === undefined ? [] : [announce.url])].find(
     (url) => !/^https?:\/\/\S+$/.test(url),
   );

@@ -18,6 +18,15 @@ export interface Fleet {
   readonly refusals: readonly Refusal[];
 }
 
+export interface FleetOptions {
+  /** The record of an earlier stage of the same run. The result includes its instances, and a rollback ends them too. */
+  readonly earlier?: FleetRecord;
+  /** Why the run cannot start on these instances although there are enough of them, or null. */
+  readonly misfit?: (instances: readonly Instance[]) => string | null;
+  /** Added to the hint when too few instances came. */
+  readonly hint?: string;
+}
+
 /**
  * Launches all parts at once. `instancesMin`: fewer are rolled back, and so is everything when `signal` aborts; the
  * problems then say why, and what could not be ended. Problems of validation mean that nothing was asked for.
@@ -27,25 +36,41 @@ export async function launchFleet(
   parts: readonly FleetPart[],
   instancesMin: number,
   signal: AbortSignal,
+  { earlier, misfit, hint }: FleetOptions = {},
 ): Promise<Result<Fleet>> {
+  const endEarlier = async (): Promise<readonly Problem[]> => (earlier === undefined ? [] : endFleet(components, earlier));
   const plain = recordOf(parts);
   const wrong = await validateParts((name) => cloudOf(components, name), parts);
-  const taken = await alreadyThere(components, plain);
+  const taken = earlier === undefined ? await alreadyThere(components, plain) : [];
   const clocks = plain.places.flatMap((place) => wrongClock(place, cloudOf(components, place.cloud)) ?? []);
-  if (wrong.length + taken.length + clocks.length > 0) return fail(...wrong, ...taken, ...clocks);
-  const places = await withAccounts(components, plain.places);
-  const record = { ...plain, places, ...(components.outlivesLauncher === true ? { outlivesLauncher: true } : {}) };
-  if (signal.aborted) return fail(interrupted(record.runId, true));
-  components.journal.write(record);
+  if (wrong.length + taken.length + clocks.length > 0) return fail(...wrong, ...taken, ...clocks, ...(await endEarlier()));
+  const known = earlier?.places ?? [];
+  const added = plain.places.filter(({ cloud, region }) => !known.some((each) => each.cloud === cloud && each.region === region));
+  const places = [...known, ...(await withAccounts(components, added))];
+  const expiresWallMs = Math.max(plain.expiresWallMs, earlier?.expiresWallMs ?? 0);
+  const record = { ...plain, expiresWallMs, places, ...(components.outlivesLauncher === true ? { outlivesLauncher: true } : {}) };
+  if (signal.aborted) {
+    const left = await endEarlier();
+    return fail(interrupted(record.runId, left.length === 0), ...left);
+  }
+  try {
+    components.journal.write(record);
+  } catch (error) {
+    await endEarlier();
+    throw error;
+  }
   const outcomes = await Promise.all(parts.map((part) => launchPart(components, part, signal)));
-  const launched = { ...record, launched: launchedOf(parts, outcomes, components.wallNowMs()) };
+  const launched = { ...record, launched: launchedOf(parts, outcomes, components.wallNowMs(), earlier?.launched) };
   writeAgain(components, launched);
   const instances = outcomes.flatMap((outcome) => outcome.instances);
   const refusals = outcomes.flatMap((outcome) => outcome.refusals);
-  if (!signal.aborted && instances.length >= instancesMin) return ok({ record: launched, instances, refusals });
+  const shortfall = instances.length < instancesMin ? `needs ${instancesMin}` : (misfit?.(instances) ?? null);
+  if (!signal.aborted && shortfall === null) return ok({ record: launched, instances, refusals });
   const left = await endFleet(components, launched);
   const isEnded = left.length === 0;
-  const why = signal.aborted ? interrupted(record.runId, isEnded) : tooFew(record.runId, instances.length, instancesMin, isEnded, refusals);
+  const why = signal.aborted
+    ? interrupted(record.runId, isEnded)
+    : tooFew(`run ${record.runId} got ${instances.length} machines and ${shortfall}; ${ending(isEnded)}`, refusals, hint);
   return fail(why, ...refusals, ...left);
 }
 
@@ -58,13 +83,13 @@ export async function validateParts(cloudNamed: (name: string) => Cloud, parts: 
   return (await Promise.all(refusals)).flat();
 }
 
-function launchedOf(parts: readonly FleetPart[], outcomes: readonly LaunchOutcome[], wallMs: number): Launched {
+function launchedOf(parts: readonly FleetPart[], outcomes: readonly LaunchOutcome[], wallMs: number, earlier?: Launched): Launched {
   const machines = outcomes.flatMap(({ instances }, index) => {
     const { cloud = '', order } = parts[index] ?? {};
     return instances.map(({ id }) => ({ cloud, region: order?.region ?? '', id }));
   });
   const isUnclear = outcomes.some((outcome) => outcome.isUnclear === true || outcome.refusals.some(({ cause }) => cause === 'unreachable'));
-  return { wallMs, machines, ...(isUnclear ? { isUnclear } : {}) };
+  return { ...earlier, wallMs, machines: [...(earlier?.machines ?? []), ...machines], ...(isUnclear ? { isUnclear } : {}) };
 }
 
 /** Without it somebody else has to look for longer; the machines are there, and not to be lost for a full disk. */
@@ -115,10 +140,11 @@ const interrupted = (runId: string, isEnded: boolean): Problem => ({
   message: `the launch of run ${runId} was interrupted; ${ending(isEnded)}`,
 });
 /** Other places help only against what is a matter of the place; the refusals beside this have advice of their own. */
-const tooFew = (runId: string, got: number, wanted: number, isEnded: boolean, refusals: readonly Refusal[]): Problem => ({
-  code: 'QUILT_LAUNCH_SHORT',
-  message: `run ${runId} got ${got} machines and needs ${wanted}; ${ending(isEnded)}`,
-  ...(refusals.every(({ cause }) => cause === 'capacity' || cause === 'quota')
-    ? { hint: 'add zones or machine types to --on, or ask for fewer machines' }
-    : {}),
-});
+function tooFew(message: string, refusals: readonly Refusal[], hint?: string): Problem {
+  const isOfPlace = refusals.every(({ cause }) => cause === 'capacity' || cause === 'quota');
+  const hints = [
+    ...(isOfPlace ? ['add zones or machine types to --on, or ask for fewer machines'] : []),
+    ...(hint === undefined ? [] : [hint]),
+  ];
+  return { code: 'QUILT_LAUNCH_SHORT', message, ...(hints.length === 0 ? {} : { hint: hints.join('; ') }) };
+}

@@ -16,6 +16,18 @@ export interface LaunchRequest {
   readonly markets: readonly Market[];
 }
 
+/** A request with the role and the disk that the launch gave it. */
+export type MachineRequest = LaunchRequest & {
+  /** Generates no load. */
+  readonly isSeed?: boolean;
+  /** A seed that belongs to the committee. With a committee, the launcher is an observer and accepts no connections. */
+  readonly isCommittee?: boolean;
+  /** A load instance that never votes, because its disk could not hold the run's history. */
+  readonly isSpare?: boolean;
+  /** See LaunchOrder. */
+  readonly dataGB?: number;
+};
+
 /** More would be a typing error before it is a plan; a swarm's ticket allows as many. */
 export const INSTANCES_MAX = 4096;
 

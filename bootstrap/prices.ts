@@ -21,7 +21,9 @@ const MONTH_MS = 30.44 * 86_400_000;
 /** One order, and for how long and how busily its machines run. */
 export interface CostQuestion {
   readonly cloud: string;
-  readonly order: Pick<LaunchOrder, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'>;
+  readonly order: Pick<LaunchOrder, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'> & {
+    readonly isCommittee?: boolean;
+  };
   /** Seconds from start to end of each machine, as expected. */
   readonly runS: number;
   /** The same when the run begins as late as it may. Default: `runS`. */
@@ -43,6 +45,8 @@ export interface CostLine {
   /** The dearest of those that the order allows. */
   readonly machineType: string;
   readonly count: number;
+  /** Left out for all other instances. */
+  readonly isCommittee?: true;
   readonly machinesUsd: number;
   readonly disksUsd: number;
   readonly addressesUsd: number;
@@ -129,7 +133,7 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
   const { cloud, order, runS, lateS = runS, lifeS = lateS, extraS = 0, endpoints, egressBps, sendS = runS } = question;
   const { region, machineTypes, count, markets, address } = order;
   if (table === undefined) return { ...UNPRICED, missing: [`no price table for ${cloud}`] };
-  const common = { cloud, region, count };
+  const common = { cloud, region, count, ...(order.isCommittee ? { isCommittee: true as const } : {}) };
   if (table.isOwn) {
     const free = { machinesUsd: 0, disksUsd: 0, addressesUsd: 0, egressUsd: 0, worstUsd: 0 };
     return { ...UNPRICED, line: { ...common, machineType: machineTypes[0] ?? '', ...free, asOf: table.asOf } };

@@ -36,6 +36,7 @@ const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/worker/worker.ts', 'worker.mjs'],
   ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
   ['node/commands/parts/statistics-main.ts', 'statistics.mjs'],
+  ['node/commands/parts/mirror-main.ts', 'mirror.mjs'],
   ...late,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
   // Last, because node/quilt-swarm.mjs takes this file to mean that dist/ is complete.

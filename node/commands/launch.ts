@@ -1,106 +1,58 @@
-// `quilt-swarm launch SCENARIO --on CLOUD:REGION:TYPE=N`: this machine is the seed and the operator; the load nodes are
-// machines that are rented for the run, of several vendors at once. Everything is validated before anything is asked
-// for, everything that is asked for is in the launch journal first, and everything is ended when the run is over, when
-// too little came, or when a signal says so. A launcher that dies leaves the record to `reap`, and the machines to
-// their own kill timers.
+// `quilt-swarm launch SCENARIO --on CLOUD:REGION:TYPE=N`: runs a scenario on instances that are created for the run, at
+// several providers at once. This machine is the operator. Without a committee it is also the seed, and instances connect
+// to it; with one it is an observer and only connects outward. Everything is validated before anything is ordered, and
+// every order is in the launch journal first. A launcher that dies leaves the record to `reap`, and the instances to their
+// own kill timers.
 
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
-import type { BundleServer } from '../../bootstrap/bundle-server.ts';
-import type { Instance } from '../../bootstrap/cloud.ts';
-import { launchFleet, validateParts } from '../../bootstrap/fleet.ts';
-import { type FleetPart, recordOf } from '../../bootstrap/fleet-record.ts';
-import { NotRecorded } from '../../bootstrap/launch-journals.ts';
-import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
+import { bundlePaths } from '../../bootstrap/bundle-server.ts';
+import { majorityOf } from '../../bootstrap/committee-placement.ts';
+import { validateParts } from '../../bootstrap/fleet.ts';
+import { INSTANCES_MAX, type MachineRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import { type ProgramBundle, packProgram } from '../../bootstrap/program-bundle.ts';
 import { err } from '../adapters/terminal.ts';
-import { type ExitName, fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { ok, type Problem, type Result } from '../base/errors.ts';
 import { cutForNodes } from '../plan/cut-for-nodes.ts';
-import type { ArtifactsChoice } from '../runtime/node-artifacts.ts';
-import type { OutputsChoice } from '../runtime/node-outputs.ts';
 import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
 import { builtProgram } from './bundle.ts';
 import { artifactWords, asUsedHere, openWorkingStore } from './parts/artifact-store.ts';
 import { type OpenClouds, openClouds } from './parts/clouds.ts';
-import { composeSeed, type Seed, saveTicket } from './parts/compose-seed.ts';
-import { conductRun, type MadeNodes } from './parts/conduct-run.ts';
-import { watchEnds } from './parts/ended-machines.ts';
+import { composeSeed, type Seed, type SeedInit, saveTicket } from './parts/compose-seed.ts';
 import { missingRoles } from './parts/evidence-role.ts';
 import type { Extras } from './parts/extras.ts';
-import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
+import { finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
 import { foreignMachines } from './parts/foreign-machines.ts';
-import { type GateFlags, gateOptions, type RunGate } from './parts/gate-flags.ts';
+import { gateOptions } from './parts/gate-flags.ts';
 import { holdLaunch } from './parts/hold-launch.ts';
-import { agreeToCost, costOfLaunch, type LaunchedPlan } from './parts/launch-cost.ts';
-import { hostArgument, type LaunchHost, loopbackWarning } from './parts/launch-host.ts';
-import { isFar, type MachineRequest, NO_HOST, orderOf, partsOf } from './parts/launch-orders.ts';
-import { BUNDLE_PORT, MESH_PORT, portsLine, serveProgram } from './parts/launch-ports.ts';
-import { type MachineFlags, machineOptions, machinesFor } from './parts/machine-mix.ts';
-import { createMachinesEnd, exitWithLeft, leftBehind } from './parts/machines-end.ts';
-import { watchArrivals } from './parts/missing-machines.ts';
+import { committeeOrders, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from './parts/launch-committee.ts';
+import { agreeToCost, costOfLaunch } from './parts/launch-cost.ts';
+import { abandon, orderInstances, runOnFleet } from './parts/launch-fleet.ts';
+import { hostArgument, loopbackWarning } from './parts/launch-host.ts';
+import { committeeOf, countOf, isFar, layOut, layoutLines, layoutOptions, loadOf } from './parts/launch-layout.ts';
+import { LOOPBACK, NO_HOST, type OrderContext, orderOf, partsOf } from './parts/launch-orders.ts';
+import { BUNDLE_PORT, MESH_PORT, serveProgram } from './parts/launch-ports.ts';
+import type { Flags, Launch, Steered, WrittenFlags } from './parts/launch-types.ts';
+import { machineOptions, machinesFor } from './parts/machine-mix.ts';
+import { createMachinesEnd } from './parts/machines-end.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from './parts/node-options.ts';
-import { makeSwarm } from './parts/operator.ts';
+import { makeRunId, makeSwarm } from './parts/operator.ts';
 import { headersSet, openOutputs, outputWords, sendsFromNodes } from './parts/outputs.ts';
 import { PathArgument } from './parts/path-argument.ts';
-import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
+import { prepareRun } from './parts/prepare-run.ts';
 import { programVersion } from './parts/program-version.ts';
-import { addRunFlags, type RunFlags, startWith } from './parts/run-flags.ts';
+import { addRunFlags, startWith } from './parts/run-flags.ts';
 import { runGateOf } from './parts/run-gate.ts';
 import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
+import { coordinatorTimeoutOption } from './parts/swarm-options.ts';
 
-export interface WrittenFlags extends RunFlags, MachineFlags, GateFlags {
-  readonly host?: LaunchHost;
-  readonly meshPort?: number;
-  readonly bundlePort?: number;
-  readonly image?: string;
-  readonly seedOn: readonly string[];
-  readonly joinWithin: number;
-  readonly maxCost?: number;
-  readonly yes?: boolean;
-  readonly runFolder: string;
-}
-
-interface Flags extends WrittenFlags {
-  readonly meshPort: number;
-}
-
-/** Far nodes that were told to stop now hand over their last seconds within this time, or they are lost. */
-const STOP_MS_MAX = 20_000;
-/** Containers and cancelled jobs are killed ten seconds after their SIGTERM, and the vendors need some of them. */
-const DRAIN_MS_OF_TERM = 4_000;
-const LOOPBACK = '127.0.0.1';
-
-/** A run whose load this process steers, as a search does: the seed then coordinates for good. */
-interface Steered {
-  readonly prepared: PreparedRun;
-  /** The most that it may come to, which is what cost is agreed for. */
-  readonly atMost: LaunchedPlan;
-  readonly conduct: typeof conductRun;
-}
-
-/** What is known before anything runs. */
-interface Launch {
-  readonly prepared: PreparedRun;
-  readonly requests: readonly MachineRequest[];
-  readonly clouds: OpenClouds;
-  readonly flags: Flags;
-  /** Of them the ports, as far as they were named. */
-  readonly written: WrittenFlags;
-  /** From the first call to the last machine's kill timer. */
-  readonly lifeMs: number;
-  readonly runFolder: string;
-  readonly runtimePath: string;
-  readonly extras: Extras;
-  readonly gate: RunGate;
-  readonly steered: Steered | undefined;
-  readonly artifacts: ArtifactsChoice | undefined;
-  readonly outputs: OutputsChoice | undefined;
-}
+/** `version`: of the program in the bundle. This node is of the same sources, and says so. */
+type Program = ProgramBundle & { readonly version: string };
 
 export async function launch(
   file: string,
@@ -111,32 +63,38 @@ export async function launch(
 ): Promise<void> {
   const prepared = steered === undefined ? await prepareRun(file, written, extras) : ok(steered.prepared);
   const load = prepared.ok ? await machinesFor(prepared.value, written) : parseLaunchRequests(written.on);
-  const seeds = written.seedOn.length === 0 ? ok([]) : parseLaunchRequests(written.seedOn);
-  const requests = bothOf(load, seeds);
-  const clouds = requests.ok ? await openClouds(requests.value.map(({ cloud }) => cloud)) : requests;
-  const foreign = requests.ok ? await foreignMachines(requests.value) : [];
-  const wrong = [...[requests, prepared, clouds].flatMap((result) => (result.ok ? [] : result.problems)), ...foreign];
-  if (!requests.ok || !prepared.ok || !clouds.ok || foreign.length > 0) return finishWithProblems([...new Set(wrong)]);
-  const far = isFar(requests.value);
+  const layout = prepared.ok && load.ok ? layOut(steered?.atMost ?? prepared.value, load.value, written) : null;
+  const named = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
+  const clouds = await openClouds(named.map(({ cloud }) => cloud));
+  const foreign = await foreignMachines(named);
+  const wrong = [...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])), ...foreign];
+  if (!layout?.ok || !prepared.ok || !clouds.ok || foreign.length > 0) return finishWithProblems([...new Set(wrong)]);
+  const { requests } = layout.value;
+  const far = isFar(requests);
+  const hasCommittee = committeeOf(requests).length > 0;
   const runtime = chooseRuntime(!far);
   if (!runtime.ok) return finishWithProblems(runtime.problems);
-  const flags: Flags = { ...written, meshPort: written.meshPort ?? (written.host === undefined ? 0 : MESH_PORT) };
-  if (far && flags.host === undefined) return finishWithProblems([NO_HOST]);
+  const isOpen = written.host !== undefined || (far && hasCommittee);
+  const flags: Flags = { ...written, meshPort: written.meshPort ?? (isOpen ? MESH_PORT : 0) };
+  if (far && !isOpen) return finishWithProblems([NO_HOST]);
+  if (far && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
   if (far && flags.artifacts?.startsWith('dir:')) return finishWithProblems([FAR_FOLDER]);
-  if (sharesPort(requests.value, flags)) return finishWithProblems([SHARED_PORT]);
+  if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
   const gate = await runGateOf(file, flags);
   if (!gate.ok) return finishWithProblems(gate.problems);
-  const roles = await missingRoles(clouds.value, requests.value, flags);
+  const roles = await missingRoles(clouds.value, requests, flags);
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
   const artifacts = await openWorkingStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const refused = await refusedByVendors(clouds.value, requests.value, flags);
+  const refused = await refusedByVendors(clouds.value, requests, flags);
   if (refused.length > 0) return finishWithProblems(refused);
   for (const note of roles.notes) err(note);
-  const isRented = requests.value.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
-  if (flags.host?.isLoopback && isRented) err(loopbackWarning(flags.host));
+  const isRented = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
+  if (flags.host?.isLoopback && isRented && !hasCommittee) err(loopbackWarning(flags.host));
+  if (steered === undefined) for (const line of layoutLines(layout.value)) err(line);
+  if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
   const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxWall, maxCostUsd: flags.maxCost };
-  const cost = costOfLaunch(steered?.atMost ?? prepared.value, requests.value, flags.reserveAddresses === true, limits);
+  const cost = costOfLaunch(steered?.atMost ?? prepared.value, requests, flags.reserveAddresses === true, limits);
   const disagreed = await agreeToCost(cost, flags);
   if (disagreed.length > 0) return finishWithProblems(disagreed);
   const outputs = await openOutputs(flags, { keepsRun: true });
@@ -160,8 +118,9 @@ export async function launch(
   });
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
-    prepared: cutForNodes(prepared.value, countOf(requests.value.filter(({ isSeed }) => !isSeed))),
-    requests: requests.value,
+    prepared: cutForNodes(prepared.value, countOf(loadOf(requests))),
+    ...layout.value,
+    runId: makeRunId(),
     clouds: clouds.value,
     gate: gate.value,
     steered,
@@ -174,6 +133,7 @@ export async function launch(
       flags: { ...flags, ...(await asUsedHere(flags)) },
       written,
       lifeMs: cost.lifeMs,
+      committeeExtraMs: cost.committeeExtraMs,
       runFolder: started.value,
       runtimePath: runtime.value,
       extras,
@@ -182,10 +142,13 @@ export async function launch(
   );
 }
 
-function bothOf(load: Result<readonly LaunchRequest[]>, seeds: Result<readonly LaunchRequest[]>): Result<readonly MachineRequest[]> {
-  if (!load.ok || !seeds.ok) return fail(...[load, seeds].flatMap((result) => (result.ok ? [] : result.problems)));
-  return ok([...load.value.map((each) => ({ ...each, isSeed: false })), ...seeds.value.map((each) => ({ ...each, isSeed: true }))]);
-}
+const COMMITTEE_PORTS: Problem = {
+  code: 'QUILT_COMMITTEE',
+  message: 'the committee cannot be placed: its instances need two different ports, and neither may be 0',
+  hint: 'change --mesh-port or --bundle-port, or leave both out',
+};
+
+const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: Flags): boolean => meshPort > 0 && bundlePort > 0 && meshPort !== bundlePort;
 
 const FAR_FOLDER: Problem = {
   code: 'QUILT_LAUNCH_ARTIFACTS',
@@ -221,77 +184,129 @@ async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<v
   }
   const isInterruptedSince = holdSignals();
   const version = built.ok ? programVersion(built.value) : '';
-  const { host } = plan.flags;
-  const token = randomBytes(16).toString('hex');
-  const served = await serveProgram(
-    { bundle: packed.value, host: host?.anywhere ?? LOOPBACK, token, machines: countOf(plan.requests) },
-    { meshPort: plan.written.meshPort, bundlePort: plan.written.bundlePort, isFar: host !== undefined },
-  );
-  if (!served.ok) return finishWithProblems(served.problems);
-  const { server, meshPort } = served.value;
   // It is in the archive now.
   rmSync(join(plan.runFolder, 'dist'), { recursive: true, force: true });
+  const start = committeeOf(plan.requests).length > 0 ? withCommittee : withOwnSeed;
   try {
-    await withSeed({ ...plan, flags: { ...plan.flags, meshPort } }, { ...packed.value, version }, server, isInterruptedSince);
+    await start(plan, { ...packed.value, version }, isInterruptedSince);
   } finally {
-    await server.close();
     rmSync(outPath, { force: true });
   }
 }
 
-const countOf = (requests: readonly LaunchRequest[]): number => requests.reduce((sum, { count }) => sum + count, 0);
+/** The path under which the program is served, which nobody can guess. */
+const makeToken = (): string => randomBytes(16).toString('hex');
 
-/** `version`: of the program in the bundle. This node is of the same sources, and says so. */
-async function withSeed(
-  plan: Launch,
-  bundle: ProgramBundle & { readonly version: string },
-  server: BundleServer,
-  isInterrupted: () => boolean,
-): Promise<void> {
-  const { flags, requests, runFolder, lifeMs } = plan;
-  const { host } = flags;
-  const seeds = countOf(requests.filter(({ isSeed }) => isSeed));
+/** Instances download the program from this machine and join at it. */
+async function withOwnSeed(asked: Launch, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, written, runFolder } = asked;
+  const { host } = written;
+  const served = await serveProgram(
+    { bundle: program, host: host?.anywhere ?? LOOPBACK, token: makeToken(), machines: countOf(requests) },
+    { meshPort: written.meshPort, bundlePort: written.bundlePort, isFar: host !== undefined },
+  );
+  if (!served.ok) return finishWithProblems(served.problems);
+  const { server, meshPort } = served.value;
+  const plan = { ...asked, flags: { ...asked.flags, meshPort } };
+  try {
+    const seed = await startSeed(plan, program, {
+      listen: [`${host?.anywhereInMesh ?? `/ip4/${LOOPBACK}`}/tcp/${meshPort}`],
+      announce: host === undefined ? [] : [`${host.inMesh}/tcp/${meshPort}`],
+      witnesses: 1 + countOf(requests.filter(({ isSeed }) => isSeed)),
+      isPatient: host !== undefined,
+    });
+    if (!seed.ok) return finishWithProblems(seed.problems);
+    if (isInterrupted()) {
+      await leaveEarly(seed.value, plan.flags);
+      return dropRunFolder(runFolder);
+    }
+    const originsOf = (): string[] => [`http://${host?.inUrl ?? LOOPBACK}:${server.port}`];
+    const parts = partsOf({ ...orderContext(plan, program), requests, ticket: seed.value.ticket, paths: server, originsOf });
+    if (!parts.ok) return await abandon(seed.value, parts.problems);
+    await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching: holdLaunch(plan.clouds.fleet.sleep), server });
+  } finally {
+    await server.close();
+  }
+}
+
+/** The committee starts first and gets the program from this machine. Load instances download it there and join there. */
+async function withCommittee(plan: Launch, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, flags, clouds, lifeMs, committeeExtraMs } = plan;
+  const context = orderContext(plan, program);
+  const waitMs = flags.joinWithin;
+  const token = makeToken();
+  const paths = await bundlePaths(program, token);
+  const members = await committeeOrders({ ...context, lifeMs: lifeMs + committeeExtraMs }, committeeOf(requests), {
+    bundlePort: flags.bundlePort,
+    waitMs,
+  });
+  if (!members.ok) return finishWithProblems(members.problems);
+  if (isInterrupted()) {
+    dropRunFolder(plan.runFolder);
+    return leaveEarly(null, flags);
+  }
+  const launching = holdLaunch(clouds.fleet.sleep);
+  const size = members.value.length;
+  err(`launching the committee of ${size}; if this program dies: quilt-swarm reap ${plan.runId}`);
+  const launched = await orderInstances(plan, { parts: members.value, instancesMin: majorityOf(size), launching });
+  if (!launched.ok) return abandon(null, launched.problems);
+  const { record, instances } = launched.value;
+  const rollBack = async (seed: Seed | null, problems: readonly Problem[]): Promise<void> => {
+    const machines = createMachinesEnd(clouds.fleet, record);
+    void launching.isLeft.then(machines.leave);
+    await abandon(seed, [...problems, ...(await machines.end(false))]);
+  };
+  const run = { fleet: clouds.fleet, size, signal: launching.signal };
+  err(`uploading the program (${Math.ceil(program.sizeBytes / 1e6)} MB) to each committee instance when it has booted`);
+  const ready = await uploadToCommittee(run, members.value, { instances, bundle: program, waitMs });
+  if (!ready.ok) return rollBack(null, ready.problems);
+  const committee = ready.value.map(seedAddressOf);
+  const seed = await startSeed(plan, program, { committee, listen: [], announce: [], witnesses: 1 + committee.length, isVoter: false });
+  if (!seed.ok) return rollBack(null, seed.problems);
+  const { node, ticket } = seed.value;
+  const load = loadOf(requests);
+  const hasJoined = (id: string): boolean => node.status().nodes.some((each) => each.node === id);
+  const joined = await joinCommittee(run, ready.value, { ticket, token, load, hasJoined });
+  if (!joined.ok) return rollBack(seed.value, joined.problems);
+  const parts = partsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
+  if (!parts.ok) return rollBack(seed.value, parts.problems);
+  err('the committee is up; once the load runs, this machine may sleep or go offline');
+  await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching, server: null, earlier: record });
+}
+
+type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'isPatient' | 'isVoter' | 'committee'>;
+
+async function startSeed(plan: Launch, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
+  const { flags, requests, runFolder } = plan;
   const seed = await composeSeed({
+    ...role,
     swarm: makeSwarm(),
     folder: runFolder,
     dataFolder: join(runFolder, RUN_FILES.nodes, 'seed'),
     runFolder,
-    listen: [`${host?.anywhereInMesh ?? `/ip4/${LOOPBACK}`}/tcp/${flags.meshPort}`],
-    announce: host === undefined ? [] : [`${host.inMesh}/tcp/${flags.meshPort}`],
-    expectNodes: countOf(requests) - seeds,
-    witnesses: 1 + seeds,
+    expectNodes: countOf(loadOf(requests)),
+    minNodes: plan.minNodes,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
     isLedBySeed: plan.steered !== undefined,
     formMsMax: flags.joinWithin,
-    ticketMs: lifeMs,
-    version: bundle.version,
-    isPatient: host !== undefined,
+    ticketMs: plan.lifeMs + plan.committeeExtraMs,
+    version,
     extrasFolder: plan.extras.folder,
     artifacts: plan.artifacts,
     outputs: plan.outputs,
   });
-  if (!seed.ok) return finishWithProblems(seed.problems);
-  if (isInterrupted()) {
-    await leaveEarly(seed.value, flags);
-    return dropRunFolder(runFolder);
-  }
-  const parts = partsOf({ ...plan, moreFlags: moreFlags(plan), ticket: seed.value.ticket, sha256: bundle.sha256, server });
-  if (!parts.ok) return leaveWith(seed.value, parts.problems, 'badConfiguration');
-  saveTicket(runFolder, seed.value);
-  await withFleet(plan, seed.value, parts.value, server);
+  if (seed.ok) saveTicket(runFolder, seed.value);
+  return seed;
 }
 
-async function leaveWith({ node, exited }: Seed, problems: readonly Problem[], exit: ExitName): Promise<void> {
-  node.signal('now');
-  await exited;
-  finishWithProblems(problems, exit);
-}
-
-/** Words of `join` that are the same for all machines. */
-const moreFlags = ({ extras, flags }: Launch): string[] => [
-  ...(extras.folder === null ? [] : ['--extras', 'extras']),
-  ...artifactWords(flags),
-  ...outputWords(flags),
-];
+const orderContext = ({ clouds, runId, flags, lifeMs, extras }: Launch, { sha256 }: Program): OrderContext => ({
+  clouds,
+  runId,
+  flags,
+  lifeMs,
+  sha256,
+  moreFlags: [...(extras.folder === null ? [] : ['--extras', 'extras']), ...artifactWords(flags), ...outputWords(flags)],
+});
 
 /** Without user data yet: what a vendor can tell of an order before the program is packed and a seed runs. */
 async function refusedByVendors(clouds: OpenClouds, requests: readonly MachineRequest[], flags: Flags): Promise<readonly Problem[]> {
@@ -302,86 +317,12 @@ async function refusedByVendors(clouds: OpenClouds, requests: readonly MachineRe
   return validateParts((name) => clouds.cloudOf(name), parts);
 }
 
-async function withFleet(plan: Launch, seed: Seed, parts: readonly FleetPart[], server: BundleServer): Promise<void> {
-  const { prepared, flags, runFolder, clouds } = plan;
-  const launching = holdLaunch(clouds.fleet.sleep);
-  const wanted = countOf(plan.requests);
-  err(`launching ${wanted} machines: ${parts.map(({ cloud, order }) => `${cloud} ${order.region} ${order.count}`).join(', ')}`);
-  const { host, meshPort, onCoordinatorLoss = prepared.scenario.policies.onCoordinatorLoss } = flags;
-  if (host !== undefined) err(portsLine(host.inUrl, meshPort, server.port, plan.written));
-  const fleet = { ...clouds.fleet, outlivesLauncher: onCoordinatorLoss === 'reelect' };
-  const launched = await Promise.race([launchFleet(fleet, parts, wanted, launching.signal).catch(notRecorded), launching.isLeft]);
-  if (launched === null) return leaveWith(seed, leftBehind(recordOf(parts)), 'stoppedByOperator');
-  if (!launched.ok) return leaveWith(seed, launched.problems, exitOf(launched.problems));
-  launching.isOver();
-  const { record, instances } = launched.value;
-  err(`${instances.length} machines are starting; if this program dies: quilt-swarm reap ${record.runId}`);
-  const { node } = seed;
-  const missing = host === undefined ? null : watchArrivals({ node, server, parts, instances, host: host.inUrl, meshPort });
-  const machines = createMachinesEnd(clouds.fleet, record);
-  let left: readonly Problem[] = [];
-  let isInVain = false;
-  /** Machines that are ended from here have not ended by themselves. */
-  let isWaiting = true;
-  const made: MadeNodes = {
-    stopMsMax: STOP_MS_MAX,
-    drainMsOfTerm: DRAIN_MS_OF_TERM,
-    watch(say, giveUp) {
-      missing?.watch(say);
-      const isForming = (): boolean => isWaiting && node.status().phase === 'forming';
-      const load = loadOf(plan.requests, parts, instances);
-      void watchEnds({ ...clouds.fleet, record, instances: load, isForming }).then((message) => {
-        if (message === null) return;
-        isInVain = true;
-        giveUp({ exit: 'capacityNeverReached', message });
-      });
-    },
-    interrupted(interrupts, hasLeft) {
-      isWaiting = false;
-      if (interrupts > 1 || hasLeft) machines.now();
-      if (interrupts > 2) machines.leave();
-      if (hasLeft)
-        err(interrupts > 2 ? 'leaving' : `ending the machines now; the third time leaves them to quilt-swarm reap ${record.runId}`);
-    },
-    async end({ phase, interrupts }) {
-      isWaiting = false;
-      missing?.end(phase, interrupts);
-      // A swarm that never formed has nobody who tells its nodes to leave: they are ended at once.
-      left = await machines.end(phase !== 'forming');
-      if (left.length === 0) err(`all ${instances.length} machines have ended`);
-    },
-  };
-  const conduct = plan.steered?.conduct ?? conductRun;
-  const exit = await conduct({ seed, prepared, folder: runFolder, flags, runId: record.runId, made });
-  if (!isInVain) for (const line of missing?.lines() ?? []) err(line);
-  if (left.length > 0) return finishWithProblems(left, exitWithLeft(exit, left));
-  finish(await plan.gate(exit, runFolder));
-}
-
-/** Those that a run waits for: it begins without a further seed. */
-function loadOf(requests: readonly MachineRequest[], parts: readonly FleetPart[], instances: readonly Instance[]): readonly Instance[] {
-  const seeds = new Set(parts.filter((_part, index) => requests[index]?.isSeed).map(({ order }) => order.orderId));
-  return instances.filter(({ orderId }) => !seeds.has(orderId));
-}
-
-function notRecorded(error: Error): Result<never> {
-  if (error instanceof NotRecorded) return fail(error.problem);
-  throw error;
-}
-
-/** Problems that were found before anything was asked for are the order's own. */
-function exitOf(problems: readonly Problem[]): ExitName {
-  const codes = new Set<string>(problems.map(({ code }) => code));
-  if (codes.has('QUILT_LAUNCH_INTERRUPTED')) return 'stoppedByOperator';
-  return codes.has('QUILT_LAUNCH_SHORT') ? 'capacityNeverReached' : 'badConfiguration';
-}
-
 /** `words`: what was typed after the verb, for the run folder. */
 export function command(words: readonly string[] = []): Command {
   const verb = new Command('launch')
     .description('provision instances at one or more cloud providers, run a scenario on them and terminate them')
     .addArgument(new PathArgument('<scenario>', 'scenario file'))
-    .option('--host <address>', 'address at which cloud instances can reach this machine', hostArgument)
+    .option('--host <address>', 'address at which cloud instances can reach this machine; not needed with a committee', hostArgument)
     .option(
       '--mesh-port <port>',
       'TCP port for traffic between nodes (default: 4001, or a free port for local instances)',
@@ -393,20 +334,14 @@ export function command(words: readonly string[] = []): Command {
       wholeNumber(0, 65_535),
     )
     .option('--image <name>', 'machine image at the cloud provider (default: a current Debian release)')
-    .option(
-      '--seed-on <cloud:region:type=count>',
-      'instances for redundant seeds, which generate no load and keep the run alive if a provider fails; repeatable',
-      (text, all: string[]) => [...all, text],
-      [],
-    )
     .option('--reserve-addresses', 'reserve an IP address for each instance, for targets with an IP allowlist')
     .addOption(joinWithinOption())
     .addOption(maxCostOption())
     .option('--yes', 'accept the estimated cost without prompting')
     .addOption(runFolderOption())
-    .addHelpText('after', `\nOnly the instances that --on, --mix and --seed-on request are created, up to\n${INSTANCES_MAX} in total.`)
+    .addHelpText('after', `\nOnly the instances of --on, --mix, --seed-on and the committee are created, up\nto ${INSTANCES_MAX} in total.`)
     .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => launch(file, flags, extras, words)));
-  for (const option of [...machineOptions(), ...gateOptions()]) verb.addOption(option);
+  for (const option of [...machineOptions(), ...layoutOptions(), coordinatorTimeoutOption(), ...gateOptions()]) verb.addOption(option);
   return addRunFlags(verb);
 }
 

@@ -5,7 +5,7 @@
 import { Command } from 'commander';
 import { openFilesMax } from '../adapters/open-files.ts';
 import { columns, err, out, tell } from '../adapters/terminal.ts';
-import { ok } from '../base/errors.ts';
+import { ok, type Problem } from '../base/errors.ts';
 import { targetsOf } from '../base/host-port.ts';
 import { makePlan } from '../plan/plan.ts';
 import { openExtras, withOption } from './parts/extras.ts';
@@ -15,6 +15,7 @@ import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '
 import { foreignMachines } from './parts/foreign-machines.ts';
 import { heldLines, heldPlan } from './parts/held-view.ts';
 import { costLines } from './parts/launch-cost.ts';
+import { committeeOf, type LayoutFlags, layoutLines, layoutOptions } from './parts/launch-layout.ts';
 import { type MachineFlags, machineOptions, wordsOf } from './parts/machine-mix.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from './parts/node-options.ts';
 import { PathArgument } from './parts/path-argument.ts';
@@ -23,7 +24,7 @@ import { renderPlan } from './parts/plan-view.ts';
 import { readScenarioFile } from './parts/read-scenario.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
 
-interface Flags extends MachineFlags {
+interface Flags extends MachineFlags, LayoutFlags {
   readonly nodes?: number;
   readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
@@ -35,6 +36,12 @@ interface Flags extends MachineFlags {
   readonly for?: number;
   readonly json?: boolean;
 }
+
+const NO_INSTANCES: Problem = {
+  code: 'QUILT_COMMITTEE',
+  message: '--committee and --seed-on belong to a launch, and this plan has no instances',
+  hint: 'name the load instances with --on or --mix',
+};
 
 async function plan(file: string, flags: Flags): Promise<void> {
   const extras = await openExtras(flags.with);
@@ -53,13 +60,14 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const uncut = { scenario, plan: makePlan(scenario) };
   const nodesHere = flags.nodes ?? nodesFor(uncut.plan, scenario.timetable);
   const isRented = flags.on.length + flags.mix.length > 0;
+  if (!isRented && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
   const placed = isRented
     ? await placeOnMachines(uncut, flags, flags.cores)
     : ok(placeOnNodes(uncut, { nodes: nodesHere, cores: flags.cores, labels: flags.label }));
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
-  const { nodes, unplaceable, owners, machines, cost } = placed.value;
-  for (const { message } of await foreignMachines(machines)) err(`launch from here refuses this: ${message}`);
+  const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
+  for (const { message } of await foreignMachines(layout?.requests ?? [])) err(`launch from here refuses this: ${message}`);
   const targets = targetsOf(scenario);
   const isHere = !isRented && flags.cores === undefined;
   const held = await heldPlan({ ...planned, owners, isHere, openFilesMax: openFilesMax() });
@@ -76,13 +84,15 @@ async function plan(file: string, flags: Flags): Promise<void> {
         timetable: faults?.plan,
         ...(held === null ? {} : { held }),
         ...(cost === null ? {} : { machines, cost: cost.estimate }),
+        ...(layout === null ? {} : { committee: committeeOf(layout.requests), minNodes: layout.minNodes }),
       }),
     );
   else {
     for (const line of renderPlan({ ...planned, nodes, unplaceable, targets, columns: columns() })) tell(line);
     if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) tell(line);
     if (held !== null) for (const line of ['', ...heldLines(held)]) tell(line);
-    if (cost !== null) for (const line of ['', `machines    ${wordsOf(machines)}`, ...costLines(cost)]) tell(line);
+    if (cost !== null && layout !== null)
+      for (const line of ['', `machines    ${wordsOf(machines)}`, ...layoutLines(layout), ...costLines(cost)]) tell(line);
   }
   if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
   else if (unplaceable.length > 0) finish('capacityNeverReached');
@@ -105,7 +115,7 @@ export function command(): Command {
     .option('--json', 'print the full plan as JSON, including shards')
     .option('--reserve-addresses', 'include a reserved IP address for each instance, as in launch')
     .action(plan);
-  for (const option of machineOptions()) verb.addOption(option);
+  for (const option of [...machineOptions(), ...layoutOptions()]) verb.addOption(option);
   return verb.addHelpText(
     'after',
     '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',

@@ -14,10 +14,11 @@ import { sizePage } from '../report/page/size-page.ts';
 import { answersOf, exitOf } from '../report/size/answers.ts';
 import type { Sizing } from '../report/size/types.ts';
 import { loadText, sizingText } from '../report/size/words.ts';
-import { type WrittenFlags as LaunchFlags, launch, command as launchVerb } from './launch.ts';
+import { launch, command as launchVerb } from './launch.ts';
 import type { ConductInit } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from './parts/finish.ts';
+import type { WrittenFlags as LaunchFlags } from './parts/launch-types.ts';
 import { durationArgument, joinWithinOption, nodesFor, nodesOption, runFolderOption, workersOption } from './parts/node-options.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { runFlags, startWith } from './parts/run-flags.ts';
@@ -93,7 +94,7 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   const { plan } = stretched(search.run, rules.upTo / rules.from);
   if (flags.on.length === 0) return runPrepared(planned, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
   // Here --mix only says where to price the answer; and no machine is of use without the search in this process.
-  const launchFlags = { ...flags, mix: [], onCoordinatorLoss: 'terminate' } as const;
+  const launchFlags = { ...flags, mix: [], committee: 0, onCoordinatorLoss: 'terminate' } as const;
   return launch(file, launchFlags, extras, [...words, ...launchWords(flags)], { ...planned, atMost: { scenario: search.highest, plan } });
 }
 

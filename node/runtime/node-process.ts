@@ -4,6 +4,7 @@
 // when the core never would, and so does an end that does not come to its end.
 
 import type { ExitName, Result } from '../base/errors.ts';
+import { isObserver } from '../core/config.ts';
 import type { Departure, Report, SignalMode, Start } from '../core/events.ts';
 import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
@@ -483,9 +484,13 @@ class Running {
   #guardWall({ wallMsMax }: Manifest): void {
     if (this.#isWallGuarded) return;
     this.#isWallGuarded = true;
-    this.#init.clock.after(wallMsMax + WALL_SLACK_MS, () =>
-      this.#end({ exit: 'budgetReached', message: 'the limit of the run has passed' }),
-    );
+    const { clock, config } = this.#init;
+    const end = (): void => this.#end({ exit: 'budgetReached', message: 'the limit of the run has passed' });
+    clock.after(wallMsMax + WALL_SLACK_MS, () => {
+      // Neither an observer nor a coordinator that keeps the report for one generates load, and they may wait for each other.
+      if (isObserver(config) || this.#state.chain.phase === 'sealed') clock.after(config.timing.observerWaitMs, end);
+      else end();
+    });
   }
 
   #onSignal(mode: SignalMode, why?: Departure): void {

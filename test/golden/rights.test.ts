@@ -12,6 +12,9 @@ the same. Written by a test: change the tables, not this file.
 
 No credential of the launcher ever goes to a machine. A machine has its ticket, and ends by the means of its vendor: power off on AWS, max
 run duration on GCE, its kill timer everywhere.
+
+A committee needs no further permissions. It gets a second security group or firewall rule in each of its regions, whose name ends in
+\`-committee\`, and larger disks are ordered with their instances.
 `;
 
 it('the document of least rights is what the clouds say', async () => {

@@ -11,7 +11,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { type BundleServer, serveBundle } from '../../bootstrap/bundle-server.ts';
-import { type BootInit, type BootSpread, bootScript, renderUserData, shellWord } from '../../bootstrap/cloud-init.ts';
+import { type BootSpread, bootScript, type DownloadBoot, renderUserData, shellWord } from '../../bootstrap/cloud-init.ts';
 import { BOOT_FOLDER } from '../../bootstrap/kill-timer.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 
@@ -47,7 +47,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const init = (changes: Partial<BootInit>): BootInit => ({
+const init = (changes: Partial<DownloadBoot>): DownloadBoot => ({
   ticket: 'quilt2-TICKET',
   bundleUrls: ['http://seed/bundle'],
   bundleSha256: '0'.repeat(64),
@@ -57,7 +57,7 @@ const init = (changes: Partial<BootInit>): BootInit => ({
   folder: at('machine'),
   ...changes,
 });
-const boot = (changes: Partial<BootInit>): SpawnSyncReturns<string> =>
+const boot = (changes: Partial<DownloadBoot>): SpawnSyncReturns<string> =>
   spawnSync('sh', ['-c', bootScript(init(changes))], { encoding: 'utf8', env: { PATH: `${at('bin')}:${process.env.PATH}` } });
 const calls = (): string[] => readFileSync(at('calls'), 'utf8').trim().split('\n');
 
@@ -229,7 +229,7 @@ describe('what is rendered', () => {
   });
 
   /** What cloud-init does first in each boot; answers the seconds that the kill timer gets. */
-  function bootcmd(instance: string, changes: Partial<BootInit> = {}): string | undefined {
+  function bootcmd(instance: string, changes: Partial<DownloadBoot> = {}): string | undefined {
     const rendered = renderUserData(init(changes), 16_384);
     const { bootcmd: commands } = parse(rendered.ok ? rendered.value : '') as { bootcmd: [string, string, string][] };
     expect(commands).toEqual([['sh', '-c', expect.any(String)]]);
@@ -276,7 +276,7 @@ describe('what is rendered', () => {
   });
 
   it('ends when it boots again, where no vendor deletes it', () => {
-    const partsOf = (changes: Partial<BootInit>) => {
+    const partsOf = (changes: Partial<DownloadBoot>) => {
       const rendered = renderUserData(init({ ...changes, folder: BOOT_FOLDER }), 16_384);
       return parse(rendered.ok ? rendered.value : '') as { write_files: Array<{ path: string; content: string }>; runcmd: string[][] };
     };

@@ -4,7 +4,7 @@
 // timer.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -64,6 +64,17 @@ async function alive(cloud: Cloud): Promise<number> {
     if (listed.ok) count += listed.value.filter(({ state }) => state === 'running').length;
   }
   return count;
+}
+
+/** The TCP ports on which a process listens, in hexadecimal (proc(5)). */
+function listeningPorts(pid: number): string[] {
+  const links = readdirSync(`/proc/${pid}/fd`).map((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`));
+  return ['tcp', 'tcp6']
+    .filter((table) => existsSync(`/proc/${pid}/net/${table}`))
+    .flatMap((table) => readFileSync(`/proc/${pid}/net/${table}`, 'utf8').split('\n'))
+    .map((line) => line.trim().split(/\s+/))
+    .filter((fields) => fields[3] === '0A' && links.includes(`socket:[${fields[9]}]`))
+    .map((fields) => fields[1] ?? '');
 }
 
 interface Ended {
@@ -164,6 +175,37 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(entries).toContain('"region":"us"');
   });
 
+  it('with a committee accepts no connection, and gets the whole report after it was paused across the end of the run', async () => {
+    writeFileSync(join(folder, 'short.yaml'), scenario(4));
+    const { child, said, ended } = start(
+      'launch',
+      'short.yaml',
+      '--on',
+      'local:eu:c1=1',
+      '--on',
+      'local:us:c1=1',
+      '--committee',
+      '3',
+      '--json',
+    );
+    await until('the run', () => said().includes('running 00:') || child.exitCode !== null, 90_000);
+    child.kill('SIGSTOP');
+    expect(listeningPorts(child.pid as number), said()).toEqual([]);
+    const cloud = await openLocal();
+    await until('only the coordinator is left', async () => (await alive(cloud)) <= 1, 60_000);
+    expect(await alive(cloud)).toBe(1);
+    child.kill('SIGCONT');
+    const { code, stdout, stderr } = await ended;
+    expectPassed(code, stdout, stderr);
+    expect(stderr).toContain('all 5 machines have ended');
+    const summary = JSON.parse(stdout) as Summary;
+    expect(summary.nodes.filter(({ role }) => role === 'load')).toHaveLength(2);
+    const rebuilt = await start('report', 'runs/latest', '--json').ended;
+    expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'pass' }, load: summary.load, integrity: summary.integrity });
+    expect(await alive(cloud)).toBe(0);
+    expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
+  });
+
   it('has the evidence of its machines in a folder here', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(2));
     const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', 'dir:store')
@@ -222,6 +264,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       [['--on', 'local:eu:m5.large=1'], "no machine type 'm5.large'"],
       [['--on', 'local:eu:c1=1@spot'], 'no spot market'],
       [[], 'At least one --on'],
+      [['--on', 'local:eu:c1=1', '--committee', '3', '--seed-on', 'local:eu:c1=1'], 'the committee cannot be placed'],
+      [['--on', 'local:eu:c1=1', '--min-nodes', '2'], 'the swarm expects only 1 node'],
     ];
     for (const [flags, words] of cases) {
       const { code, stderr } = await start('launch', 'short.yaml', ...flags).ended;

@@ -13,7 +13,7 @@ export const layerTable: readonly LayerRow[] = [
   { pattern: /^node\/(base\/(clock|deadlines|turns)|goblin\/hands)\.ts$/, level: 1, name: 'contract' },
   { pattern: /^node\/(base|core|delivery|goblin|plan|report|wire)\//, level: 0, name: 'pure core' },
   { pattern: /^scenarios\/schema[^/]*\.ts$/, level: 0, name: 'scenario schema' },
-  { pattern: /^bootstrap\/(cloud-init|kill-timer)\.ts$/, level: 0, name: 'cloud-init' },
+  { pattern: /^bootstrap\/(cloud-init|committee-boot|kill-timer)\.ts$/, level: 0, name: 'cloud-init' },
   { pattern: /^node\/(endpoints\/endpoint|faults\/fault|metrics\/metric|worker\/protocol)\.ts$/, level: 1, name: 'contract' },
   { pattern: /^bootstrap\/(cloud|disk-size|own-tags|ticket|prices)\.ts$/, level: 1, name: 'contract' },
   { pattern: /^bootstrap\/(prices\/|cheapest-mix\.ts$)/, level: 1, name: 'prices' },

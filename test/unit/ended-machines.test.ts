@@ -5,14 +5,14 @@ import type { Cloud, Instance, InstanceState } from '../../bootstrap/cloud.ts';
 import type { CallEc2 } from '../../bootstrap/clouds/aws/calls.ts';
 import { endReasons } from '../../bootstrap/clouds/aws/end-reasons.ts';
 import { ok } from '../../node/base/errors.ts';
-import { watchEnds } from '../../node/commands/parts/ended-machines.ts';
+import { type WatchInit, watchEnds } from '../../node/commands/parts/ended-machines.ts';
 import { wait } from '../../node/runtime/runtime-clock.ts';
 import { memoryCloud } from '../support/clouds/memory.ts';
 import { createHandClock } from '../support/hand-clock.ts';
 
 const DISK = 'Client.InternalError: Client error on launch';
 
-function bench() {
+function bench(more: Partial<WatchInit> = {}) {
   const clock = createHandClock();
   const states = new Map<string, InstanceState>([
     ['i-1', 'running'],
@@ -33,6 +33,7 @@ function bench() {
     instances: instances().filter(({ id }) => id !== 'i-seed'),
     sleep: (ms) => wait(clock, ms),
     isForming: () => isForming,
+    ...more,
   }).then((sentence) => found.push(sentence));
   const begin = (): void => {
     isForming = false;
@@ -47,6 +48,23 @@ it('tells the one that ended, and not one without which the run begins', async (
   states.set('i-2', 'stopping');
   await clock.advance(15_000);
   expect(found).toEqual([`aws us-east-1: machine i-2 ended before the run began: ${DISK}`]);
+});
+
+it('goes on while the remaining instances suffice', async () => {
+  const { clock, states, found } = bench({ suffice: (remaining) => remaining.length >= 1 });
+  states.set('i-2', 'gone');
+  await clock.advance(60_000);
+  expect(found).toEqual([]);
+  states.set('i-1', 'gone');
+  await clock.advance(15_000);
+  expect(found).toEqual([expect.stringContaining('2 machines ended before the run began')]);
+});
+
+it('reports nothing unless the coordinator confirms that the run has not begun', async () => {
+  const { clock, states, found } = bench({ confirm: async () => false });
+  states.set('i-2', 'gone');
+  await clock.advance(60_000);
+  expect(found).toEqual([]);
 });
 
 it('looks no longer when the run has begun', async () => {

@@ -98,6 +98,34 @@ describe('a fleet', () => {
     expect(two.machines.size).toBe(1);
   });
 
+  it('is launched in two stages with one record, which names no machines while the second is ordered', async () => {
+    const { one, two, records, ...components } = bench();
+    await launchFleet(components, parts.slice(0, 1), 3, forever);
+    const earlier = records.get('r1') as FleetRecord;
+    const written: FleetRecord[] = [];
+    const journal = { ...components.journal, write: (record: FleetRecord) => void written.push(record) };
+    const second = [{ cloud: 'one', order: order('one-1', 1) }, ...parts.slice(1)];
+    expect(await launchFleet({ ...components, journal }, second, 3, forever, { earlier })).toMatchObject({ ok: true });
+    expect(written.map(({ places, launched }) => [places.length, launched?.machines.length])).toEqual([
+      [2, undefined],
+      [2, 6],
+    ]);
+    expect(await endFleet(components, written[0] as FleetRecord)).toEqual([]);
+    expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
+  });
+
+  it.each([
+    ['is invalid', { invalid: true }, {}, 'no such region'],
+    ['is short', { capacity: 0 }, {}, 'got 0 machines and needs 1'],
+    ['cannot generate the load', {}, { misfit: () => 'they do not suffice' }, 'got 2 machines and they do not suffice'],
+  ])('ends its first stage too when the second %s', async (_name, init, options, words) => {
+    const { one, two, records, ...components } = bench({}, init);
+    await launchFleet(components, parts.slice(0, 1), 3, forever);
+    const launched = await launchFleet(components, parts.slice(1), 1, forever, { ...options, earlier: records.get('r1') });
+    expect(launched.ok || launched.problems[0]?.message).toContain(words);
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
   it('is not launched when it cannot be written down', async () => {
     const { one, two, records: _records, ...components } = bench();
     const journal = {

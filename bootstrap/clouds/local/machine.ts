@@ -28,8 +28,8 @@ export interface Machine extends MachineFacts {
 }
 
 const FACTS_FILE = 'machine.json';
-/** As the boot script unpacks it: 150 MB. */
-const PROGRAM = ['machine/runtime', 'machine/dist'];
+/** As the boot script unpacks it, 150 MB, and the archive that a committee instance serves. */
+const PROGRAM = ['machine/runtime', 'machine/dist', 'machine/bundle.tar.gz'];
 
 /**
  * The first two end the group (without `--`, which dash takes for a number). `systemd-run` and `shutdown` fail, so that

@@ -19,6 +19,8 @@ export interface SeedInit extends Places, Extent, Pick<ComposeInit, 'extrasFolde
   readonly folder: string;
   /** How long the ticket is good: joining is allowed while the run lasts. */
   readonly ticketMs: number;
+  /** Multiaddrs of a committee. If given, this node dials them, and the ticket names them in place of this node. */
+  readonly committee?: readonly string[];
   /** Beside its name. */
   readonly labels?: Readonly<Record<string, string>>;
   /** Of the program that the others run; this one is of the same sources. Left out: they run this build. */
@@ -31,23 +33,24 @@ export interface Seed extends ComposedNode {
 }
 
 export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
-  const { swarm, folder, ticketMs, labels, version = programVersion(), ...node } = init;
+  const { swarm, folder, ticketMs, labels, committee, version = programVersion(), ...node } = init;
   const saved = saveOperatorKey(folder, swarm.operator);
   if (!saved.ok) return saved;
   const composed = await composeNode({
     ...node,
     swarm: { ...swarm, operatorKey: swarm.operator.publicKey },
     version,
-    seeds: [],
+    seeds: committee ?? [],
     labels: { name: 'seed', ...labels },
     price: null,
     role: 'witness',
   });
   if (!composed.ok) return composed;
   const { expectNodes, witnesses, formMsMax: joinWithinMs, isLedBySeed = false, minNodes, coordinatorTimeoutMs } = node;
-  const seeds = composed.value.addresses();
+  const seeds = committee ?? composed.value.addresses();
+  const founder = committee === undefined ? undefined : composed.value.node.self;
   const extent = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
-  const ticket = makeTicket(swarm, { seeds, ...extent, joinWithinMs, validMs: ticketMs, program: version });
+  const ticket = makeTicket(swarm, { seeds, founder, ...extent, joinWithinMs, validMs: ticketMs, program: version });
   if (!ticket.ok) {
     composed.value.node.signal('now');
     await composed.value.exited;

@@ -40,6 +40,8 @@ export interface MadeNodes {
   end(run: { readonly phase: Phase; readonly interrupts: number }): Promise<void>;
   /** Once the run is waited for: `say` tells something beside the board, `giveUp` ends a wait that is in vain. */
   watch?(say: (text: string) => void, giveUp: (why: NodeExit) => void): void;
+  /** Called before `end`, where this node can leave a run that goes on without it: how the run itself ended. */
+  resolveEnd?(left: NodeExit): Promise<NodeExit & { readonly summary?: Summary }>;
   /** Before they are told of the run: its bundle need not be sent to who can read it here. */
   share?(bundleHash: string): void;
   /**
@@ -111,14 +113,16 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
       : listenToRunKeys({ runId, give, status: () => node.status(), interrupt: stopping.again, say });
   const closeConsole = await openNodeConsole(flags, { folder, canSteer: true, say });
 
-  const { exit, message } = await seed.exited;
+  const left = await seed.exited;
   stopping?.left();
   board?.stop();
   stopKeys?.();
+  const ended: NodeExit & { readonly summary?: Summary } = (await made?.resolveEnd?.(left)) ?? left;
+  const { exit, message } = ended;
   const tell = async (): Promise<void> => {
     await closeConsole();
     if (prepared === null) return err(`left: ${message} (${exitWords(exit)})`);
-    const summary = node.report()?.summary ?? (await madeAgain(folder));
+    const summary = ended.summary ?? node.report()?.summary ?? (await madeAgain(folder));
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode });
     if (summary !== null) writeOut(summary, flags);
   };

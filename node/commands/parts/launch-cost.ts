@@ -5,12 +5,13 @@
 // timer is set to when its share would be used up, so the limit is the worst case; and the coordinator ends the run
 // when the nodes' own counts come near it (node/report/spending.ts).
 
-import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
+import type { MachineRequest } from '../../../bootstrap/launch-request.ts';
 import { type CostEstimate, type CostQuestion, estimateCost, lifeWithinS, machineRate, refusedByCost } from '../../../bootstrap/prices.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { askLine } from '../../adapters/keyboard.ts';
 import { err } from '../../adapters/terminal.ts';
 import type { Problem } from '../../base/errors.ts';
+import { DEFAULT_TIMING } from '../../core/config.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { curve } from '../../plan/planned.ts';
 import { UPLINK_BPS_DEFAULT, type ValidScenario } from '../../plan/scenario-types.ts';
@@ -36,6 +37,8 @@ export interface LaunchCost {
   readonly runMs: number;
   /** From the first call to the last machine's kill timer. */
   readonly lifeMs: number;
+  /** How much longer the committee may live: it starts first, and waits for the launcher at the end. 0 without one. */
+  readonly committeeExtraMs: number;
   /** All machines together, while they are there; spot ones at what others cost, which is their most. */
   readonly usdPerHour: number;
   /** What an endpoint sends, on average over the plan; a video call where nobody can know. */
@@ -85,7 +88,7 @@ function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
 
 export function costOfLaunch(
   planned: LaunchedPlan,
-  requests: readonly LaunchRequest[],
+  requests: readonly MachineRequest[],
   hasReserved: boolean,
   { joinWithinMs = JOIN_WITHIN_MS_DEFAULT, wallMsMax = planned.scenario.deadlineMs, maxCostUsd }: LaunchLimits = {},
 ): LaunchCost {
@@ -96,15 +99,17 @@ export function costOfLaunch(
   const runMs = BEFORE_MS + loadMs + AFTER_MS;
   const lateS = (Math.max(runMs, joinWithinMs + loadMs + AFTER_MS) + TIMER_LATE_MS) / 1000;
   const lifeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
+  const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
   const orders = requests.map((request) => ({ cloud: request.cloud, order: { ...request, address: addressOf(hasReserved) } }));
   const rates = orders.map((order) => machineRate(tables, order));
   // Load goes by cores; where they are not known, a machine is a machine.
-  const weights = orders.map(({ order }, index) => order.count * (rates[index]?.vcpus ?? 1));
+  const weights = orders.map(({ order }, index) => (order.isSeed ? 0 : order.count * (rates[index]?.vcpus ?? 1)));
   const weightAll = weights.reduce((sum, weight) => sum + weight, 0);
   const questions = orders.map(
     (order, index): CostQuestion => ({
       ...order,
-      runS: runMs / 1000,
+      runS: (runMs + (order.order.isCommittee ? Math.min(BEFORE_MS, joinWithinMs) : 0)) / 1000,
+      extraS: order.order.isCommittee ? committeeExtraMs / 1000 : 0,
       lateS,
       sendS: Math.min(durationMs, wallMsMax) / 1000,
       egressBps,
@@ -125,13 +130,14 @@ export function costOfLaunch(
     estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unsaid)] },
     runMs,
     lifeMs: Math.max(0, paidS * 1000 - TIMER_LATE_MS),
+    committeeExtraMs,
     egressBps: guessedBps,
     usdPerHour: orders.reduce((sum, { order }, index) => sum + order.count * (rates[index]?.usdPerHourMax ?? 0), 0),
   };
 }
 
 /** `join`'s words for the price of the machine that it runs on. */
-export function priceFlags(request: LaunchRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
+export function priceFlags(request: MachineRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
   const rate = machineRate(currentPrices(), { cloud: request.cloud, order: { ...request, address: addressOf(hasReserved) } });
   if (rate === null) return [];
   const flags = [
@@ -145,12 +151,12 @@ export function priceFlags(request: LaunchRequest, hasReserved: boolean, paidSin
 /** What rounds to nothing is not nothing. */
 const partUsd = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 USD' : formatUsd(usd));
 
-export function costLines({ estimate, runMs, lifeMs, usdPerHour }: LaunchCost): string[] {
+export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
   if (isFree(estimate)) return ['cost        nothing: nobody is paid for these machines'];
-  const rows = lines.map(({ cloud, region, machineType, count, machinesUsd, disksUsd, addressesUsd, egressUsd }) => {
+  const rows = lines.map(({ cloud, region, machineType, count, machinesUsd, disksUsd, addressesUsd, egressUsd, isCommittee }) => {
     const parts = `machines ${partUsd(machinesUsd)}, disks ${partUsd(disksUsd)}, addresses ${partUsd(addressesUsd)}`;
-    return `  ${count} x ${cloud} ${region} ${machineType}: ${parts}, traffic ${partUsd(egressUsd)}`;
+    return `  ${count} x ${cloud} ${region} ${machineType}${isCommittee ? ' (committee)' : ''}: ${parts}, traffic ${partUsd(egressUsd)}`;
   });
   const time = `for ${formatDuration(runMs)} of each machine, waiting included`;
   const rate = `${formatUsd(usdPerHour)} an hour`;
@@ -165,7 +171,15 @@ export function costLines({ estimate, runMs, lifeMs, usdPerHour }: LaunchCost): 
           `cost        about ${formatUsd(expectedUsd)} ${time}; at worst ${formatUsd(worstUsd)}`,
           `  at worst: no run begins, or nobody ends the machines, until their own timers do after ${formatDuration(lifeMs)}, ${rate}`,
         ];
-  return [...total, ...rows, `  not in it: ${[...excluded, ...ALWAYS_EXCLUDED].join('; ')}`, ...notes.map((note) => `  ${note}`)];
+  const wait = `the committee starts first, and waits up to ${formatDuration(DEFAULT_TIMING.observerWaitMs)} for this machine after the run`;
+  const committee = committeeExtraMs === 0 ? [] : [`  ${wait}: the worst case has ${formatDuration(committeeExtraMs)} more for it`];
+  return [
+    ...total,
+    ...committee,
+    ...rows,
+    `  not in it: ${[...excluded, ...ALWAYS_EXCLUDED].join('; ')}`,
+    ...notes.map((note) => `  ${note}`),
+  ];
 }
 
 const ALWAYS_EXCLUDED = ["the swarm's own messages", 'evidence that is kept in a store', 'taxes and discounts'];

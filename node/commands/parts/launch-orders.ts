@@ -1,40 +1,29 @@
-// From the machines that were asked for to orders at their vendors: what each machine does when it boots, how it is
-// reached, what it may cost, and the user data that says so. Nothing is asked of anybody here; what is asked, in which
-// order and what happens when it fails is launch.ts.
+// Turns the instances of a launch into orders for their providers: what each instance does when it boots, how it is
+// reached, and what it may cost. No provider is contacted here; launch.ts and launch-committee.ts place the orders.
 
-import type { BundleServer } from '../../../bootstrap/bundle-server.ts';
+import type { BundlePaths } from '../../../bootstrap/bundle-server.ts';
 import type { CloudType, LaunchOrder } from '../../../bootstrap/cloud.ts';
-import { type BootInit, type BootSpread, bootScript, renderUserData } from '../../../bootstrap/cloud-init.ts';
+import { type BootInit, bootScript, type CommonBoot, type DownloadBoot, renderUserData } from '../../../bootstrap/cloud-init.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
-import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
+import type { MachineRequest } from '../../../bootstrap/launch-request.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { OpenClouds } from './clouds.ts';
 import { priceFlags } from './launch-cost.ts';
-import type { LaunchHost } from './launch-host.ts';
+import { isFar, mayBeSpot } from './launch-layout.ts';
 import { BUNDLE_PORT, MESH_PORT } from './launch-ports.ts';
-import { makeRunId } from './operator.ts';
 
 export interface OrderFlags {
-  readonly host?: Pick<LaunchHost, 'inUrl'>;
   readonly meshPort: number;
   readonly image?: string;
   readonly reserveAddresses?: boolean;
 }
 
-export type MachineRequest = LaunchRequest & {
-  /** Carries no load: a seed beside the launcher's. */
-  readonly isSeed: boolean;
-};
-
-/** Whether machines are elsewhere, and must find this one. */
-export const isFar = (requests: readonly LaunchRequest[]): boolean => requests.some(({ cloud }) => cloud !== 'local');
-
 export const NO_HOST: Problem = {
   code: 'QUILT_LAUNCH_HOST',
   message: 'rented machines must reach this one: under which address?',
-  hint: `--host with the public address or name; TCP ports ${MESH_PORT} and ${BUNDLE_PORT} must be open there`,
+  hint: `--host with the public address or name; TCP ports ${MESH_PORT} and ${BUNDLE_PORT} must be open there. With --committee 1, 3 or 5, this machine needs neither`,
 };
 
 /** On one computer nobody else needs to reach the nodes. */
@@ -47,11 +36,12 @@ export interface OrderInit {
   readonly flags: OrderFlags;
 }
 
-export function orderOf(request: LaunchRequest, index: number, { runId, userData, lifeMs, flags }: OrderInit): LaunchOrder {
-  const { cloud, region, zones, machineTypes, count, markets } = request;
+/** `name` distinguishes the orders of a run at one provider. */
+export function orderOf(request: MachineRequest, name: number | string, { runId, userData, lifeMs, flags }: OrderInit): LaunchOrder {
+  const { cloud, region, zones, machineTypes, count, markets, dataGB } = request;
   return {
     runId,
-    orderId: `${cloud}-${index}`,
+    orderId: `${cloud}-${name}`,
     expiresWallMs: wallNowMs() + lifeMs,
     region,
     zones,
@@ -63,73 +53,87 @@ export function orderOf(request: LaunchRequest, index: number, { runId, userData
     address: flags.reserveAddresses ? 'reserved' : 'ephemeral',
     meshPort: flags.meshPort,
     wallMsMax: lifeMs,
+    ...(dataGB === undefined ? {} : { dataGB }),
   };
 }
 
-export interface PartsInit {
+/** What all orders of a run share. */
+export interface OrderContext {
   readonly clouds: Pick<OpenClouds, 'typeOf'>;
-  readonly requests: readonly MachineRequest[];
+  readonly runId: string;
   readonly flags: OrderFlags;
   readonly lifeMs: number;
-  readonly ticket: string;
   /** Of the bundle. */
   readonly sha256: string;
-  readonly server: BundleServer;
   /** Further words for `join`, the same for all machines. */
   readonly moreFlags: readonly string[];
 }
 
-/** One order a request, all with the same run id. */
-export function partsOf({ clouds, requests, flags, lifeMs, ticket, sha256, server, moreFlags }: PartsInit): Result<FleetPart[]> {
-  const origin = `http://${flags.host?.inUrl ?? LOOPBACK}:${server.port}`;
-  const runId = makeRunId();
+/** `listen`: the multiaddr on which the node listens, or null to leave that to the provider and to `join`. */
+export function commonBoot(context: OrderContext, request: MachineRequest, listen: string | null): CommonBoot {
+  const { clouds, flags, lifeMs, sha256, moreFlags } = context;
+  const { cloud, region, machineTypes, isSeed } = request;
+  const type = clouds.typeOf(cloud);
+  const isSpot = mayBeSpot(request) && type.markets.includes('spot');
+  return {
+    bundleSha256: sha256,
+    killAfterS: Math.ceil(lifeMs / 1000),
+    isDeletedByVendor: type.selfEnd === 'max-run-duration',
+    labels: { vendor: cloud, region },
+    joinFlags: [
+      ...type.joinFlags(machineTypes[0] as string),
+      ...(listen === null ? [] : ['--listen', listen]),
+      ...priceFlags(request, flags.reserveAddresses === true, wallNowMs()),
+      ...(isSeed ? ['--as-seed'] : []),
+      // A provider can reclaim many spot instances at once, and a majority of the voters with them.
+      ...((isSpot && !isSeed) || request.isSpare ? ['--spare'] : []),
+      ...(isSpot && type.hasNotice === true ? ['--watch-notice', cloud] : []),
+      ...moreFlags,
+    ],
+    folder: type.boot === 'script' ? 'machine' : BOOT_FOLDER,
+  };
+}
+
+export const userDataOf = (type: CloudType, boot: BootInit): Result<string> =>
+  type.boot === 'script' ? ok(bootScript(boot)) : renderUserData(boot, type.userDataBytesMax);
+
+export interface PartsInit extends OrderContext {
+  readonly requests: readonly MachineRequest[];
+  readonly ticket: string;
+  readonly paths: BundlePaths;
+  /** The servers of the bundle, as http://HOST:PORT. The first is the tracker of the request's instances. */
+  readonly originsOf: (request: MachineRequest) => readonly string[];
+}
+
+/** One order for each request. */
+export function partsOf(init: PartsInit): Result<FleetPart[]> {
+  const { clouds, requests, runId, flags, lifeMs } = init;
   const parts: FleetPart[] = [];
   const problems: Problem[] = [];
   for (const [index, request] of requests.entries()) {
-    const { cloud, region, machineTypes, markets, isSeed } = request;
-    const type = clouds.typeOf(cloud);
-    const price = priceFlags(request, flags.reserveAddresses === true, wallNowMs());
-    const boot: BootInit = {
-      ticket,
-      bundleUrls: [`${origin}${server.path}`],
-      bundleSha256: sha256,
-      killAfterS: Math.ceil(lifeMs / 1000),
-      isDeletedByVendor: type.selfEnd === 'max-run-duration',
-      spread: spreadOf(origin, server, spreadListen(type, flags)),
-      labels: { vendor: cloud, region },
-      joinFlags: [
-        ...type.joinFlags(machineTypes[0] as string),
-        ...listenFlags(type, flags.meshPort),
-        ...price,
-        ...(isSeed ? ['--as-seed'] : []),
-        ...(type.hasNotice === true && markets.includes('spot') ? ['--watch-notice', cloud] : []),
-        ...moreFlags,
-      ],
-      ...(isReached(type, flags.meshPort) ? { announce: { url: `${origin}${server.spread.path}/address`, port: flags.meshPort } } : {}),
-      folder: type.boot === 'script' ? 'machine' : BOOT_FOLDER,
-    };
-    const userData = type.boot === 'script' ? ok(bootScript(boot)) : renderUserData(boot, type.userDataBytesMax);
-    if (userData.ok) parts.push({ cloud, order: orderOf(request, index, { runId, userData: userData.value, lifeMs, flags }) });
+    const userData = userDataOf(clouds.typeOf(request.cloud), downloadBoot(init, request));
+    if (userData.ok)
+      parts.push({ cloud: request.cloud, order: orderOf(request, index, { runId, userData: userData.value, lifeMs, flags }) });
     else problems.push(...userData.problems);
   }
   return problems.length === 0 ? ok(parts) : fail(...problems);
 }
 
-/** The port that the vendor's rule opens. Without one, nodes dial out and are reached through the seed. */
-const isReached = ({ boot }: CloudType, meshPort: number): boolean => boot === 'cloud-init' && meshPort > 0;
-const listenFlags = (type: CloudType, meshPort: number): string[] =>
-  isReached(type, meshPort) ? ['--listen', `/ip4/0.0.0.0/tcp/${meshPort}`] : [];
-
-const spreadOf = (origin: string, { spread: { path, ...hashes } }: BundleServer, listen: string | null): BootSpread => ({
-  url: `${origin}${path}`,
-  ...hashes,
-  listen,
-});
-
-/**
- * Before the node listens on its port the bundle is served there; machines that are all on this computer take any port.
- */
-function spreadListen({ boot }: CloudType, { meshPort, host }: OrderFlags): string | null {
-  if (boot === 'cloud-init' && meshPort > 0) return `0.0.0.0:${meshPort}`;
-  return host === undefined ? `${LOOPBACK}:0` : null;
+function downloadBoot(init: PartsInit, request: MachineRequest): DownloadBoot {
+  const { clouds, requests, flags, ticket, paths, originsOf } = init;
+  const { meshPort } = flags;
+  const origins = originsOf(request);
+  const { path, ...hashes } = paths.spread;
+  const trackerUrl = `${origins[0]}${path}`;
+  // The provider's firewall opens the mesh port. Without one, nodes dial out and are reached through the seeds.
+  const isReached = clouds.typeOf(request.cloud).boot === 'cloud-init' && meshPort > 0;
+  // Until the node listens on its port, the bundle is served there. Instances that all share this computer take any port.
+  const localListen = isFar(requests) ? null : `${LOOPBACK}:0`;
+  return {
+    ...commonBoot(init, request, isReached ? `/ip4/0.0.0.0/tcp/${meshPort}` : null),
+    ticket,
+    bundleUrls: origins.map((origin) => `${origin}${paths.path}`),
+    spread: { url: trackerUrl, ...hashes, listen: isReached ? `0.0.0.0:${meshPort}` : localListen },
+    ...(isReached ? { announce: { url: `${trackerUrl}/address`, port: meshPort } } : {}),
+  };
 }

@@ -3,7 +3,7 @@
 // program's port is the one that decides: who listens there first has the mesh port of the same pair, too. Ports that
 // were named are taken as they are; for machines on this computer any will do.
 
-import { createServer } from 'node:net';
+import { type AddressInfo, createServer, type Server } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type BundleServer, type BundleServerInit, serveBundle } from '../../../bootstrap/bundle-server.ts';
 import type { CloudFinding } from '../../../bootstrap/cloud.ts';
@@ -43,6 +43,19 @@ const isFree = (port: number, host: string): Promise<boolean> =>
     probe.once('error', () => resolve(false));
     probe.listen(port, host, () => probe.close(() => resolve(true)));
   });
+
+/** Distinct ports that are free at this moment, for committee instances on this computer. */
+export async function freeLoopbackPorts(count: number): Promise<number[]> {
+  const listen = (): Promise<Server> =>
+    new Promise((resolve, reject) => {
+      const probe = createServer().once('error', reject);
+      probe.listen(0, '127.0.0.1', () => resolve(probe));
+    });
+  const probes = await Promise.all(Array.from({ length: count }, listen));
+  const ports = probes.map((probe) => (probe.address() as AddressInfo).port);
+  await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))));
+  return ports;
+}
 
 /** Problem: QUILT_BUNDLE_PORT. */
 export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, asked: AskedPorts): Promise<Result<ServedProgram>> {

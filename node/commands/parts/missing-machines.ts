@@ -54,7 +54,8 @@ export function consoleCommands(machines: readonly (Place & { readonly cloud: st
 
 export interface ArrivalInit {
   readonly node: NodeProcess;
-  readonly server: BundleServer;
+  /** Null if the instances get the program from a committee. */
+  readonly server: BundleServer | null;
   readonly parts: readonly FleetPart[];
   readonly instances: readonly Instance[];
   readonly host: string;
@@ -70,9 +71,12 @@ export function watchArrivals({ node, server, parts, instances, host, meshPort }
   let last: readonly string[] = [];
   const ask = (): readonly string[] => {
     const { nodes, node: self } = node.status();
-    const joined = nodes.filter((each) => each.node !== self && each.state !== 'lost').length;
-    const bundle = server.counters();
-    const question = questionOf({ wanted: instances.length, joined, bundle, host, bundlePort: server.port, meshPort });
+    const joined = nodes.filter((each) => each.node !== self && each.state !== 'lost' && (server !== null || each.load)).length;
+    const wanted = instances.length;
+    const withCommittee =
+      joined >= wanted ? null : `${joined} of ${wanted} load instances joined; their consoles show how far the others got`;
+    const question =
+      server === null ? withCommittee : questionOf({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort });
     return question === null ? [] : [question, ...consoleCommands(machines).map((command) => `  ${command}`)];
   };
   return {

@@ -11,6 +11,7 @@ import { cutForNodes } from '../../plan/cut-for-nodes.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from './launch-cost.ts';
+import { type Layout, type LayoutFlags, layOut } from './launch-layout.ts';
 import { type MachineFlags, machinesFor, membersOf } from './machine-mix.ts';
 import type { NodeShare } from './plan-view.ts';
 
@@ -22,6 +23,7 @@ export interface PlacedPlan {
   readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
   /** Empty where nothing is rented. */
   readonly machines: readonly LaunchRequest[];
+  readonly layout: Layout | null;
   readonly cost: LaunchCost | null;
 }
 
@@ -45,7 +47,7 @@ export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, l
     role: 'load' as const,
     capabilities,
   }));
-  return { ...placed(plan, members), machines: [], cost: null };
+  return { ...placed(plan, members), machines: [], layout: null, cost: null };
 }
 
 /**
@@ -66,17 +68,23 @@ export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Probl
 }
 
 /**
- * On machines of a launch; `coresElse` where a type's cores are not known. Problems: QUILT_LAUNCH_REQUEST, QUILT_MIX_*.
+ * On machines of a launch; `coresElse` where a type's cores are not known. Problems: QUILT_MIX_*, and those of `layOut`.
  */
-export async function placeOnMachines(planned: LaunchedPlan, flags: MachineFlags, coresElse?: number): Promise<Result<PlacedPlan>> {
+export async function placeOnMachines(
+  planned: LaunchedPlan,
+  flags: MachineFlags & LayoutFlags,
+  coresElse?: number,
+): Promise<Result<PlacedPlan>> {
   const requests = await machinesFor(planned, flags);
   if (!requests.ok) return requests;
   const members = membersOf(requests.value, typesOf(planned.scenario), coresElse ?? availableParallelism());
-  const cost = costOfLaunch(planned, requests.value, flags.reserveAddresses === true);
-  return ok({ ...placed(cutForNodes(planned, members.length).plan, members), machines: requests.value, cost });
+  const layout = layOut(planned, requests.value, flags);
+  if (!layout.ok) return layout;
+  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);
+  return ok({ ...placed(cutForNodes(planned, members.length).plan, members), machines: requests.value, layout: layout.value, cost });
 }
 
-function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'cost'> {
+function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'layout' | 'cost'> {
   const { owners, unplaceable } = assign(plan, members);
   const counts = new Map<string, number>();
   for (const { reason } of unplaceable) counts.set(reason, (counts.get(reason) ?? 0) + 1);

@@ -2,13 +2,14 @@
 // `launch`, and what a launch would cost and why it would be refused, as `plan --on` and `launch` themselves say it.
 // Nothing here asks a vendor for machines; whether there are credentials is asked at most twice a minute.
 
-import { INSTANCES_MAX, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import { refusedByCost } from '../../../bootstrap/prices.ts';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { ok, type Problem } from '../../../node/base/errors.ts';
+import type { Problem } from '../../../node/base/errors.ts';
 import { openClouds } from '../../../node/commands/parts/clouds.ts';
 import { costLines, costOfLaunch, type LaunchCost, type LaunchedPlan } from '../../../node/commands/parts/launch-cost.ts';
-import { isFar, NO_HOST } from '../../../node/commands/parts/launch-orders.ts';
+import { committeeOf, isFar, type LayoutFlags } from '../../../node/commands/parts/launch-layout.ts';
+import { NO_HOST } from '../../../node/commands/parts/launch-orders.ts';
 import { type MachineFlags, wordsOf } from '../../../node/commands/parts/machine-mix.ts';
 import { type PlacedPlan, placeOnMachines } from '../../../node/commands/parts/placed-plan.ts';
 import { currentPrices } from '../../../node/commands/parts/price-tables.ts';
@@ -64,10 +65,23 @@ export interface BeyondForm {
   readonly machinesMax: number;
   readonly seedOn: readonly string[];
   readonly reserveAddresses: boolean;
+  /** The command line, for flags that the record of a start has no field for. */
+  readonly words: readonly string[];
 }
-const NOTHING_BEYOND: BeyondForm = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false };
+const NOTHING_BEYOND: BeyondForm = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
 
-const flagsOf = ({ on, mix, spotSharePercent }: MachinesRequest, { machinesMax, reserveAddresses }: BeyondForm): MachineFlags => ({
+function committeeIn(words: readonly string[]): number | undefined {
+  const size = /(?:^|\n)--committee[=\n](\d)(?:\n|$)/.exec(words.join('\n'))?.[1];
+  return size === undefined ? undefined : Number(size);
+}
+
+const flagsOf = (
+  { on, mix, spotSharePercent, host }: MachinesRequest,
+  { machinesMax, reserveAddresses, seedOn, words }: BeyondForm,
+): MachineFlags & LayoutFlags => ({
+  committee: committeeIn(words),
+  seedOn,
+  host: host ?? undefined,
   on,
   mix,
   spotShare: spotSharePercent,
@@ -110,13 +124,11 @@ export interface RentedPlan {
  */
 export async function planOnMachines(planned: LaunchedPlan, machines: MachinesRequest, beyond = NOTHING_BEYOND): Promise<RentedPlan> {
   const placed = await placeOnMachines(planned, flagsOf(machines, beyond));
-  const seeds = beyond.seedOn.length === 0 ? ok([]) : parseLaunchRequests(beyond.seedOn);
-  const unreadable = [placed, seeds].flatMap((result) => (result.ok ? [] : result.problems));
-  if (!placed.ok || !seeds.ok) return { placed: null, machines: { on: [], cost: null, problems: unreadable.map(problemView) } };
-  const all = [...placed.value.machines, ...seeds.value];
+  if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
+  const all = placed.value.layout?.requests ?? [];
   const cost = costOfLaunch(planned, all, beyond.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
   const problems = (await Promise.all([...new Set(all.map(({ cloud }) => cloud))].map(problemsOfCloud))).flat();
-  if (isFar(all) && machines.host === null) problems.push(NO_HOST);
+  if (isFar(all) && machines.host === null && committeeOf(all).length === 0) problems.push(NO_HOST);
   if (machines.maxCostUsd !== null) problems.push(...refusedByCost(cost.estimate, machines.maxCostUsd));
   const on = placed.value.machines.map((request) => wordsOf([request]).replace(/^--on /, ''));
   return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };

@@ -10,6 +10,7 @@ import { parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/program-bundle.ts';
 import type { Result } from '../../../node/base/errors.ts';
 import { partsOf } from '../../../node/commands/parts/launch-orders.ts';
+import { makeRunId } from '../../../node/commands/parts/operator.ts';
 import { loadCloudType } from '../../../node/runtime/cloud-registry.ts';
 
 export interface ServedProgram {
@@ -44,6 +45,6 @@ export async function ordersFor({ on, ticket, host, lifeMs, bundle, server }: Or
   const types = new Map<string, CloudType>();
   for (const { cloud } of requests) types.set(cloud, unwrap(await loadCloudType(cloud)));
   const typeOf = (name: string): CloudType => types.get(name) as CloudType;
-  const flags = { host: { inUrl: host }, meshPort: 4001 };
-  return unwrap(partsOf({ clouds: { typeOf }, requests, flags, lifeMs, ticket, sha256: bundle.sha256, server, moreFlags: [] }));
+  const context = { clouds: { typeOf }, runId: makeRunId(), flags: { meshPort: 4001 }, lifeMs, sha256: bundle.sha256, moreFlags: [] };
+  return unwrap(partsOf({ ...context, requests, ticket, paths: server, originsOf: () => [`http://${host}:${server.port}`] }));
 }

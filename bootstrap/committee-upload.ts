@@ -1,0 +1,91 @@
+// The launcher's uploads to a committee instance (committee-boot.ts), over connections that the launcher opens. They use
+// plain HTTP: the program holds no secret, and the start message is encrypted with AES-256-GCM. Each request carries an
+// HMAC under a key that only the launcher and the instance's user data have.
+
+import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { request } from 'node:http';
+import { pipeline, Readable } from 'node:stream';
+import { COMMITTEE_FILES } from './committee-boot.ts';
+import type { ProgramBundle } from './program-bundle.ts';
+
+/** What an instance needs to join, and what is known only after the whole committee has been created. */
+export interface StartMessage {
+  readonly ticket: string;
+  /** Hex: the seed of the node's key, whose peer id is in the ticket. */
+  readonly nodeSeed: string;
+  /** The multiaddr at which the launcher reached the instance. */
+  readonly announce: string;
+  /** The path under which the instance serves the program. */
+  readonly token: string;
+  /** Load instances that use this instance as their tracker. */
+  readonly machines: number;
+}
+
+export interface UploadTarget {
+  readonly host: string;
+  readonly port: number;
+  /** Hex. */
+  readonly uploadKey: string;
+}
+
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+/** A firewall drops packets silently, and so does an instance that is still booting. */
+const IDLE_MS_MAX = 15_000;
+
+const hmacOf = (uploadKey: string, text: string): Buffer => createHmac('sha256', Buffer.from(uploadKey, 'hex')).update(text).digest();
+const cipherKeyOf = (uploadKey: string): Buffer => hmacOf(uploadKey, 'encryption');
+
+function seal(uploadKey: string, message: StartMessage): Buffer {
+  const nonce = randomBytes(NONCE_BYTES);
+  const cipher = createCipheriv('aes-256-gcm', cipherKeyOf(uploadKey), nonce);
+  return Buffer.concat([nonce, cipher.update(JSON.stringify(message)), cipher.final(), cipher.getAuthTag()]);
+}
+
+/** Throws if the bytes were not sealed with this key. */
+export function unsealStart(uploadKey: string, sealed: Buffer): StartMessage {
+  const decipher = createDecipheriv('aes-256-gcm', cipherKeyOf(uploadKey), sealed.subarray(0, NONCE_BYTES));
+  decipher.setAuthTag(sealed.subarray(-TAG_BYTES));
+  return JSON.parse(Buffer.concat([decipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES)), decipher.final()]).toString());
+}
+
+interface Upload {
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly sha256: string;
+  readonly body: Readable;
+}
+
+/** One attempt. Resolves to null if the instance has stored the upload, and otherwise to the reason. */
+function put(
+  { host, port, uploadKey }: UploadTarget,
+  { name, sizeBytes, sha256, body }: Upload,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const mac = hmacOf(uploadKey, `${name} ${sizeBytes} ${sha256}`).toString('hex');
+  const headers = { 'content-length': sizeBytes, 'x-sha256': sha256, 'x-hmac': mac };
+  return new Promise((resolve) => {
+    // Without the global agent, so that the proxy for calls to providers is not used.
+    const sent = request({ host, port, method: 'PUT', path: `/${name}`, headers, agent: false, timeout: IDLE_MS_MAX, signal });
+    sent.on('response', ({ statusCode }) => {
+      resolve(statusCode === 204 ? null : `HTTP status ${statusCode}`);
+      sent.destroy();
+    });
+    sent.on('timeout', () => sent.destroy(new Error('the connection timed out')));
+    sent.on('error', (error) => resolve(error.message));
+    pipeline(body, sent, (error) => error && resolve(error.message));
+  });
+}
+
+export const uploadProgram = (
+  target: UploadTarget,
+  { path, sizeBytes, sha256 }: ProgramBundle,
+  signal: AbortSignal,
+): Promise<string | null> => put(target, { name: COMMITTEE_FILES.program, sizeBytes, sha256, body: createReadStream(path) }, signal);
+
+export function uploadStart(target: UploadTarget, message: StartMessage, signal: AbortSignal): Promise<string | null> {
+  const sealed = seal(target.uploadKey, message);
+  const sha256 = createHash('sha256').update(sealed).digest('hex');
+  return put(target, { name: COMMITTEE_FILES.start, sizeBytes: sealed.length, sha256, body: Readable.from([sealed]) }, signal);
+}

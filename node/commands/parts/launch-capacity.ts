@@ -1,0 +1,90 @@
+// Decides whether a plan fits on a part of a launch's load instances: before the launch for `--min-nodes`, and during it
+// when a provider delivers fewer instances or some fail to boot. The swarm checks the same with the nodes that joined.
+
+import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
+import { machineRate } from '../../../bootstrap/prices.ts';
+import { canonicalJson } from '../../base/canonical.ts';
+import type { Problem } from '../../base/errors.ts';
+import type { Plan } from '../../plan/plan-types.ts';
+import { currentPrices } from './price-tables.ts';
+
+/** The CPU that the shards with the same constraints need. */
+interface Demand {
+  readonly constraints: Readonly<Record<string, string>>;
+  readonly millicores: number;
+}
+
+interface Supply {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly millicores: number;
+}
+
+/** An instance of unknown size is assumed to be large enough, so that nothing is refused on a guess. */
+function suppliesOf(load: readonly LaunchRequest[]): Supply[] {
+  return load.flatMap((request) => {
+    const { cloud, region, count, machineTypes } = request;
+    const named = currentPrices().get(cloud)?.isOwn ? /^c(\d+)$/.exec(machineTypes[0] ?? '')?.[1] : undefined;
+    const rate = machineRate(currentPrices(), { cloud, order: { ...request, address: 'none' } });
+    const cores = rate?.vcpus ?? Number(named ?? Number.POSITIVE_INFINITY);
+    return Array<Supply>(count).fill({ labels: { vendor: cloud, region }, millicores: cores * 1000 });
+  });
+}
+
+const satisfies = (labels: Demand['constraints'], { constraints }: Demand): boolean =>
+  Object.entries(constraints).every(([label, value]) => labels[label] === value);
+
+/** One for each set of constraints and one for the whole plan, narrowest first. Each includes the narrower ones within it. */
+function demandsOf({ shards }: Plan): Demand[] {
+  const sets = new Map([{}, ...shards.map(({ constraints }) => constraints)].map((each) => [canonicalJson(each), each]));
+  return [...sets.values()]
+    .sort((one, other) => Object.keys(other).length - Object.keys(one).length)
+    .map((constraints) => {
+      const within = shards.filter((shard) => satisfies(shard.constraints, { constraints, millicores: 0 }));
+      return { constraints, millicores: within.reduce((sum, { costMillicores }) => sum + costMillicores, 0) };
+    });
+}
+
+/** The fewest instances that meet all demands if the largest ones join, or the first demand that all of them cannot meet. */
+function instancesNeeded(plan: Plan, load: readonly LaunchRequest[]): number | Demand {
+  const supplies = suppliesOf(load).map((supply) => ({ ...supply, isTaken: false }));
+  supplies.sort((one, other) => other.millicores - one.millicores || 0);
+  for (const demand of demandsOf(plan)) {
+    const eligible = supplies.filter(({ labels }) => satisfies(labels, demand));
+    let millicores = eligible.reduce((sum, each) => sum + (each.isTaken ? each.millicores : 0), 0);
+    const isMet = (): boolean => millicores > 0 && millicores >= demand.millicores;
+    for (const supply of eligible.filter(({ isTaken }) => !isTaken)) {
+      if (isMet()) break;
+      supply.isTaken = true;
+      millicores += supply.millicores;
+    }
+    if (!isMet()) return demand;
+  }
+  return supplies.filter(({ isTaken }) => isTaken).length;
+}
+
+function describe({ constraints, millicores }: Demand): string {
+  const labels = Object.entries(constraints).map(([label, value]) => `${label}=${value}`);
+  return `the load needs ${(millicores / 1000).toFixed(2)} cores${labels.length === 0 ? '' : ` on instances with ${labels.join(', ')}`}`;
+}
+
+/** Why the plan cannot fit on these instances, or null if it may. */
+export function misfitOf(plan: Plan, load: readonly LaunchRequest[]): string | null {
+  const needed = instancesNeeded(plan, load);
+  return typeof needed === 'number' ? null : describe(needed);
+}
+
+/** QUILT_MIN_NODES if no `minNodes` of the instances can generate the load. */
+export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minNodes: number): Problem | null {
+  const needed = instancesNeeded(plan, load);
+  if (typeof needed !== 'number') {
+    const message = `--min-nodes allows a start with ${minNodes} instances, but not even all of them suffice: ${describe(needed)}`;
+    return { code: 'QUILT_MIN_NODES', message, hint: 'add instances with --on; quilt-swarm plan shows what each group needs' };
+  }
+  if (needed <= minNodes) return null;
+  const demands = demandsOf(plan).map(describe).reverse().join('; ');
+  return {
+    code: 'QUILT_MIN_NODES',
+    message: `--min-nodes allows a start with ${minNodes} instances, but at least ${needed} are required: ${demands}`,
+    hint: `set --min-nodes to ${needed} or more, or use larger instances`,
+  };
+}

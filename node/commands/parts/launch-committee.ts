@@ -1,0 +1,204 @@
+// Starts the committee of a launch before any load instance is ordered: creates its instances, uploads the program to each,
+// and sends them the ticket once their addresses are known. Every connection is opened by the launcher. The launch goes on
+// without members that do not come up, as long as a majority does.
+
+import { randomBytes } from 'node:crypto';
+import type { Instance } from '../../../bootstrap/cloud.ts';
+import { majorityOf } from '../../../bootstrap/committee-placement.ts';
+import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
+import { cloudOf, type FleetComponents, type FleetPart, isAlive } from '../../../bootstrap/fleet-record.ts';
+import type { MachineRequest } from '../../../bootstrap/launch-request.ts';
+import type { ProgramBundle } from '../../../bootstrap/program-bundle.ts';
+import { type Identity, makeIdentity } from '../../adapters/identity.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { type LaunchHost, parseHost } from './launch-host.ts';
+import { countOf } from './launch-layout.ts';
+import { commonBoot, LOOPBACK, type OrderContext, orderOf, userDataOf } from './launch-orders.ts';
+import { BUNDLE_PORT, freeLoopbackPorts } from './launch-ports.ts';
+import { consoleCommands } from './missing-machines.ts';
+
+/** Each member is an order of its own, because it has its own keys. */
+export interface Member extends FleetPart {
+  readonly uploadKey: string;
+  readonly identity: Identity;
+}
+
+/** A member that has the program. */
+export interface ReadyMember extends Member {
+  readonly instance: Instance;
+  readonly host: LaunchHost;
+}
+
+/** How long the launch waits for the other members once a majority has completed a step. */
+const STRAGGLER_MS = 120_000;
+/** A member that has the program and the ticket joins within seconds unless its mesh port is blocked. */
+const JOIN_MS_MAX = 120_000;
+const RETRY_MS = { local: 100, remote: 3000 };
+
+/** `context.lifeMs` is the committee's. `waitMs`: how long the instances may take to boot and receive the program. */
+export async function committeeOrders(
+  context: OrderContext,
+  committee: readonly MachineRequest[],
+  { bundlePort = BUNDLE_PORT, waitMs }: { readonly bundlePort?: number | undefined; readonly waitMs: number },
+): Promise<Result<Member[]>> {
+  const requests = committee.flatMap((request) => Array<MachineRequest>(request.count).fill({ ...request, count: 1 }));
+  const localPorts = await freeLoopbackPorts(2 * requests.filter(({ cloud }) => cloud === 'local').length);
+  const members: Member[] = [];
+  for (const [index, request] of requests.entries()) {
+    const isLocal = request.cloud === 'local';
+    const [meshPort = 0, port = 0] = isLocal ? localPorts.splice(0, 2) : [context.flags.meshPort, bundlePort];
+    const host = isLocal ? LOOPBACK : '0.0.0.0';
+    const uploadKey = randomBytes(32).toString('hex');
+    const userData = userDataOf(context.clouds.typeOf(request.cloud), {
+      ...commonBoot(context, request, `/ip4/${host}/tcp/${meshPort}`),
+      committee: { uploadKey, host, port, waitS: Math.ceil((waitMs + JOIN_MS_MAX) / 1000) },
+    });
+    if (!userData.ok) return userData;
+    const order = { ...orderOf(request, `c${index}`, { ...context, userData: userData.value }), meshPort, bundlePort: port };
+    members.push({ cloud: request.cloud, order, uploadKey, identity: makeIdentity() });
+  }
+  return ok(members);
+}
+
+export interface CommitteeRun {
+  readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs' | 'say'>;
+  /** The size that was planned, which the majority is counted from. */
+  readonly size: number;
+  readonly signal: AbortSignal;
+}
+
+/** The outcome of one attempt at a step. A failure is retried unless it is final. */
+type Attempt<Value> = { readonly value: Value } | { readonly reason: string; readonly isFinal?: boolean };
+
+interface Step<Each, Value> {
+  /** Completes the sentence "N of M committee instances ...". */
+  readonly outcome: string;
+  readonly hint: string;
+  readonly limitMs: number;
+  attempt(member: Each, signal: AbortSignal): Promise<Attempt<Value>>;
+}
+
+/** Repeats a step for each member until all have completed it, a majority is out of reach, or the time is up. */
+async function forMajority<Each extends Member, Value>(
+  { fleet, size, signal }: CommitteeRun,
+  members: readonly Each[],
+  step: Step<Each, Value>,
+): Promise<Result<Value[]>> {
+  const over = new AbortController();
+  const stopped = AbortSignal.any([signal, over.signal]);
+  const values = new Map<Each, Value>();
+  const reasons = new Map<Each, string>();
+  const pending = new Set(members);
+  let untilMs = fleet.wallNowMs() + step.limitMs;
+  const repeat = async (member: Each): Promise<void> => {
+    while (!stopped.aborted) {
+      const attempt = await step.attempt(member, stopped);
+      if (stopped.aborted) return;
+      if ('value' in attempt) values.set(member, attempt.value);
+      else reasons.set(member, attempt.reason);
+      if ('value' in attempt || attempt.isFinal) return void pending.delete(member);
+      await fleet.sleep(RETRY_MS[member.cloud === 'local' ? 'local' : 'remote']);
+    }
+  };
+  for (const member of members) void repeat(member);
+  while (pending.size > 0 && values.size + pending.size >= majorityOf(size) && !signal.aborted && fleet.wallNowMs() < untilMs) {
+    if (values.size >= majorityOf(size)) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
+    await fleet.sleep(RETRY_MS.local);
+  }
+  over.abort();
+  if (signal.aborted) return fail({ code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted while its committee started' });
+  const missing = members
+    .filter((member) => !values.has(member))
+    .map((member) => `${member.cloud} ${member.order.region}: ${reasons.get(member) ?? 'still in progress'}`);
+  const summary = `${values.size} of ${size} committee instances ${step.outcome}`;
+  if (values.size < majorityOf(size)) {
+    const message = `${summary}, and the run needs ${majorityOf(size)} (${missing.join('; ')})`;
+    return fail({ code: 'QUILT_LAUNCH_SHORT', message, hint: step.hint } satisfies Problem);
+  }
+  if (missing.length > 0) fleet.say?.(`${summary}; the launch goes on without the others (${missing.join('; ')})`);
+  return ok(members.flatMap((member) => values.get(member) ?? []));
+}
+
+const targetOf = ({ host, order, uploadKey }: Omit<ReadyMember, 'instance'>) => ({
+  host: host.inUrl.replace(/^\[|\]$/g, ''),
+  port: order.bundlePort ?? 0,
+  uploadKey,
+});
+
+const addressOf = ({ host, order }: ReadyMember): string => `${host.inMesh}/tcp/${order.meshPort}`;
+export const seedAddressOf = (member: ReadyMember): string => `${addressOf(member)}/p2p/${member.identity.nodeId}`;
+
+/** Uploads the program to each member whose instance was created, as soon as it has booted. Problem: QUILT_LAUNCH_SHORT. */
+export function uploadToCommittee(
+  run: CommitteeRun,
+  members: readonly Member[],
+  { instances, bundle, waitMs }: { readonly instances: readonly Instance[]; readonly bundle: ProgramBundle; readonly waitMs: number },
+): Promise<Result<ReadyMember[]>> {
+  const created = members.flatMap((member) =>
+    instances.filter(({ orderId }) => orderId === member.order.orderId).map((instance) => ({ ...member, instance })),
+  );
+  const consoles = consoleCommands(created.map(({ cloud, instance }) => ({ ...instance, cloud })));
+  const hints = [
+    `this machine must be able to connect to TCP port ${members[0]?.order.bundlePort} of the instances`,
+    'a slow upload needs a longer --join-within',
+    'on a private OpenStack network, add --reserve-addresses',
+    ...consoles.map((command) => `see ${command}`),
+  ];
+  return forMajority<(typeof created)[number], ReadyMember>(run, created, {
+    outcome: 'received the program',
+    hint: hints.join('; '),
+    limitMs: waitMs,
+    async attempt(member, signal) {
+      const listed = await cloudOf(run.fleet, member.cloud).list({ region: member.order.region, runId: member.order.runId });
+      const instance = (listed.ok ? listed.value.find(({ id }) => id === member.instance.id) : undefined) ?? member.instance;
+      if (!isAlive(instance)) return { reason: `${instance.id} ended while it booted`, isFinal: true };
+      const host = parseHost(instance.publicAddress ?? instance.privateAddress ?? '');
+      if (host === null) return { reason: `${instance.id} has no address` };
+      const reason = await uploadProgram(targetOf({ ...member, host }), bundle, signal);
+      return reason === null ? { value: { ...member, instance, host } } : { reason: `${host.inUrl}: ${reason}` };
+    },
+  });
+}
+
+/** The members in the order in which a request's instances use them: the same region first, then the same provider. */
+function nearestFirst(members: readonly ReadyMember[], { cloud, region }: MachineRequest): ReadyMember[] {
+  const distanceOf = (member: ReadyMember): number => (member.cloud === cloud ? Number(member.order.region !== region) : 2);
+  return members.toSorted((one, other) => distanceOf(one) - distanceOf(other));
+}
+
+export const originsFor = (members: readonly ReadyMember[], request: MachineRequest): string[] =>
+  nearestFirst(members, request).map(({ host, order }) => `http://${host.inUrl}:${order.bundlePort}`);
+
+export interface JoinInit {
+  readonly ticket: string;
+  /** The path under which the members serve the program. */
+  readonly token: string;
+  readonly load: readonly MachineRequest[];
+  readonly hasJoined: (nodeId: string) => boolean;
+}
+
+/** Sends the ticket, and resolves to the members that then joined the swarm. Problem: QUILT_LAUNCH_SHORT. */
+export function joinCommittee(
+  run: CommitteeRun,
+  members: readonly ReadyMember[],
+  { ticket, token, load, hasJoined }: JoinInit,
+): Promise<Result<ReadyMember[]>> {
+  const started = new Set<ReadyMember>();
+  return forMajority<ReadyMember, ReadyMember>(run, members, {
+    outcome: 'joined the swarm',
+    hint: `this machine must be able to connect to TCP port ${members[0]?.order.meshPort} of the instances`,
+    limitMs: JOIN_MS_MAX,
+    async attempt(member, signal) {
+      const { identity, host } = member;
+      if (hasJoined(identity.nodeId)) return { value: member };
+      if (!started.has(member)) {
+        const machines = countOf(load.filter((request) => nearestFirst(members, request)[0] === member));
+        const start = { ticket, token, machines, nodeSeed: Buffer.from(identity.seed).toString('hex'), announce: addressOf(member) };
+        const reason = await uploadStart(targetOf(member), start, signal);
+        if (reason !== null) return { reason: `${host.inUrl}: ${reason}` };
+        started.add(member);
+      }
+      return { reason: `${host.inUrl} has the ticket, but no connection to its node came about` };
+    },
+  });
+}

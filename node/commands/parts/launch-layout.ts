@@ -1,0 +1,173 @@
+// Completes the load instances of a launch to everything that it creates: a committee or redundant seeds, the disk space
+// of each instance, and the number of instances that the run needs in order to start. `launch`, `plan` and the console
+// all use it, so that they show the same cost and refuse the same input. No provider is contacted.
+
+import { InvalidArgumentError, Option } from 'commander';
+import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
+import { INSTANCES_MAX, type LaunchRequest, type MachineRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { estimateDiskBytes } from '../../report/disk-estimate.ts';
+import { plural } from '../../report/units.ts';
+import { minNodesProblem } from './launch-capacity.ts';
+import type { LaunchedPlan } from './launch-cost.ts';
+import { currentPrices } from './price-tables.ts';
+import { type MinNodes, minNodesOption, resolveMinNodes } from './swarm-options.ts';
+
+export interface LayoutFlags {
+  readonly committee?: number;
+  readonly seedOn?: readonly string[];
+  readonly minNodes?: MinNodes;
+  readonly maxWall?: number;
+  /** Of these two only the presence matters. */
+  readonly host?: unknown;
+  readonly artifacts?: unknown;
+}
+
+export interface Layout {
+  /** The load instances come first. */
+  readonly requests: readonly MachineRequest[];
+  /** Counts load instances only. */
+  readonly minNodes: number;
+}
+
+/** A launch with more load instances gets a committee by default: their statistics are too much for a laptop and its link. */
+export const LARGE_LAUNCH = 50;
+const COMMITTEE_SIZES = [1, 3, 5];
+const COMMITTEE_SIZE_DEFAULT = 5;
+/** A voter of a large swarm keeps two threads busy, and needs headroom to renew its lease on time. */
+const VOTER_VCPUS = { small: 2, large: 4 };
+
+export const countOf = (requests: readonly LaunchRequest[]): number => requests.reduce((sum, { count }) => sum + count, 0);
+export const committeeOf = (requests: readonly MachineRequest[]): MachineRequest[] => requests.filter(({ isCommittee }) => isCommittee);
+export const loadOf = (requests: readonly MachineRequest[]): MachineRequest[] => requests.filter(({ isSeed }) => !isSeed);
+export const mayBeSpot = ({ markets }: LaunchRequest): boolean => markets.includes('spot');
+
+/** Whether any instance runs on another computer. */
+export const isFar = (requests: readonly LaunchRequest[]): boolean => requests.some(({ cloud }) => cloud !== 'local');
+
+function committeeArgument(text: string): number {
+  if (['0', ...COMMITTEE_SIZES.map(String)].includes(text)) return Number(text);
+  throw new InvalidArgumentError('Expected 0, 1, 3 or 5.');
+}
+
+export const layoutOptions = (): Option[] => [
+  new Option(
+    '--committee <0|1|3|5>',
+    `number of extra on-demand instances that coordinate the run, so that this machine needs no open port and may go offline (default: ${COMMITTEE_SIZE_DEFAULT} for more than ${LARGE_LAUNCH} load instances, otherwise 0)`,
+  ).argParser(committeeArgument),
+  new Option(
+    '--seed-on <cloud:region:type=count>',
+    'instances that generate no load: the committee if the launch has one, otherwise redundant seeds; repeatable',
+  )
+    .argParser((text, all: readonly string[]) => [...all, text])
+    .default([], ''),
+  minNodesOption(),
+];
+
+/** Problems: QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE, QUILT_MIN_NODES. */
+export function layOut(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<Layout> {
+  const { seedOn = [] } = flags;
+  const named = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
+  const seeds = named.ok ? seedsFor(load, named.value, flags) : named;
+  const minNodes = resolveMinNodes(flags.minNodes, countOf(load));
+  const tooFew = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value) : null;
+  if (!seeds.ok || !minNodes.ok || tooFew !== null)
+    return fail(...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)), ...(tooFew === null ? [] : [tooFew]));
+  const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
+  // The launcher's node is a member too.
+  if (countOf(committeeOf(requests)) > 0 && countOf(requests) >= INSTANCES_MAX)
+    return unplaceable(
+      `a swarm has at most ${INSTANCES_MAX} nodes, including the committee and this machine`,
+      'use fewer, larger instances',
+    );
+  return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value });
+}
+
+const unplaceable = (reason: string, hint: string): Result<never> =>
+  fail({ code: 'QUILT_COMMITTEE', message: `the committee cannot be placed: ${reason}`, hint });
+
+function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[], flags: LayoutFlags): Result<MachineRequest[]> {
+  const isLarge = countOf(load) > LARGE_LAUNCH;
+  const committee =
+    named.length > 0 ? placedByHand(load, named, flags.committee) : placed(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
+  const needsHost = isFar([...load, ...named]) && flags.host === undefined;
+  const isWanted = flags.committee === undefined ? committee.ok && (isLarge || (named.length > 0 && needsHost)) : flags.committee > 0;
+  if (!isWanted) return ok(named.map((request) => ({ ...request, isSeed: true })));
+  return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
+}
+
+/** Other instances cannot reach a local one, and ssh hosts are not created on demand, so neither is chosen automatically. */
+function placed(load: readonly LaunchRequest[], size: number, isLarge: boolean): Result<readonly LaunchRequest[]> {
+  const eligible = isFar(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
+  if (eligible.length === 0)
+    return unplaceable(
+      'the launch has no provider that creates instances',
+      `name ${plural(size, 'host')} with --seed-on, or use --committee 0 with --host`,
+    );
+  return ok(placeCommittee({ load: eligible, size, vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'], tables: currentPrices() }));
+}
+
+function placedByHand(load: readonly LaunchRequest[], named: readonly LaunchRequest[], size?: number): Result<readonly LaunchRequest[]> {
+  const count = countOf(named);
+  if (count !== (size ?? count) || !COMMITTEE_SIZES.includes(count))
+    return unplaceable(
+      `--committee is ${size}, but --seed-on names ${plural(count, 'instance')}`,
+      'make the numbers equal, or leave --seed-on out',
+    );
+  if (named.some(mayBeSpot))
+    return unplaceable('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
+  if (isFar([...load, ...named]) && named.some(({ cloud }) => cloud === 'local'))
+    return unplaceable('remote instances cannot reach a local one', 'name instances of another provider with --seed-on');
+  return ok(named);
+}
+
+/** Every image leaves this much room, so smaller runs order no disk and check none. */
+const DATA_GB_FREE = 2;
+/** Of each request, the load instances that get a voter's disk so that they can replace a lost member of the committee. */
+const STANDBYS_MAX = 3;
+
+const spaceFor = (bytes: number): Pick<MachineRequest, 'dataGB'> => (bytes <= DATA_GB_FREE * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) });
+
+/** A voter stores the history of the whole run. Giving that much disk to hundreds of load instances would exceed most quotas. */
+function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly MachineRequest[], flags: LayoutFlags): MachineRequest[] {
+  const { loadNodeBytes, voterBytes } = estimateDiskBytes({
+    nodes: countOf(loadOf(requests)),
+    durationMs: Math.min(plan.durationMs + plan.gracefulStopMs, flags.maxWall ?? scenario.deadlineMs),
+    groups: scenario.groups.length,
+    hasArtifactStore: flags.artifacts !== undefined,
+  });
+  const voting = spaceFor(voterBytes + loadNodeBytes);
+  return requests.flatMap((request) => {
+    if (request.isSeed) return { ...request, ...spaceFor(voterBytes) };
+    if (mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true) return { ...request, ...spaceFor(loadNodeBytes) };
+    if (voting.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voting };
+    const isResizable = currentPrices().get(request.cloud)?.diskGB !== undefined;
+    const standbys = isResizable ? Math.min(STANDBYS_MAX, request.count) : 0;
+    const others = { ...request, ...spaceFor(loadNodeBytes), count: request.count - standbys, isSpare: true };
+    return [others, { ...request, ...voting, count: standbys }].filter(({ count }) => count > 0);
+  });
+}
+
+function diskLine(requests: readonly MachineRequest[]): string[] {
+  const sized = [...Map.groupBy(requests, ({ dataGB = 0 }) => dataGB)]
+    .filter(([dataGB]) => dataGB > 0)
+    .sort(([one], [other]) => other - one);
+  const sizes = sized.map(([dataGB, some]) => `${dataGB} GB on ${plural(countOf(some), 'instance')}`);
+  return sizes.length === 0 ? [] : [`disks       room for the run's data: ${sizes.join(', ')}`];
+}
+
+/** What `plan` and `launch` print about the layout, above the cost. */
+export function layoutLines({ requests, minNodes }: Layout): string[] {
+  const committee = committeeOf(requests);
+  const loadCount = countOf(loadOf(requests));
+  const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
+  const warning = concentrationWarning(committee);
+  const isMissing = committee.length === 0 && loadCount > LARGE_LAUNCH;
+  return [
+    ...(committee.length === 0 ? [] : [`committee   ${members.join(', ')}; on demand, without load`]),
+    ...(warning === null ? [] : [`  ${warning}`]),
+    ...(isMissing ? ['committee   none: this machine votes, and must stay online and reachable for the whole run'] : []),
+    ...diskLine(requests),
+    ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
+  ];
+}

@@ -1,0 +1,56 @@
+// The flags of `launch`, and what a launch knows before it creates anything.
+
+import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
+import type { OutputsChoice } from '../../runtime/node-outputs.ts';
+import type { OpenClouds } from './clouds.ts';
+import type { conductRun } from './conduct-run.ts';
+import type { Extras } from './extras.ts';
+import type { GateFlags, RunGate } from './gate-flags.ts';
+import type { LaunchCost, LaunchedPlan } from './launch-cost.ts';
+import type { LaunchHost } from './launch-host.ts';
+import type { Layout } from './launch-layout.ts';
+import type { MachineFlags } from './machine-mix.ts';
+import type { PreparedRun } from './prepare-run.ts';
+import type { RunFlags } from './run-flags.ts';
+import type { SwarmFlags } from './swarm-options.ts';
+
+export interface WrittenFlags extends RunFlags, MachineFlags, GateFlags, SwarmFlags {
+  readonly host?: LaunchHost;
+  readonly meshPort?: number;
+  readonly bundlePort?: number;
+  readonly image?: string;
+  readonly committee?: number;
+  readonly seedOn: readonly string[];
+  readonly joinWithin: number;
+  readonly maxCost?: number;
+  readonly yes?: boolean;
+  readonly runFolder: string;
+}
+
+export interface Flags extends WrittenFlags {
+  readonly meshPort: number;
+}
+
+/** A run whose load this process controls, as a search does. The seed then coordinates for the whole run. */
+export interface Steered {
+  readonly prepared: PreparedRun;
+  /** The highest load that the run may reach, for which the cost is agreed. */
+  readonly atMost: LaunchedPlan;
+  readonly conduct: typeof conductRun;
+}
+
+export interface Launch extends Layout, Pick<LaunchCost, 'lifeMs' | 'committeeExtraMs'> {
+  readonly runId: string;
+  readonly prepared: PreparedRun;
+  readonly clouds: OpenClouds;
+  readonly flags: Flags;
+  /** The flags as they were typed, before defaults for the ports were filled in. */
+  readonly written: WrittenFlags;
+  readonly runFolder: string;
+  readonly runtimePath: string;
+  readonly extras: Extras;
+  readonly gate: RunGate;
+  readonly steered: Steered | undefined;
+  readonly artifacts: ArtifactsChoice | undefined;
+  readonly outputs: OutputsChoice | undefined;
+}

@@ -1,0 +1,137 @@
+// Tests that a launcher with a committee never takes its own absence for the end of the run, and that it starts the run
+// with a majority of the committee.
+
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Cloud, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
+import { identityFromSeed } from '../../node/adapters/identity.ts';
+import { fail, ok } from '../../node/base/errors.ts';
+import { uploadToCommittee } from '../../node/commands/parts/launch-committee.ts';
+import { isConfirmedForming, type ObserveInit, observeRun } from '../../node/commands/parts/launch-observer.ts';
+import type { NodeExit } from '../../node/runtime/node-contract.ts';
+import { wait } from '../../node/runtime/runtime-clock.ts';
+import { memoryCloud } from '../support/clouds/memory.ts';
+import { createHandClock } from '../support/hand-clock.ts';
+
+const HOUR_MS = 3_600_000;
+const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of the run was reached' };
+
+function observing() {
+  const clock = createHandClock();
+  const world = { isOnline: true, state: 'running', phase: 'running' };
+  const list: Cloud['list'] = async () =>
+    world.isOnline ? ok([{ state: world.state } as Instance]) : fail({ code: 'QUILT_CLOUD_BROKE', message: 'no route' });
+  const node = { status: () => ({ phase: world.phase, sinceT0Ms: 1 }), report: () => (world.phase === 'sealed' ? {} : null) };
+  const observer = observeRun({
+    seed: { node, seedState: () => ({ connected: false }) } as unknown as ObserveInit['seed'],
+    fleet: {
+      clouds: new Map([['aws', { ...memoryCloud({ capacity: 0 }), list }]]),
+      sleep: (ms) => wait(clock, ms),
+      wallNowMs: clock.wallMs,
+    },
+    record: { runId: 'r1', expiresWallMs: clock.wallMs() + 2 * HOUR_MS, places: [{ cloud: 'aws', region: 'us-east-1' }] },
+    flags: {},
+    runFolder: 'no-such-folder',
+  });
+  const givenUp: NodeExit[] = [];
+  const resolved: NodeExit[] = [];
+  observer.watch(
+    () => {},
+    (exit) => givenUp.push(exit),
+  );
+  const leave = (exit: NodeExit): void => void observer.resolveEnd(exit).then((each) => resolved.push(each));
+  return { clock, world, observer, givenUp, resolved, leave };
+}
+
+describe('an observer that hears nobody', () => {
+  it('waits while instances run or the providers cannot be asked, and gives up when all are gone', async () => {
+    const { clock, world, givenUp } = observing();
+    await clock.advance(HOUR_MS / 2);
+    Object.assign(world, { isOnline: false, state: 'gone' });
+    await clock.advance(HOUR_MS / 2);
+    expect(givenUp).toEqual([]);
+    world.isOnline = true;
+    await clock.advance(15_000);
+    expect(givenUp).toMatchObject([{ exit: 'quorumLost' }]);
+  });
+
+  it("does not end the run when its own node leaves, until the instances' timers have expired", async () => {
+    const { clock, resolved, leave } = observing();
+    leave(TIMED_OUT);
+    await clock.advance(HOUR_MS);
+    expect(resolved).toEqual([]);
+    await clock.advance(HOUR_MS + 15_000);
+    expect(resolved).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('--artifacts') }]);
+  });
+
+  it('stops waiting at Ctrl-C', async () => {
+    const { clock, observer, resolved, leave } = observing();
+    leave(TIMED_OUT);
+    observer.cancel();
+    await clock.advance(0);
+    expect(resolved).toMatchObject([{ exit: 'stoppedByOperator' }]);
+  });
+
+  it('takes the end of a run that it saw as it is', async () => {
+    const { clock, world, resolved, leave } = observing();
+    world.phase = 'sealed';
+    leave({ exit: 'pass', message: 'done' });
+    await clock.advance(0);
+    expect(resolved).toEqual([{ exit: 'pass', message: 'done' }]);
+  });
+
+  it('believes only the coordinator that the swarm is still forming', async () => {
+    const from = (isCoordinator: boolean, phase: string) =>
+      isConfirmedForming({ control: async () => ({ ok: true, value: { isCoordinator, phase } }) });
+    expect(await Promise.all([from(true, 'forming'), from(false, 'forming'), from(true, 'sealed')])).toEqual([true, false, false]);
+  });
+});
+
+describe('a committee of three', () => {
+  /** Instances that are running accept the program; the others have ended. */
+  async function upload(states: readonly Instance['state'][]) {
+    const server = createServer((request, response) => request.resume().on('end', () => response.writeHead(204).end()));
+    await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
+    onTestFinished(() => void server.close());
+    const { port: bundlePort } = server.address() as AddressInfo;
+    const instances = states.map(
+      (state, index) => ({ id: `i-${index}`, orderId: `c${index}`, state, publicAddress: '127.0.0.1' }) as Instance,
+    );
+    const identity = identityFromSeed(new Uint8Array(32));
+    const members = instances.map(({ orderId }) => ({
+      cloud: 'local',
+      order: { orderId, region: 'eu', bundlePort } as LaunchOrder,
+      uploadKey: '00',
+      identity,
+    }));
+    const said: string[] = [];
+    const fleet = {
+      clouds: new Map([['local', { ...memoryCloud({ capacity: 0 }), list: async () => ok(instances) }]]),
+      sleep: () => new Promise<void>((done) => setImmediate(done)),
+      wallNowMs: () => 0,
+      say: (line: string) => void said.push(line),
+    };
+    const bundle = { path: '/dev/null', sizeBytes: 0, sha256: '' };
+    const ready = await uploadToCommittee({ fleet, size: 3, signal: new AbortController().signal }, members, {
+      instances,
+      bundle,
+      waitMs: 1,
+    });
+    return { ready, said };
+  }
+
+  it('starts without a member that fails to boot', async () => {
+    const { ready, said } = await upload(['running', 'gone', 'running']);
+    expect(ready).toMatchObject({ ok: true, value: [{ instance: { id: 'i-0' } }, { instance: { id: 'i-2' } }] });
+    expect(said).toEqual([expect.stringContaining('i-1 ended while it booted')]);
+  });
+
+  it('fails the launch without a majority', async () => {
+    const { ready } = await upload(['gone', 'gone', 'running']);
+    expect(ready).toMatchObject({
+      ok: false,
+      problems: [{ code: 'QUILT_LAUNCH_SHORT', message: expect.stringContaining('the run needs 2') }],
+    });
+  });
+});
