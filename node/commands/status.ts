@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { renderBoard } from '../../tools/scoreboard/board.ts';
+import { statusNodeLines } from '../../tools/scoreboard/status-nodes.ts';
 import { createStyle, type Style } from '../../tools/scoreboard/style.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { columns, isTty, out, write } from '../adapters/terminal.ts';
@@ -36,11 +37,7 @@ const EVENTS_SHOWN = 8;
 function statusLines(status: StatusView, style: Style): string[] {
   const lines = renderBoard(status.board, { columns: columns(), rows: ROWS_MAX }, style);
   lines.push(style.dim(` run ${clean(status.runId ?? '-')}, ${status.shardsOwned} of ${status.shards} shards owned`));
-  for (const node of status.nodes) {
-    const role = node.load ? `${node.shards} shards` : (node.role ?? 'witness');
-    const state = node.state === 'lost' ? style.bad(node.state) : node.state;
-    lines.push(` ${style.name(clean(node.name).padEnd(12))} ${state.padEnd(10)} ${role}`);
-  }
+  lines.push(...statusNodeLines(status, columns(), style));
   const startMs = status.sinceT0Ms === null ? null : status.sinceT0Ms;
   for (const { text, level } of status.notes.slice(-EVENTS_SHOWN)) {
     lines.push(` ${level === 'info' ? style.dim('·') : style.warn('!')} ${clean(text)}`);

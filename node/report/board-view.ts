@@ -35,6 +35,7 @@ export interface BoardFacts {
   readonly nodesExpected: number;
   readonly coordinator: string | null;
   readonly term: number;
+  readonly voters?: BoardView['voters'];
   readonly groups: readonly {
     readonly group: string;
     readonly type: string;
@@ -145,7 +146,8 @@ function taintTrouble(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>):
   }
   if (tainted.length === 0) return [];
   const shown = firstFew(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
-  return [{ level: 'warning', text: `load generator overloaded, results tainted: ${shown}` }];
+  const where = tainted.length > NODES_SHOWN ? ` on ${plural(tainted.length, 'node')}` : '';
+  return [{ level: 'warning', text: `load generator overloaded${where}, results tainted: ${shown}` }];
 }
 
 /** Thresholds mean nothing before the first request is sent. */
@@ -153,8 +155,10 @@ const isUnderLoad = ({ phase }: BoardFacts): boolean => phase === 'running' || p
 
 function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
   const troubles: BoardTrouble[] = [];
+  // The names may be cut off at the edge of the terminal, so a long list begins with its length.
+  const lost = facts.nodesLost.length > NODES_SHOWN * 2 ? plural(facts.nodesLost.length, 'node') : 'nodes';
   if (facts.nodesLost.length > 0)
-    troubles.push({ level: 'error', text: `nodes lost: ${firstFew(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
+    troubles.push({ level: 'error', text: `${lost} lost: ${firstFew(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
   troubles.push(...alarmTroubles(aggregate, facts));
   const planned = facts.groups.reduce((sum, group) => sum + group.plannedLately, 0);
   const { owned } = liveLoad(aggregate);
@@ -209,6 +213,7 @@ export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spe
     nodesExpected,
     coordinator,
     term,
+    ...(facts.voters !== undefined && facts.voters.length > 1 ? { voters: facts.voters } : {}),
     groups: facts.groups.map((group) => boardGroup(aggregate, facts, group)),
     troubles: troublesOf(aggregate, facts),
     note,

@@ -33,6 +33,7 @@ export interface NodeFacts {
   readonly isScout?: true;
   readonly state: 'finished' | 'lost' | 'left';
   readonly isCoordinator: boolean;
+  readonly isVoter?: true;
   readonly labels: Tags;
   readonly cores: number;
   /** From its done entry; 0 when it never said. */

@@ -231,6 +231,8 @@ export interface NodeSummary {
   readonly isScout?: true;
   readonly state: 'finished' | 'lost' | 'left';
   readonly isCoordinator: boolean;
+  /** It was in the committee at the end. Absent in runs of releases without a committee. */
+  readonly isVoter?: true;
   readonly labels: Tags;
   readonly cores: number;
   readonly windows: number;
@@ -392,6 +394,8 @@ export interface BoardView {
   /** Short name; null while there is none. */
   readonly coordinator: string | null;
   readonly term: number;
+  /** The committee; absent if it has only one voter. */
+  readonly voters?: readonly { readonly name: string; readonly isLive: boolean }[];
   readonly groups: readonly BoardGroup[];
   readonly troubles: readonly BoardTrouble[];
   /** E.g. 'paused', 'load scaled to 120 %'; null for nothing special. */

@@ -111,6 +111,7 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
       ...(role === 'scout' ? { isScout: true } : {}),
       state: isAway ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
       isCoordinator: coordinator?.node === node,
+      ...(chain.voters.has(node) ? { isVoter: true } : {}),
       labels: capabilities.labels,
       cores: capabilities.cores,
       windowLast: facts.done.get(node)?.windowLast ?? 0,
@@ -252,6 +253,7 @@ export function boardFacts(
     nodesExpected: Math.max(config.expectNodes, members.length),
     coordinator: coordinator === null ? null : nodeName(state, coordinator.node),
     term: coordinator?.term ?? 0,
+    voters: [...chain.voters].map((node) => ({ name: nodeName(state, node), isLive: !chain.down.has(node) && !facts.byes.has(node) })),
     groups: (run?.scenario.groups ?? []).map(({ name, type }) => {
       const plannedAt = (atMs: number): number =>
         run === null || isOver || atMs < 0 ? 0 : plannedActive(run.scenario, name, atMs, scales);

@@ -63,6 +63,15 @@ function headline(view: BoardView, columns: number, style: Style): string {
   return spread(line, `${style.dim(truncate(clean(view.scenario), 24))} `, columns);
 }
 
+function committeeSection({ coordinator, voters }: BoardView, columns: number, style: Style): Section {
+  if (voters === undefined) return listSection([], [], () => '');
+  const live = voters.filter(({ isLive }) => isLive).length;
+  const others = voters.filter(({ name }) => name !== coordinator).map(({ name, isLive }) => (isLive ? name : `${name} (lost)`));
+  const names = [...(coordinator === null ? [] : [`${coordinator} (coordinator)`]), ...others].join(', ');
+  const paint = live < voters.length ? style.warn : style.dim;
+  return listSection([], [paint(truncate(clean(` voters ${live}/${voters.length}: ${names}`), columns))], () => '');
+}
+
 export function spendingText({ usd, usdPerHour, limitUsd, usdAtEnd }: Spending): string {
   const limit = limitUsd === null ? '' : ` of ${formatUsd(limitUsd)}`;
   const end = usdAtEnd === undefined ? '' : `, ${formatUsd(usdAtEnd)} at the end`;
@@ -99,9 +108,10 @@ export function renderBoard(view: BoardView, size: BoardSize, style: Style, opti
   const quality = qualitySection(view, columns, style);
   const thresholds = thresholdSection(view, columns, style);
   const notices = noticeSection(view, columns, style);
+  const committee = committeeSection(view, columns, style);
   const keys = hint(hasKeys ? `keys: ${KEYS_HELP}` : null);
   const failing = view.thresholds?.filter(({ state }) => state === 'fail').length ?? 0;
-  const lines = fitSections([groups, totals, requests, quality, thresholds, notices, phase, keys], size.rows - 1, [
+  const lines = fitSections([groups, totals, requests, quality, thresholds, committee, notices, phase, keys], size.rows - 1, [
     [notices, Math.ceil(size.rows / 3)],
     [totals, 1],
     [groups, 1],
@@ -110,6 +120,7 @@ export function renderBoard(view: BoardView, size: BoardSize, style: Style, opti
     [groups, 3],
     [requests, 4],
     [quality, 3],
+    [committee, 1],
     [groups, 6],
     [phase, 1],
     [requests, 6],

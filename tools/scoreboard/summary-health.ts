@@ -99,10 +99,10 @@ export function errorLines({ errors }: Summary, page: Page): string[] {
   ];
 }
 
-function stateText({ state, role, isCoordinator, isScout }: NodeSummary): string {
+function stateText({ state, role, isCoordinator, isVoter, isScout }: NodeSummary): string {
   const words = [
-    isCoordinator ? 'coordinator' : '',
-    isScout ? 'scout' : role === 'witness' ? (isCoordinator ? 'no load' : 'witness') : '',
+    isCoordinator ? 'coordinator' : isVoter ? 'voter' : '',
+    isScout ? 'scout' : role === 'witness' ? (isCoordinator || isVoter ? 'no load' : 'witness') : '',
     state === 'finished' ? '' : state,
   ];
   return words.filter((word) => word !== '').join(', ');
@@ -122,9 +122,27 @@ function nodeRow(node: NodeSummary, { style }: Page): Cell[] {
   ];
 }
 
-/** Lost and tainted nodes first, then the coordinator, then by how late they were. */
-const noteworthy = (node: NodeSummary): number =>
-  (node.state === 'lost' ? 1e9 : 0) + node.windowsTainted * 1e6 + (node.isCoordinator ? 1e5 : 0) + node.latenessMsP99Max;
+/** The committee is always shown. Lost nodes leave room for those that were most tainted or most late. */
+function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
+  if (nodes.length <= NODES_SHOWN) return nodes;
+  const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
+  const others = nodes
+    .filter((node) => !committee.includes(node))
+    .sort((left, right) => right.windowsTainted - left.windowsTainted || right.latenessMsP99Max - left.latenessMsP99Max);
+  const rows = Math.max(NODES_SHOWN - committee.length, NODES_SHOWN / 2);
+  const survivors = others.filter(({ state }) => state !== 'lost');
+  const keptFree = Math.min(Math.floor(rows / 2), survivors.filter(({ windowsTainted }) => windowsTainted > 0).length);
+  const lost = others.filter(({ state }) => state === 'lost').slice(0, rows - keptFree);
+  return [...committee, ...lost, ...survivors.slice(0, rows - lost.length)];
+}
+
+/** Counts what a shortened table cannot show. */
+function hiddenTroubles(nodes: readonly NodeSummary[]): string {
+  if (nodes.length <= NODES_SHOWN) return '';
+  const lost = nodes.filter(({ state }) => state === 'lost').length;
+  const tainted = nodes.filter(({ windowsTainted }) => windowsTainted > 0).length;
+  return `${lost === 0 ? '' : ` · ${formatCount(lost)} lost`}${tainted === 0 ? '' : ` · ${formatCount(tainted)} tainted`}`;
+}
 
 /** Witnesses first; node-2 before node-10. */
 const byRoleAndName = (left: NodeSummary, right: NodeSummary): number =>
@@ -157,12 +175,10 @@ function integrityNotes({ integrity }: Summary, { style, edge }: Page): string[]
 export function nodeLines(summary: Summary, page: Page): string[] {
   const { nodes, integrity } = summary;
   if (nodes.length === 0) return [];
-  const chosen =
-    nodes.length <= NODES_SHOWN ? nodes : [...nodes].sort((left, right) => noteworthy(right) - noteworthy(left)).slice(0, NODES_SHOWN);
-  const shown = [...chosen].sort(byRoleAndName);
+  const shown = chooseNodes(nodes).toSorted(byRoleAndName);
   const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
   return [
-    heading('NODES', `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${skew}`, page),
+    heading('NODES', `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${hiddenTroubles(nodes)}${skew}`, page),
     ...renderTable(
       {
         columns: [

@@ -33,7 +33,7 @@ function readingCharts(view: RunView, { series, missing }: SourceReading, charts
 
 const nodeRow = (node: NodeSummary): Content[] => [
   node.name,
-  `${node.isScout ? 'scout' : node.role}${node.isCoordinator ? ', coordinator' : ''}`,
+  `${node.isScout ? 'scout' : node.role}${node.isCoordinator ? ', coordinator' : node.isVoter ? ', voter' : ''}`,
   node.state === 'lost' ? badge('bad', 'lost') : node.state,
   ...nodeFigures(node).map((text) => (node.windows === 0 ? '–' : text)),
 ];

@@ -22,6 +22,7 @@ export const nodeRow = named(
     state: z.enum(['candidate', 'live', 'lost', 'left']).describe('candidate: not in the run yet'),
     isScout: flag('it watches a host under test, and may break things there; left out of others').optional(),
     isCoordinator: flag('it coordinates now'),
+    isVoter: flag('it is in the committee that elects the coordinator; absent for other nodes').optional(),
     labels: labels('--label of the node'),
     cores: figure('processor cores it may use'),
     shards: count('shards it owns'),
@@ -90,6 +91,10 @@ export const boardView = schemaOf<BoardView>()(
     nodesExpected: count('nodes of the ticket'),
     coordinator: maybe(text('short name; null = none')),
     term: count('number of the election'),
+    voters: z
+      .array(z.strictObject({ name: text('short name'), isLive: flag('false = lost or left, and not replaced yet') }))
+      .optional()
+      .describe('the committee; absent if it has only one voter'),
     groups: z.array(boardGroup),
     troubles: z.array(
       z.strictObject({

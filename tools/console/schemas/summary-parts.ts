@@ -53,6 +53,7 @@ const nodeSummary = schemaOf<NodeSummary>()(
     isScout: z.literal(true).optional().describe('it watched a host; its role is witness then'),
     state: z.enum(['finished', 'lost', 'left']).describe('how it ended'),
     isCoordinator: flag('it coordinated at the end'),
+    isVoter: z.literal(true).optional().describe('it was in the committee at the end'),
     labels: labels('--label of the node'),
     cores: figure('processor cores it may use'),
     windows: count('seconds that it reported'),

@@ -10,7 +10,7 @@ import { faultRowOf } from './fault-rows.ts';
 /** Three digits that mean something: a state has four such figures of each node, once a second. */
 const brief = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
 
-function rowOf({ node, name, role, load, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
+function rowOf({ node, name, role, load, voter, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
   const isGone = state === 'lost' || state === 'left';
   return {
     node,
@@ -19,6 +19,7 @@ function rowOf({ node, name, role, load, state, labels, cores, shards, health }:
     ...(role === 'scout' ? { isScout: true } : {}),
     state,
     isCoordinator: node === coordinator,
+    ...(voter ? { isVoter: true } : {}),
     labels,
     cores,
     shards,

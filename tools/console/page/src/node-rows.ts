@@ -22,7 +22,7 @@ const stateOrder: Readonly<Record<NodeRow['state'], number>> = { lost: 0, left: 
 
 export function cellOf(row: NodeRow, column: NodeColumn): string | number | null {
   if (column === 'state') return stateOrder[row.state];
-  if (column === 'role') return row.isCoordinator ? ' coordinator' : roleOf(row);
+  if (column === 'role') return `${committeeRank(row)} ${roleOf(row)}`;
   if (column === 'cpu') return cpuShare(row);
   if (column === 'tainted') return row.tainted.length;
   return row[column];
@@ -46,17 +46,25 @@ export function sortNodes(rows: readonly NodeRow[], column: NodeColumn, isDescen
 
 export const roleOf = ({ role, isScout }: Pick<NodeRow, 'role' | 'isScout'>): string => (isScout ? 'scout' : role);
 
+type Member = Pick<NodeRow, 'role' | 'isScout' | 'isCoordinator' | 'isVoter'>;
+
+/** The coordinator sorts first, then the other voters. */
+export const committeeRank = ({ isCoordinator, isVoter }: Member): number => (isCoordinator ? 0 : isVoter ? 1 : 2);
+
+export const roleText = (node: Member): string => (node.isCoordinator ? 'coordinator' : `${roleOf(node)}${node.isVoter ? ', voter' : ''}`);
+
 /** All words somewhere in name, id, role, state or labels. */
 export function findNodes(rows: readonly NodeRow[], search: string): readonly NodeRow[] {
   const wanted = search.toLowerCase().split(/\s+/).filter(Boolean);
   if (wanted.length === 0) return rows;
-  return rows.filter(({ name, node, role, isScout, state, labels, tainted, isCoordinator }) => {
+  return rows.filter(({ name, node, role, isScout, state, labels, tainted, isCoordinator, isVoter }) => {
     const all = [
       name,
       node,
       roleOf({ role, isScout }),
       state,
       isCoordinator ? 'coordinator' : '',
+      isVoter ? 'voter' : '',
       tainted.length > 0 ? 'tainted' : '',
       ...Object.values(labels),
     ];

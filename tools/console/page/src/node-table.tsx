@@ -3,7 +3,7 @@
 
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../protocol.ts';
-import { cpuShare, findNodes, type NodeColumn, roleOf, sortNodes } from './node-rows.ts';
+import { cpuShare, findNodes, type NodeColumn, roleText, sortNodes } from './node-rows.ts';
 import { Card, Chip, Text, type Tone } from './parts.tsx';
 import { cut, formatBytes, formatCount, formatMs, formatShare, shown } from './text.ts';
 
@@ -51,7 +51,7 @@ function Row({ row, index, hasShards, onLog }: RowProps) {
           {shown(cut(row.name, 28) ?? row.name)}
         </button>
       </th>
-      <td>{row.isCoordinator ? 'coordinator' : roleOf(row)}</td>
+      <td>{roleText(row)}</td>
       <td>
         <Chip tone={stateTone[row.state]}>{row.state}</Chip>
       </td>
@@ -110,7 +110,12 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
   const aside = (
     <label class="choice">
       <span>Find</span>
-      <input type="search" value={search} placeholder="name, state, region" onInput={(event) => setSearch(event.currentTarget.value)} />
+      <input
+        type="search"
+        value={search}
+        placeholder="name, state, region, voter"
+        onInput={(event) => setSearch(event.currentTarget.value)}
+      />
     </label>
   );
   return (

@@ -85,7 +85,7 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
           />
           <Figure name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
           {/* A single machine has no other node to take over, and creates no cloud instances. */}
-          {!isOneMachine && <Figure name="Coordinator" value={shown(coordinator ?? '–')} of={`term ${term}`} />}
+          {!isOneMachine && <Figure name="Coordinator" value={shown(coordinator ?? '–')} of={`term ${term}${votersText(board)}`} />}
           {(!isOneMachine || board.spending !== null) && (
             <Figure name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
           )}
@@ -94,6 +94,9 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
     </section>
   );
 }
+
+const votersText = ({ voters }: BoardView): string =>
+  voters === undefined ? '' : ` · ${voters.filter(({ isLive }) => isLive).length} of ${voters.length} voters`;
 
 const SCALED_SHOWN = 4;
 

@@ -12,6 +12,7 @@ import type { RunRow } from '../../protocol.ts';
 import { Grid } from './grid.tsx';
 import { ImpactOfRun, StillBroken } from './impact.tsx';
 import { KeyMetrics, Target } from './key-metrics.tsx';
+import { committeeRank, roleText } from './node-rows.ts';
 import { Card, Chip, Text, type Tone } from './parts.tsx';
 import { RequestsOfRun } from './requests.tsx';
 import { SmallCurve } from './small-curve.tsx';
@@ -212,6 +213,12 @@ function Webrtc({ besideBrowsers, worstPairs }: WebrtcSummary) {
   );
 }
 
+/** The table opens with its first rows only: the committee, then lost and tainted nodes. */
+const byImportance = (left: Summary['nodes'][number], right: Summary['nodes'][number]): number =>
+  committeeRank(left) - committeeRank(right) ||
+  Number(right.state === 'lost') - Number(left.state === 'lost') ||
+  right.windowsTainted - left.windowsTainted;
+
 /** Who carries no load measures nothing, and that is not 0. */
 function measuredOf(node: NodeSummary): string[] {
   if (node.windows === 0) return new Array<string>(6).fill(NONE);
@@ -240,10 +247,9 @@ function Rest({ summary }: { summary: Summary }) {
           caption="Nodes"
           head={['Node', 'Role', 'State', 'Started', 'CPU mean', 'CPU max', 'Memory', 'Loop delay', 'Lateness', 'Tainted']}
           texts={3}
-          rows={nodes.map((node) => [
-            ...[node.name, node.isCoordinator ? 'coordinator' : node.role, node.state, formatCount(node.started)],
-            ...measuredOf(node),
-          ])}
+          rows={nodes
+            .toSorted(byImportance)
+            .map((node) => [...[node.name, roleText(node), node.state, formatCount(node.started)], ...measuredOf(node)])}
         />
       </Card>
       {places.length > 0 && (
