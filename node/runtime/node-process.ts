@@ -124,7 +124,7 @@ class Running {
     this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     const run = (): LoadedRun | null => this.#run;
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
-    const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => note('warning', text) }) : null;
+    const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
     this.#health = createHealthMonitor(clock.nowMs(), {
       watchesLoop: config.role !== 'scout',
       cores: config.capabilities.cores,
