@@ -110,12 +110,7 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
   const aside = (
     <label class="choice">
       <span>Find</span>
-      <input
-        type="search"
-        value={search}
-        placeholder="name, state, region, voter"
-        onInput={(event) => setSearch(event.currentTarget.value)}
-      />
+      <input type="search" value={search} placeholder="name, region, voter" onInput={(event) => setSearch(event.currentTarget.value)} />
     </label>
   );
   return (
