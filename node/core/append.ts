@@ -2,9 +2,10 @@
 // kinds that everybody waits for also go by gossip at once, and what the coordinator counts is sent to it directly.
 // Entries of others are judged by log.ts, folded in and kept.
 
-import { assignmentOf, chainOf, coordinatorsIn } from './chain.ts';
+import { assignmentOf, chainOf } from './chain.ts';
 import type { Effects } from './events.ts';
 import { absorb, refKey } from './facts.ts';
+import { coordinatorsIn } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
 import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isWordEntry, type NodeId } from './messages.ts';
 import { countRefused, type NodeState } from './state.ts';

@@ -8,6 +8,7 @@ import type { ExitName } from '../base/errors.ts';
 import type { Plan, ShardId } from '../plan/plan-types.ts';
 import { type Assignment, assign, place } from './assign.ts';
 import { claimKey, type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
+import type { Coordinator } from './leadership.ts';
 import {
   type ChainPosition,
   type Committee,
@@ -21,22 +22,18 @@ import {
   type Phase,
   type RosterMember,
 } from './messages.ts';
-import { firstCommittee, hasQuorum, membersOf } from './quorum.ts';
-
-export interface Coordinator {
-  readonly node: NodeId;
-  readonly term: number;
-  readonly base: DecisionRef | null;
-}
+import { firstCommittee, membersOf } from './quorum.ts';
 
 export interface ChainView extends ChainPosition {
   /** Last decision, null before the first. */
   readonly tip: DecisionRef | null;
   readonly decisions: readonly DecisionEntry[];
   readonly roster: ReadonlyMap<NodeId, RosterMember>;
+  /** The members of the first roster. */
+  readonly originals: ReadonlySet<NodeId>;
   readonly committee: Committee;
-  /** Where in the chain the committee was decided. */
-  readonly committeePosition: ChainPosition;
+  /** The decision that made the committee, and its position; null while the founder votes alone. */
+  readonly committeeDecision: (ChainPosition & { readonly decision: DecisionRef }) | null;
   /** The members of the committee, in the order in which they campaign. */
   readonly voters: ReadonlySet<NodeId>;
   /** Present and former members. */
@@ -49,6 +46,8 @@ export interface ChainView extends ChainPosition {
   readonly t0SwarmMs: number | null;
   /** The term in which T0 was decided. */
   readonly startTerm: number | null;
+  /** The term in which the load was ended. */
+  readonly endTerm: number | null;
   readonly endReason: EndReason | null;
   readonly endMessage: string;
   readonly exit: ExitName | null;
@@ -61,8 +60,9 @@ export const emptyChain = (founder: NodeId): ChainView => ({
   length: 0,
   decisions: [],
   roster: new Map(),
+  originals: new Set(),
   committee: firstCommittee(founder),
-  committeePosition: { term: 0, length: 0 },
+  committeeDecision: null,
   voters: new Set([founder]),
   votersEver: new Set([founder]),
   down: new Set(),
@@ -70,42 +70,19 @@ export const emptyChain = (founder: NodeId): ChainView => ({
   phase: 'forming',
   t0SwarmMs: null,
   startTerm: null,
+  endTerm: null,
   endReason: null,
   endMessage: '',
   exit: null,
   manifest: null,
 });
 
-export function hasVotes(facts: Facts, committee: Committee, term: number, candidate: NodeId): boolean {
-  const votes = facts.votes.get(term);
-  return membersOf(committee).has(candidate) && hasQuorum(committee, (voter) => votes?.get(voter)?.candidate === candidate);
-}
-
-/**
- * The elected coordinators by ascending term. A lead is judged by the committee that is in force at its base, and only
- * coordinators of earlier terms can have decided that committee. So every lead goes back to the founder, and the result
- * depends on the set of entries alone (P2, P7).
- */
-export function coordinatorsIn(facts: Facts, founder: NodeId): Map<number, Coordinator> {
-  const elected = new Map<number, Coordinator>();
-  const isByCoordinator = ({ author, body }: DecisionEntry): boolean => elected.get(body.term)?.node === author;
-  for (const [term, leads] of [...facts.leads].sort(([a], [b]) => a - b)) {
-    const lead = leads.find(({ author, body }) => {
-      const decisions = walk(facts, body.base, isByCoordinator);
-      if (decisions === null) return false;
-      return hasVotes(facts, decisions.findLast((entry) => entry.kind === 'committee')?.body ?? firstCommittee(founder), term, author);
-    });
-    if (lead !== undefined) elected.set(term, { node: lead.author, term, base: lead.body.base });
-  }
-  return elected;
-}
-
-/** Decisions from first to `tip`, or null when one of them has not arrived yet or is not valid. */
-function walk(facts: Facts, tip: DecisionRef | null, isValid: (entry: DecisionEntry) => boolean = () => true): DecisionEntry[] | null {
+/** Decisions from first to `tip`, or null when one of them has not arrived yet */
+function walk(facts: Facts, tip: DecisionRef | null): DecisionEntry[] | null {
   const decisions: DecisionEntry[] = [];
   for (let ref = tip; ref !== null; ) {
     const entry = facts.decisions.get(refKey(ref));
-    if (entry === undefined || !isValid(entry) || decisions.length > facts.decisions.size) return null;
+    if (entry === undefined || decisions.length > facts.decisions.size) return null;
     decisions.push(entry);
     ref = entry.body.previous;
   }
@@ -127,6 +104,7 @@ function foldDecisions(facts: Facts, founder: NodeId, term: number, decisions: r
     switch (entry.kind) {
       case 'roster':
         if (roster.size === 0) {
+          fold.originals = new Set(entry.body.add.map(({ node }) => node));
           fold.manifest = manifestOf(facts, entry.body.manifest);
           if (fold.manifest === null) return null;
           fold.phase = 'claiming';
@@ -141,12 +119,13 @@ function foldDecisions(facts: Facts, founder: NodeId, term: number, decisions: r
         break;
       case 'committee':
         fold.committee = entry.body;
-        fold.committeePosition = { term: entry.body.term, length: index + 1 };
+        fold.committeeDecision = { term: entry.body.term, length: index + 1, decision: refOf(entry) };
         for (const voter of entry.body.voters) votersEver.add(voter);
         break;
       case 'phase':
         fold.phase = entry.body.phase;
         if (entry.body.phase === 'running') [fold.t0SwarmMs, fold.startTerm] = [entry.body.atSwarmMs, entry.body.term];
+        if (entry.body.phase === 'draining') fold.endTerm = entry.body.term;
         if (entry.body.reason !== null) [fold.endReason, fold.endMessage] = [entry.body.reason, entry.body.message];
         if (entry.body.exit !== null) fold.exit = entry.body.exit;
         break;

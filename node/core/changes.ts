@@ -119,8 +119,8 @@ function reportDown(state: NodeState, effects: Effects): void {
 }
 
 function reportCommittee({ chain, told }: NodeState, effects: Effects): void {
-  const { committee, committeePosition } = chain;
-  if (told.committee === committee || committeePosition.length === 0 || isJoint(committee)) return;
+  const { committee, committeeDecision } = chain;
+  if (told.committee === committee || committeeDecision === null || isJoint(committee)) return;
   told.committee = committee;
   effects.report.push({ event: 'committee', voters: committee.voters });
 }

@@ -5,7 +5,9 @@
 import { append } from './append.ts';
 import { BOUNDS } from './config.ts';
 import type { Effects } from './events.ts';
-import { hasLeft, isResponsive, resign, sendHeartbeat } from './leader.ts';
+import { refKey } from './facts.ts';
+import { actsForMs, hasLeft, isResponsive, resign, sendHeartbeat } from './leader.ts';
+import { isAccepted } from './leadership.ts';
 import type { Committee, NodeId } from './messages.ts';
 import { hasQuorum, isJoint } from './quorum.ts';
 import type { LeaderState, NodeState } from './state.ts';
@@ -21,6 +23,8 @@ const DEDICATED_VOTERS_MIN = 3;
 interface Candidate {
   readonly node: NodeId;
   readonly isVoter: boolean;
+  /** It was there before the run began. Identities are free for anyone with the swarm key, so later ones only fill vacancies. */
+  readonly isOriginal: boolean;
   readonly isDedicated: boolean;
   readonly isRelayed: boolean;
   readonly vendor: string;
@@ -46,13 +50,15 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
     if (!body.voter || !isMember || !isAvailable(state, leader, node)) continue;
     const { vendor = '', region = '' } = body.capabilities.labels;
     const isRelayed = body.addresses.every((address) => address.includes('/p2p-circuit'));
-    candidates.push({ node, isVoter, isDedicated, isRelayed, vendor, region });
+    const isOriginal = state.chain.phase === 'forming' || state.chain.originals.has(node);
+    candidates.push({ node, isVoter, isOriginal, isDedicated, isRelayed, vendor, region });
   }
   return candidates.sort((a, b) => (a.node < b.node ? -1 : 1));
 }
 
 /** An even committee tolerates no more failures than the next smaller odd one. A committee never shrinks. */
-function sizeFor(candidates: readonly Candidate[], sitting: number): number {
+function sizeFor(all: readonly Candidate[], sitting: number): number {
+  const candidates = all.filter(({ isOriginal }) => isOriginal);
   const dedicated = candidates.filter(({ isDedicated }) => isDedicated).length;
   const count = Math.min(BOUNDS.votersMax, dedicated >= DEDICATED_VOTERS_MIN ? dedicated : candidates.length);
   return Math.max(sitting, count % 2 === 0 ? count - 1 : count);
@@ -62,8 +68,8 @@ function sizeFor(candidates: readonly Candidate[], sitting: number): number {
 function rankOf(candidate: Candidate, chosen: readonly Candidate[], self: NodeId): number[] {
   const sameVendor = chosen.filter(({ vendor }) => vendor === candidate.vendor);
   const sameRegion = sameVendor.filter(({ region }) => region === candidate.region);
-  const { node, isDedicated, isVoter, isRelayed } = candidate;
-  return [node !== self, !isDedicated, !isVoter, isRelayed, sameRegion.length, sameVendor.length].map(Number);
+  const { node, isDedicated, isVoter, isOriginal, isRelayed } = candidate;
+  return [node !== self, !isVoter, !isOriginal, !isDedicated, isRelayed, sameRegion.length, sameVendor.length].map(Number);
 }
 
 function isBefore(a: readonly number[], b: readonly number[]): boolean {
@@ -75,6 +81,9 @@ function isBefore(a: readonly number[], b: readonly number[]): boolean {
 export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   const { voters } = state.chain.committee;
   const remaining = new Set(candidatesOf(state, leader));
+  // An observer does not hand over to one witness while more are expected: the loss of that one would end the swarm.
+  const wanted = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
+  if (!state.config.voter && state.chain.phase === 'forming' && remaining.size < wanted) return [...voters];
   const size = sizeFor([...remaining], voters.length);
   const chosen: Candidate[] = [];
   while (chosen.length < size) {
@@ -93,21 +102,22 @@ export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
 
 function decide(state: NodeState, effects: Effects, leader: LeaderState, { voters, outgoing }: Committee): void {
   append(state, effects, 'committee', { term: leader.term, previous: state.chain.tip, voters, outgoing });
-  leader.committeeDecidedMs = state.nowMs;
+  leader.committeeStepMs = state.nowMs;
 }
 
 function completeChange(state: NodeState, effects: Effects, leader: LeaderState): void {
-  const { committee, committeePosition } = state.chain;
+  const { committee, committeeDecision } = state.chain;
   // As in Raft, counting acceptances commits only a decision of the current term.
-  if (committeePosition.term !== leader.term) return decide(state, effects, leader, committee);
-  const hasAccepted = (voter: NodeId): boolean => {
-    const accepted = state.facts.accepted.get(voter);
-    return accepted?.term === leader.term && accepted.length >= committeePosition.length;
-  };
-  if (hasQuorum(committee, hasAccepted)) {
+  if (committeeDecision?.term !== leader.term) return decide(state, effects, leader, committee);
+  if (isAccepted(state.facts, committee, committeeDecision.decision)) {
+    // No later election counts without this proof, so it travels with the decision.
+    effects.publish.push({
+      type: 'entries',
+      entries: [...(state.facts.acceptances.get(refKey(committeeDecision.decision))?.values() ?? [])],
+    });
     decide(state, effects, leader, { voters: committee.voters, outgoing: [] });
     if (!state.chain.voters.has(state.config.self)) resign(state, effects, leader, 'the committee has taken over');
-  } else if (state.nowMs - leader.committeeDecidedMs > state.config.timing.leaseMs * CHANGE_LEASES_MAX) {
+  } else if (state.nowMs - leader.committeeStepMs > state.config.timing.leaseMs * CHANGE_LEASES_MAX) {
     resign(state, effects, leader, 'the voters did not accept the new committee');
   }
 }
@@ -120,25 +130,36 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   const wasNominating = leader.nominees.length > 0;
   leader.nominees = voters.filter((node) => !chain.voters.has(node));
   if (leader.nominees.length === 0) return;
-  // The lease depends on the new voters from the moment of the decision, so they must have echoed a recent heartbeat.
+  if (!wasNominating) leader.committeeStepMs = nowMs;
+  // The lease depends on the new voters from the moment of the decision, so their last echo must hold until the next.
   const isFresh = (node: NodeId): boolean =>
-    node === config.self || nowMs - (leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < config.timing.heartbeatMs;
+    node === config.self || nowMs - (leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < actsForMs(state) - config.timing.heartbeatMs;
   const joint = { voters, outgoing: chain.committee.voters };
   if (hasQuorum(joint, isFresh)) decide(state, effects, leader, joint);
   else if (!wasNominating) sendHeartbeat(state, effects, leader);
 }
 
-export const isCommitteeChanging = ({ chain }: NodeState, leader: LeaderState): boolean =>
-  isJoint(chain.committee) || leader.nominees.length > 0;
+/** The start waits for this, but not for nominees that answer too slowly to be voters. */
+export const isCommitteeChanging = ({ chain, config, nowMs }: NodeState, leader: LeaderState): boolean =>
+  isJoint(chain.committee) || (leader.nominees.length > 0 && nowMs - leader.committeeStepMs < 2 * config.timing.leaseMs);
+
+/** Whether this node is a voter whose seat another member could take. It stays and votes until that has happened. */
+export function needsReplacement(state: NodeState): boolean {
+  const { chain, config } = state;
+  if (!chain.voters.has(config.self) || chain.phase === 'sealed') return false;
+  if (isJoint(chain.committee)) return true;
+  return [...chain.roster.values()].some(
+    ({ node, voter }) => voter && !chain.voters.has(node) && !chain.down.has(node) && !hasLeft(state, node),
+  );
+}
 
 /** The entry is a durable promise to vote for no candidate that lacks this decision (election.ts). */
 function acceptChange(state: NodeState, effects: Effects): void {
   const { chain, config, election, facts } = state;
-  const { term, length } = chain.committeePosition;
-  if (!isJoint(chain.committee) || !state.chainComplete || !chain.voters.has(config.self)) return;
-  if (term !== chain.term || term < election.votedTerm) return;
-  const accepted = facts.accepted.get(config.self);
-  if (accepted === undefined || accepted.term < term || accepted.length < length) append(state, effects, 'accept', { term, length });
+  const change = chain.committeeDecision;
+  if (change === null || !isJoint(chain.committee) || !state.chainComplete || !chain.voters.has(config.self)) return;
+  if (change.term !== chain.term || change.term < election.votedTerm) return;
+  if (facts.acceptances.get(refKey(change.decision))?.has(config.self) !== true) append(state, effects, 'accept', change);
 }
 
 /**

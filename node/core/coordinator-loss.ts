@@ -4,7 +4,7 @@
 
 import { append } from './append.ts';
 import type { Effects } from './events.ts';
-import { GAVE_BACK, type NodeId } from './messages.ts';
+import { type EndReason, GAVE_BACK, type NodeId } from './messages.ts';
 import type { NodeState } from './state.ts';
 
 /** A coordinator that is back still has to learn of its successor, and its entry has to travel. */
@@ -32,14 +32,36 @@ function hasResigned({ chain, facts }: NodeState, node: NodeId, term: number): b
   return facts.leaving.has(node);
 }
 
-/** The first term since the start whose coordinator has stayed away for `extraMs` beyond the timeout, if that ends the run. */
+/** Terms whose coordinator was replaced while the load ran and has not returned, if that can end the run. */
+export function absentTerms(state: NodeState): number[] {
+  const { manifest, startTerm, endTerm, term: current } = state.chain;
+  if (manifest?.onCoordinatorLoss !== 'terminate' || startTerm === null || startTerm === current) return [];
+  return [...state.coordinators.values()]
+    .filter(
+      ({ node, term }) =>
+        term >= startTerm && term < (endTerm ?? current) && !hasReturned(state, node, term) && !hasResigned(state, node, term),
+    )
+    .map(({ term }) => term);
+}
+
+/** The first of those terms whose coordinator has stayed away for `extraMs` beyond the timeout. */
 export function lostTerm(state: NodeState, extraMs = 0): number | null {
-  const { chain, config, nowMs } = state;
-  if (chain.manifest?.onCoordinatorLoss !== 'terminate' || chain.startTerm === null) return null;
-  for (const { node, term } of state.coordinators.values()) {
-    const awayMs = nowMs - (state.supersededMs.get(term) ?? nowMs);
-    if (term < chain.startTerm || awayMs <= config.timing.coordinatorTimeoutMs + RETURN_MS + extraMs) continue;
-    if (!hasReturned(state, node, term) && !hasResigned(state, node, term)) return term;
-  }
-  return null;
+  const { config, nowMs, supersededMs } = state;
+  const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MS + extraMs;
+  return absentTerms(state).find((term) => nowMs - (supersededMs.get(term) ?? nowMs) > limitMs) ?? null;
+}
+
+export const lossEnding = (term: number): { reason: EndReason; message: string } => ({
+  reason: 'coordinator-lost',
+  message: `the coordinator of term ${term} was lost`,
+});
+
+/**
+ * A sole voter has no successor to judge its absence, so it does that itself. The nodes of a seed-led run share its
+ * machine and have stood still with it.
+ */
+export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
+  if (leader === null || config.isLedBySeed === true || chain.voters.size > 1 || chain.phase !== 'running') return;
+  if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > config.timing.coordinatorTimeoutMs + RETURN_MS)
+    leader.abort ??= lossEnding(leader.term);
 }

@@ -3,6 +3,7 @@
 // over at once instead of missing it first.
 
 import { append, sayHello } from './append.ts';
+import { needsReplacement } from './committee.ts';
 import type { Effects } from './events.ts';
 import { goneNodes, resign } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
@@ -96,7 +97,7 @@ export function leave(state: NodeState, effects: Effects): void {
       message: state.departure === null ? 'told to leave' : `told to leave: ${state.departure.reason}`,
     };
   }
-  if (!isTaken(state) || state.facts.byes.has(state.config.self)) return;
+  if (!isTaken(state) || needsReplacement(state) || state.facts.byes.has(state.config.self)) return;
   append(state, effects, 'bye', { reason: 'told to leave' });
   state.exitAtMs = state.nowMs + LINGER_MS;
 }

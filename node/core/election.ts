@@ -4,12 +4,12 @@
 // whoever knows a shorter chain of decisions. Only the members of the committee take part.
 
 import { append, sendEntries } from './append.ts';
-import { hasVotes } from './chain.ts';
 import { knowsSwarmTime } from './clock.ts';
 import { BOUNDS } from './config.ts';
 import type { Effects } from './events.ts';
 import { comparePositions } from './facts.ts';
 import { actsForMs, becomeLeader, isLeading } from './leader.ts';
+import { hasVotes } from './leadership.ts';
 import { entryAt, heldSeq } from './log.ts';
 import type { ChainPosition, Entry, Message, NodeId, VoteRequest } from './messages.ts';
 import { hasQuorum } from './quorum.ts';
@@ -163,9 +163,13 @@ export function onVoteResponse(
   const { campaign } = state.election;
   // Only voters' answers count, else a stranger could push terms to their bound and nobody could campaign any more.
   if (!state.chain.voters.has(from)) return;
-  if (!voteResponse.granted && voteResponse.termMax <= termKnown(state) + TERM_JUMP_MAX)
-    state.election.termMax = Math.max(state.election.termMax, voteResponse.termMax);
-  if (campaign === null || campaign.term !== voteResponse.term || campaign.pre !== voteResponse.pre || !voteResponse.granted) return;
+  if (campaign === null || campaign.term !== voteResponse.term || campaign.pre !== voteResponse.pre) return;
+  if (!voteResponse.granted) {
+    // The bound counts from the last election that the log proves, so that repeated answers cannot add up.
+    if (voteResponse.termMax <= (state.coordinator?.term ?? 0) + TERM_JUMP_MAX)
+      state.election.termMax = Math.max(state.election.termMax, voteResponse.termMax);
+    return;
+  }
   campaign.granted.add(from);
   if (!campaign.pre || !hasQuorum(state.chain.committee, (voter) => campaign.granted.has(voter))) return;
   if (campaign.term > termKnown(state)) return startCampaign(state, effects, false);

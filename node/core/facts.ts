@@ -28,6 +28,8 @@ export interface Facts {
   readonly decisionLast: Map<string, DecisionEntry>;
   /** The furthest position that each voter has accepted. */
   readonly accepted: Map<NodeId, ChainPosition>;
+  /** By joint committee decision and voter: the entries that accept it. */
+  readonly acceptances: Map<string, Map<NodeId, Entry>>;
   /** The latest term that each former coordinator has returned from. */
   readonly returned: Map<NodeId, number>;
   /** `${shard}.${epoch}` -> authors who claimed it. */
@@ -60,6 +62,7 @@ export const createFacts = (): Facts => ({
   decisions: new Map(),
   decisionLast: new Map(),
   accepted: new Map(),
+  acceptances: new Map(),
   returned: new Map(),
   claims: new Map(),
   releases: new Set(),
@@ -117,6 +120,14 @@ function absorbDecision(facts: Facts, entry: DecisionEntry): void {
   noteChainChange(facts);
 }
 
+function absorbAccept(facts: Facts, entry: EntryOf<'accept'>): void {
+  const { author, body } = entry;
+  if (comparePositions(body, facts.accepted.get(author) ?? body) >= 0) facts.accepted.set(author, body);
+  const key = refKey(body.decision);
+  facts.acceptances.set(key, (facts.acceptances.get(key) ?? new Map<NodeId, Entry>()).set(author, entry));
+  noteChainChange(facts);
+}
+
 function absorbOrder(
   facts: Facts,
   entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>,
@@ -155,8 +166,7 @@ export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder)
     case 'phase':
       return absorbDecision(facts, entry);
     case 'accept':
-      if (comparePositions(entry.body, facts.accepted.get(entry.author) ?? entry.body) >= 0) facts.accepted.set(entry.author, entry.body);
-      return;
+      return absorbAccept(facts, entry);
     case 'returned':
       facts.returned.set(entry.author, Math.max(entry.body.term, facts.returned.get(entry.author) ?? 0));
       return;

@@ -97,8 +97,9 @@ function localLimits(state: NodeState): void {
   }
   const orphanMs = nowMs - state.orphanSinceMs;
   if (chain.phase === 'forming') {
-    if (nowMs - state.bootedMs > formMsMax + graceMs && orphanMs > graceMs) {
-      leaveWith(state, 'capacityNeverReached', 'the swarm never formed: no coordinator was reached', nowMs);
+    // The coordinator ends the wait by its own clock, which may have started up to one forming time later.
+    if (nowMs - state.bootedMs > formMsMax * (orphanMs > graceMs ? 1 : 2) + graceMs) {
+      leaveWith(state, 'capacityNeverReached', `the swarm never formed${orphanMs > graceMs ? ': no coordinator was reached' : ''}`, nowMs);
     }
     return;
   }

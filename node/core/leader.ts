@@ -60,7 +60,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     actsFor: null,
     exits: new Map(),
     nominees: [],
-    committeeDecidedMs: nowMs,
+    committeeStepMs: nowMs,
     admittedMs: Number.NEGATIVE_INFINITY,
     nextReviewMs: nowMs,
     resigned: false,

@@ -9,7 +9,7 @@ import { append } from './append.ts';
 import type { Assignment } from './assign.ts';
 import { isCommitteeChanging, reviewCommittee } from './committee.ts';
 import { isLargeSwarm } from './config.ts';
-import { lostTerm } from './coordinator-loss.ts';
+import { absentTerms, lossEnding, lostTerm } from './coordinator-loss.ts';
 import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingObstacle } from './forming.ts';
@@ -167,7 +167,11 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
  * start for everybody.
  */
 function start(state: NodeState, effects: Effects, leader: LeaderState, leadMs: number, message: string): void {
-  const unsettledMs = Math.max(0, leader.settledAtMs - state.nowMs);
+  // Nodes learn that from the answer to their next status report.
+  const unsettledMs = Math.max(
+    0,
+    leader.settledAtMs - state.nowMs + (leader.settledAtMs > leader.sinceMs ? state.config.timing.statusReportMs : 0),
+  );
   const t0SwarmMs = swarmNow(state) + unsettledMs + leadMs;
   decidePhase(state, effects, leader, 'running', t0SwarmMs, null, message, null);
 }
@@ -214,8 +218,7 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
 function running(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, plan } = state;
   const lost = lostTerm(state);
-  if (lost !== null) return end(state, effects, leader, 'coordinator-lost', `the coordinator of term ${lost} was lost`);
-  const ended = commonEnd(state, leader);
+  const ended = lost === null ? commonEnd(state, leader) : lossEnding(lost);
   if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
   // Who cannot load the plan resigns, and must not have moved everybody's start before.
   if (plan === null || chain.t0SwarmMs === null) return;
@@ -231,6 +234,12 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
 
 function draining(state: NodeState, effects: Effects, leader: LeaderState): void {
   const reason = state.chain.endReason ?? 'completed';
+  // A coordinator that went missing shortly before the planned end has its full time to return.
+  if (reason === 'completed' && leader.judge === 'no' && absentTerms(state).length > 0) {
+    const lost = lostTerm(state);
+    if (lost !== null) end(state, effects, leader, 'coordinator-lost', lossEnding(lost).message);
+    return;
+  }
   if (leader.judge === 'no') {
     const missing = windowsMissing(state, leader);
     if (missing === null) return;

@@ -185,7 +185,7 @@ export interface EntryBodies {
   /** Decision: who votes from here on. */
   readonly committee: Committee & { readonly term: number; readonly previous: DecisionRef | null };
   /** A voter holds the joint committee decision at this position, and will vote for no candidate that lacks it. */
-  readonly accept: ChainPosition;
+  readonly accept: ChainPosition & { readonly decision: DecisionRef };
   /** The author led `term`, was replaced, and is in touch with the swarm again. */
   readonly returned: { readonly term: number };
   readonly manifest: SignedOrder;
@@ -295,6 +295,9 @@ export type Message =
   /** Election, between voters. A granted vote (not a pre-vote) is also an entry, sent with `entries`. */
   | VoteRequest
   | { readonly type: 'vote-response'; readonly term: number; readonly pre: boolean; readonly granted: boolean; readonly termMax: number }
+  /** From a sole voter that has restarted, and the answer: swarm time as known from the coordinator of `term`. */
+  | { readonly type: 'time-request'; readonly sentMs: number }
+  | { readonly type: 'time-response'; readonly sentMs: number; readonly term: number; readonly swarmMs: number }
   /** From every node to its coordinator: acknowledges the last heartbeat heard. */
   | {
       readonly type: 'status-report';

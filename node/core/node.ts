@@ -10,9 +10,10 @@ import { append, receive, refreshDerived, sayHello } from './append.ts';
 import { emptyChain } from './chain.ts';
 import { createTold, reportChanges } from './changes.ts';
 import { createClock } from './clock.ts';
+import { onTimeMessage, requestTimeIfLost } from './clock-recovery.ts';
 import { committeeTick } from './committee.ts';
 import type { NodeConfig } from './config.ts';
-import { supersededTermsTick } from './coordinator-loss.ts';
+import { noteOwnStall, supersededTermsTick } from './coordinator-loss.ts';
 import { leave } from './drain.ts';
 import { createElection, electionTick, onVoteRequest, onVoteResponse } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type Restored, type SignalMode } from './events.ts';
@@ -151,7 +152,11 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
       return onVoteRequest(state, effects, from, message);
     case 'vote-response':
       return onVoteResponse(state, effects, from, message);
+    case 'time-request':
+    case 'time-response':
+      return onTimeMessage(state, effects, from, message);
     case 'status-report':
+      requestTimeIfLost(state, effects, from);
       return onStatusReport(state, effects, from, message);
     case 'status-ack':
       return onStatusAck(state, effects, from, message);
@@ -266,7 +271,10 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   const effects = noEffects();
   if (state.exited) return effects;
   const lateMs = event.nowMs - state.wakeAtMs;
-  if (lateMs > STOOD_STILL_MS) forgive(state, lateMs);
+  if (lateMs > STOOD_STILL_MS) {
+    forgive(state, lateMs);
+    noteOwnStall(state, lateMs);
+  }
   state.nowMs = Math.max(state.nowMs, event.nowMs);
   lapseIfDue(state, effects);
   maybeHello(state, effects);

@@ -7,10 +7,11 @@ import type { NumberSet } from '../base/number-set.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
 import type { Assignment } from './assign.ts';
-import type { AssignmentFold, assignmentOf, ChainView, Coordinator } from './chain.ts';
+import type { AssignmentFold, assignmentOf, ChainView } from './chain.ts';
 import type { NodeConfig } from './config.ts';
 import type { Departure } from './events.ts';
 import type { Facts } from './facts.ts';
+import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
 import type { Claim, Committee, DecisionRef, Manifest, MeetingFacts, NodeId } from './messages.ts';
 
@@ -138,9 +139,9 @@ export interface LeaderState {
   /** Acts at least until then, under this committee. */
   actsUntilMs: number;
   actsFor: Committee | null;
-  /** committee.ts: nodes that are about to become voters, and when the committee was last changed in this term. */
+  /** committee.ts: nodes that are about to become voters, and when the current step of that change began. */
   nominees: readonly NodeId[];
-  committeeDecidedMs: number;
+  committeeStepMs: number;
   /** When joiners were last admitted. */
   admittedMs: number;
   /** lifecycle.ts looks at the whole swarm again at this time. */

@@ -136,7 +136,7 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     voters: votersShape,
     outgoing: votersShape,
   }),
-  accept: fields<EntryBodies['accept']>({ term: countShape, length: countShape }),
+  accept: fields<EntryBodies['accept']>({ term: countShape, length: countShape, decision: decisionShape }),
   returned: fields<EntryBodies['returned']>({ term: countShape }),
   manifest: signed(orders.manifest),
   stop: signed(orders.stop),

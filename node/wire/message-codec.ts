@@ -51,6 +51,8 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
   want: message('want', { after: vectorShape, full: flagShape }),
   entries: gossipShapes.entries,
   heartbeat: gossipShapes.heartbeat,
+  'time-request': message('time-request', { sentMs: numberShape }),
+  'time-response': message('time-response', { sentMs: numberShape, term: countShape, swarmMs: numberShape }),
   'vote-request': message('vote-request', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape }),
   'vote-response': message('vote-response', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
   'status-report': message('status-report', {

@@ -88,7 +88,7 @@ const word: fc.Arbitrary<Word> = fc.oneof(
       outgoing: fc.uniqueArray(author, { maxLength: 1 }),
     })
     .map((body): Word => ({ kind: 'committee', body })),
-  fc.record({ term, length: fc.nat(9) }).map((body): Word => ({ kind: 'accept', body })),
+  fc.record({ term, length: fc.nat(9), decision: reference }).map((body): Word => ({ kind: 'accept', body })),
   fc.record({ term }).map((body): Word => ({ kind: 'returned', body })),
   fc
     .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })

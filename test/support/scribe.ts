@@ -12,8 +12,8 @@ export interface Scribe {
   hello(author: NodeId, over?: Partial<EntryBodies['hello']>): Entry;
   /** Votes of all these for the candidate, and its lead. */
   elect(term: number, candidate: NodeId, voters: readonly NodeId[], base?: Entry | null): Entry;
-  /** The founder elects itself in term 1 and makes these nodes the committee. Returns that decision. */
-  found(founder: NodeId, voters: readonly NodeId[]): Entry;
+  /** The founder elects itself in term 1 and makes these nodes the committee. Returns the second of the two decisions. */
+  found(founder: NodeId, voters: readonly NodeId[], acceptors?: readonly NodeId[]): Entry;
   committee(author: NodeId, term: number, previous: Entry | null, voters: readonly NodeId[], outgoing?: readonly NodeId[]): Entry;
   manifest(author: NodeId, over?: Parameters<typeof manifestOf>[0]): Entry;
   roster(author: NodeId, term: number, previous: Entry | null, manifest: Entry | null, nodes: readonly NodeId[]): EntryOf<'roster'>;
@@ -36,9 +36,11 @@ export function createScribe(): Scribe {
   const scribe: Scribe = {
     entries,
     write,
-    found(founder, voters) {
+    found(founder, voters, acceptors = voters.slice(-3)) {
       scribe.elect(1, founder, [founder]);
-      return scribe.committee(founder, 1, null, voters);
+      const joint = scribe.committee(founder, 1, null, voters, [founder]);
+      for (const voter of new Set([founder, ...acceptors])) write(voter, 'accept', { term: 1, length: 1, decision: refOf(joint) });
+      return scribe.committee(founder, 1, joint, voters);
     },
     committee: (author, term, previous, voters, outgoing = []) =>
       write(author, 'committee', { term, previous: refOrNull(previous), voters, outgoing }),

@@ -87,7 +87,7 @@ export const sampleBodies: { readonly [K in EntryKind]: EntryBodies[K] } = {
   done: { windowLast: 31, teardownFailures: 0 },
   down: { term: 3, previous: decision, nodes: [{ node: author.nodeId, silentMs: 6812.25 }] },
   committee: { term: 3, previous: decision, voters: [author.nodeId], outgoing: [author.nodeId] },
-  accept: { term: 3, length: 9 },
+  accept: { term: 3, length: 9, decision },
   returned: { term: 2 },
   phase: {
     term: 3,
@@ -125,6 +125,8 @@ export function sampleMessages(): { readonly [T in Message['type']]: Extract<Mes
     want: { type: 'want', after: { [author.nodeId]: 3 }, full: false },
     entries: { type: 'entries', entries: sampleEntries().slice(1, 3) },
     heartbeat: sampleGossip().heartbeat,
+    'time-request': { type: 'time-request', sentMs: 7.5 },
+    'time-response': { type: 'time-response', sentMs: 7.5, term: 3, swarmMs: 1000.25 },
     'vote-request': { type: 'vote-request', term: 4, pre: true, chainTerm: 3, chainLength: 9 },
     'vote-response': { type: 'vote-response', term: 4, pre: false, granted: true, termMax: 4 },
     'status-report': { type: 'status-report', term: 3, heartbeat: 77, sentMs: 5000.5 },

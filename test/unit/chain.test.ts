@@ -2,8 +2,9 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AssignmentFold, assignmentOf, chainOf, coordinatorsIn } from '../../node/core/chain.ts';
+import { type AssignmentFold, assignmentOf, chainOf } from '../../node/core/chain.ts';
 import type { Facts } from '../../node/core/facts.ts';
+import { coordinatorsIn } from '../../node/core/leadership.ts';
 import type { Entry, NodeLossPolicy } from '../../node/core/messages.ts';
 import { majority } from '../../node/core/quorum.ts';
 import { SEED } from '../support/core-arbitraries.ts';
@@ -76,6 +77,22 @@ describe('the committee', () => {
     expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe(elected);
   });
 
+  it('is not taken over by a former coordinator that goes on deciding in its old term', () => {
+    const { scribe, roster } = sealedSwarm();
+    scribe.elect(2, 'b', ['b', 'c', 'd'], roster);
+    scribe.elect(3, 'c', ['c', 'd', 'e'], roster);
+    const joint = scribe.committee('b', 2, roster, ['b'], NODES);
+    scribe.write('b', 'accept', { term: 2, length: 4, decision: { author: 'b', seq: joint.seq } });
+    const bases = [
+      joint,
+      scribe.committee('b', 2, joint, ['b']),
+      scribe.committee('b', 2, roster, ['b']),
+      scribe.committee('b', 2, roster, ['b'], ['b']),
+    ];
+    for (const [index, base] of bases.entries()) scribe.elect(50 + index, 'b', ['b'], base);
+    expect(chainIn(factsOf(scribe.entries)).coordinator).toMatchObject({ node: 'c', term: 3 });
+  });
+
   it('is not changed by a node that nobody elected', () => {
     const { scribe, roster } = sealedSwarm();
     for (const term of [1, 8]) scribe.elect(term + 1, 'e', ['e'], scribe.committee('e', term, roster, ['e']));
@@ -92,7 +109,7 @@ describe('the chain', () => {
     scribe.elect(2, 'b', ['b', 'c', 'd'], running);
     scribe.down('b', 2, running, 'a');
     const { chain } = chainIn(factsOf(scribe.entries));
-    expect(chain).toMatchObject({ phase: 'running', t0SwarmMs: 1000, length: 4, term: 2 });
+    expect(chain).toMatchObject({ phase: 'running', t0SwarmMs: 1000, length: 5, term: 2 });
     expect([...(chain?.down ?? [])]).toEqual(['a']);
   });
 
@@ -102,7 +119,7 @@ describe('the chain', () => {
     scribe.elect(2, 'b', ['b', 'c', 'd'], roster);
     const late = scribe.down('a', 1, orphaned, 'b');
     const { chain } = chainIn(factsOf(scribe.entries));
-    expect(chain).toMatchObject({ phase: 'claiming', t0SwarmMs: null, length: 2 });
+    expect(chain).toMatchObject({ phase: 'claiming', t0SwarmMs: null, length: 3 });
     expect(chain?.down.size).toBe(0);
     expect(chain?.decisions).not.toContain(late);
   });
@@ -186,7 +203,7 @@ describe('the assignment', () => {
     ]);
     const chain = chainIn(factsOf(scribe.entries)).chain;
     if (chain === null) throw new Error('the history is complete');
-    const before = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 2) }, { kind: 'reassign' }, null).assignment;
+    const before = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 3) }, { kind: 'reassign' }, null).assignment;
     const { assignment, holders } = assignmentOf(plan, chain, { kind: 'reassign' }, null);
     for (const { id } of plan.shards) {
       expect(holders.get(`${id}.1`)).toBe(before?.owners[id]);
@@ -204,7 +221,7 @@ describe('the assignment', () => {
     const chain = chainIn(factsOf(scribe.entries)).chain;
     if (chain === null) throw new Error('the history is complete');
     const { assignment } = assignmentOf(plan, chain, { kind: 'tolerate', percent: 30 }, null);
-    const whole = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 2) }, { kind: 'reassign' }, null).assignment;
+    const whole = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 3) }, { kind: 'reassign' }, null).assignment;
     const lost = whole?.owners.flatMap((owner, shard) => (owner === 'b' ? [shard] : [])) ?? [];
     expect(lost.length).toBeGreaterThan(0);
     for (const shard of lost) expect(assignment?.owners[shard] === null, `shard ${shard}`).toBe(started);

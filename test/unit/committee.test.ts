@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING, type NodeConfig, timingFor } from '../../node/core/config.ts';
 import type { Manifest, NodeId } from '../../node/core/messages.ts';
+import { createNode } from '../../node/core/node.ts';
 import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTests } from '../support/story.ts';
 
 const LONG_PLAN = { ...STORY_PLAN, durationMs: 90_000 };
@@ -95,6 +96,35 @@ describe('the committee', () => {
     expect(linesWith(story, 'exits pass')).toHaveLength(3);
   });
 
+  it('gives no seat to nodes that join during the run while its voters are alive', () => {
+    const story = swarmOf(plain(2));
+    const before = votersAfter(story);
+    for (const node of ['w0', 'w1', 'w2', 'w3']) story.join(node, { role: 'witness' });
+    expect(votersAfter(story, 9000)).toEqual(before);
+  });
+
+  it('survives a majority that is told to leave at once', () => {
+    const story = swarmOf({ ...plain(4), w0: { role: 'witness' }, w1: { role: 'witness' } });
+    expect(votersAfter(story)).toEqual(['seed', 'w0', 'w1']);
+    for (const node of ['seed', 'w0']) story.give(node, { type: 'signal', mode: 'leave' });
+    story.until(100_000);
+    expect(linesWith(story, 'exits pass')).toHaveLength(5);
+  });
+
+  it('of one goes on when that voter restarts', () => {
+    const story = swarmOf(plain(1));
+    story.until(3000);
+    const { config, log } = story.nodes.get('seed')!;
+    story.kill('seed');
+    story.until(4000);
+    const entries = [...log.authors.values()].flat();
+    story.nodes.set('seed', createNode({ ...config, incarnation: 2 }, story.nowMs(), { entries, windowLast: 0 }));
+    story.alive.add('seed');
+    story.until(30_000);
+    expect(chainOf(story, 'n0')).toMatchObject({ phase: 'running', term: 2 });
+    expect(linesWith(story, ' stops ')).toEqual([]);
+  });
+
   it('that loses its majority ends the run on every node within the grace period', () => {
     const story = swarmOf(plain(8), {}, { onCoordinatorLoss: 'reelect' });
     for (const voter of votersAfter(story).slice(2)) story.kill(voter);
@@ -124,6 +154,26 @@ describe('a coordinator that is unreachable', () => {
     for (let ms = 101; chainOf(story, 'seed').phase !== 'running'; ms++) story.until(ms);
     cutOff(story, 'seed', story.nowMs() + 10, 9000);
     expect(Math.max(...linesWith(story, 'starts load ').map(timeOf))).toBeLessThan(1000);
+  });
+
+  it.each([
+    [5000, 'completed'],
+    [60_000, 'coordinator-lost'],
+  ])('from just before the end, for %i ms, ends the run as %s', (awayMs, endReason) => {
+    const story = swarmOf(plain(3));
+    cutOff(story, 'seed', 86_000, 86_000 + awayMs);
+    story.until(150_000);
+    expect(chainOf(story, 'n0')).toMatchObject({ phase: 'sealed', endReason });
+  });
+
+  it('as the only voter, for longer than the timeout, ends the run when it wakes', () => {
+    const story = swarmOf(plain(1));
+    story.until(3000);
+    story.alive.delete('seed');
+    story.until(17_000);
+    story.alive.add('seed');
+    story.until(25_000);
+    expect(chainOf(story, 'n0').endReason).toBe('coordinator-lost');
   });
 
   it('for good ends the run at a time that further elections do not move', () => {

@@ -8,7 +8,7 @@ import { createOne, type OneNode, sentTo, VOTERS, written } from '../support/one
 import { createScribe, type Scribe } from '../support/scribe.ts';
 
 const { leaseMs, electionStepMs } = DEFAULT_TIMING;
-/** The node under test is b. The founder a led term 1, and its one decision made the five nodes the committee. */
+/** The node under test is b. The founder a led term 1, and its two decisions made the five nodes the committee. */
 function voterB(): { scribe: Scribe; one: OneNode; committee: Entry } {
   const scribe = createScribe();
   for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
@@ -24,7 +24,7 @@ const campaign = (over: Partial<VoteRequest> = {}): VoteRequest => ({
   term: 2,
   pre: false,
   chainTerm: 1,
-  chainLength: 1,
+  chainLength: 2,
   ...over,
 });
 const voteResponse = (one: OneNode, from: NodeId, over: Partial<VoteRequest> = {}) =>
@@ -75,9 +75,9 @@ describe('a voter', () => {
     second.at(1000);
     heartbeat(second, 'a', 1);
     second.at(1000 + leaseMs - 1);
-    expect(voteResponse(second, 'c', { term: 2, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted: false });
+    expect(voteResponse(second, 'c', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: false });
     second.at(1000 + leaseMs);
-    expect(voteResponse(second, 'c', { term: 2, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted: true });
+    expect(voteResponse(second, 'c', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: true });
   });
 
   it('is not kept from voting by a heartbeat of anybody but the coordinator', () => {
@@ -87,17 +87,17 @@ describe('a voter', () => {
     heartbeat(one, 'a', 7);
     heartbeat(one, 'c', 999_999);
     expect(one.state.refused.get('heartbeat-of-no-coordinator')).toBe(3);
-    expect(voteResponse(one, 'c', { term: 2, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted: true });
+    expect(voteResponse(one, 'c', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: true });
   });
 
   it.each([
     ['a shorter chain of the same term', { chainTerm: 1, chainLength: 0 }, false],
     ['no chain', { chainTerm: 0, chainLength: 0 }, false],
     ['a longer chain of an earlier term', { chainTerm: 0, chainLength: 9 }, false],
-    ['the same chain', { chainTerm: 1, chainLength: 1 }, true],
-    ['a longer chain', { chainTerm: 1, chainLength: 2 }, true],
-    ['a shorter chain of a later term', { chainTerm: 2, chainLength: 1 }, true],
-  ])('who knows one decision of term 1 judges a candidate that knows %s', (_, chain, granted) => {
+    ['the same chain', { chainTerm: 1, chainLength: 2 }, true],
+    ['a longer chain', { chainTerm: 1, chainLength: 3 }, true],
+    ['a shorter chain of a later term', { chainTerm: 2, chainLength: 2 }, true],
+  ])('who knows two decisions of term 1 judges a candidate that knows %s', (_, chain, granted) => {
     const { one } = voterB();
     expect(voteResponse(one, 'c', { term: 3, ...chain })).toMatchObject({ granted });
   });
@@ -110,13 +110,13 @@ describe('a voter', () => {
     [999_999, false],
   ])('that knows of term 1 is asked for term %i: %s', (term, granted) => {
     const { one } = voterB();
-    expect(voteResponse(one, 'c', { term, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted });
+    expect(voteResponse(one, 'c', { term, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted });
   });
 
   it('refuses a candidate that is not in the committee', () => {
     const { scribe, one } = voterB();
     one.learn([scribe.hello('stranger')]);
-    expect(voteResponse(one, 'stranger', { term: 2, chainTerm: 1, chainLength: 1 })).toMatchObject({ granted: false });
+    expect(voteResponse(one, 'stranger', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: false });
   });
 
   it('that was restarted keeps still for a lease, because it may have promised, and knows what it voted', () => {
@@ -139,14 +139,14 @@ describe('a voter in a changing committee', () => {
   it('accepts the change once, and keeps that promise after a restart that lost the decision', () => {
     const before = voterB();
     const decision = joint(before);
-    expect(written(before.one.learn([decision]), 'accept')).toMatchObject([{ body: { term: 1, length: 2 } }]);
+    expect(written(before.one.learn([decision]), 'accept')).toMatchObject([{ body: { term: 1, length: 3 } }]);
     expect(written(before.one.tick(100), 'accept')).toEqual([]);
     const entries = [...before.one.state.log.authors.values()].flat().filter((entry) => entry !== decision);
     const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0 });
     one.tick(3 * leaseMs);
     expect(one.state.election.campaign, 'it lacks what it accepted').toBeNull();
     expect(voteResponse(one, 'c')).toMatchObject({ granted: false });
-    expect(voteResponse(one, 'c', { chainLength: 2 })).toMatchObject({ granted: true });
+    expect(voteResponse(one, 'c', { chainLength: 3 })).toMatchObject({ granted: true });
   });
 
   it('does not accept a change of a term before its last vote', () => {
@@ -161,7 +161,11 @@ describe('a candidate', () => {
 
   it.each(VOTERS.slice(1).map((self, rank) => [self, rank] as const))('campaigns in the order of the committee: %s', (self, rank) => {
     const scribe = createScribe();
-    scribe.found('a', VOTERS);
+    scribe.found(
+      'a',
+      VOTERS,
+      VOTERS.filter((node) => node !== self),
+    );
     const one = createOne(self);
     one.state.election.campaignAtMs = 1;
     one.learn(scribe.entries);
@@ -204,6 +208,7 @@ describe('a candidate', () => {
     untilCampaign(one);
     one.hear('a', { ...yes, granted: false, termMax: 41 });
     one.hear('c', { ...yes, granted: false, termMax: 500_000 });
+    for (let count = 0; count < 5; count++) one.hear('d', { ...yes, term: 7, granted: false, termMax: 900 * count });
     one.state.election.campaign = null;
     untilCampaign(one);
     expect(one.state.election.campaign).toMatchObject({ term: 42 });

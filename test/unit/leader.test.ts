@@ -88,7 +88,7 @@ describe('a coordinator acts', () => {
         3,
         'b',
         ['b', 'c', 'd'],
-        scribe.entries.find(({ kind }) => kind === 'committee'),
+        scribe.entries.findLast(({ kind }) => kind === 'committee'),
       ),
       ...scribe.entries,
     ]);

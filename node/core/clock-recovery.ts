@@ -1,0 +1,28 @@
+// A node that restarts has lost swarm time, and may not lead a run that has begun. Usually it learns the time from the
+// next coordinator. If it is the only voter there will be none, so it asks the members that still report to it.
+
+import { knowsSwarmTime, observe } from './clock.ts';
+import type { Effects } from './events.ts';
+import type { Message, NodeId } from './messages.ts';
+import { type NodeState, swarmNow } from './state.ts';
+
+const needsTimeFrom = ({ chain, clock, config }: NodeState, node: NodeId): boolean =>
+  !knowsSwarmTime(clock) && chain.voters.size === 1 && chain.voters.has(config.self) && chain.roster.has(node);
+
+export function requestTimeIfLost(state: NodeState, effects: Effects, from: NodeId): void {
+  if (needsTimeFrom(state, from)) effects.send.push({ to: from, message: { type: 'time-request', sentMs: state.nowMs } });
+}
+
+export function onTimeMessage(
+  state: NodeState,
+  effects: Effects,
+  from: NodeId,
+  message: Extract<Message, { type: `time-${string}` }>,
+): void {
+  const { clock, chain, nowMs } = state;
+  if (message.type === 'time-response') {
+    if (needsTimeFrom(state, from)) observe(clock, message.term, message.sentMs, nowMs, message.swarmMs);
+  } else if (knowsSwarmTime(clock) && chain.voters.has(from)) {
+    effects.send.push({ to: from, message: { type: 'time-response', sentMs: message.sentMs, term: clock.term, swarmMs: swarmNow(state) } });
+  }
+}

@@ -1,0 +1,83 @@
+// Works out from the log who was elected in each term. A lead is judged by the committee that is in force at its base,
+// and a committee is in force only if a coordinator decided it and the previous one accepted it. So every term goes back
+// to the founder, no former coordinator can elect itself, and the result depends on the set of entries alone (P2, P7).
+
+import { type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
+import type { Committee, DecisionRef, NodeId } from './messages.ts';
+import { firstCommittee, hasQuorum, isJoint, membersOf } from './quorum.ts';
+
+export interface Coordinator {
+  readonly node: NodeId;
+  readonly term: number;
+  readonly base: DecisionRef | null;
+}
+
+interface InForce {
+  readonly committee: Committee;
+  /** The decision that made it; null for the founder alone. */
+  readonly decision: DecisionRef | null;
+}
+
+export function hasVotes(facts: Facts, committee: Committee, term: number, candidate: NodeId): boolean {
+  const votes = facts.votes.get(term);
+  return membersOf(committee).has(candidate) && hasQuorum(committee, (voter) => votes?.get(voter)?.candidate === candidate);
+}
+
+/** Whether a majority of the old and of the new voters has accepted the joint committee of that decision. */
+export function isAccepted(facts: Facts, joint: Committee, decision: DecisionRef | null): boolean {
+  const acceptances = decision === null ? undefined : facts.acceptances.get(refKey(decision));
+  return hasQuorum(joint, (voter) => acceptances?.has(voter) === true);
+}
+
+const isSameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean => a.length === b.length && a.every((node, at) => node === b[at]);
+
+/** A committee may become joint; a joint one may be decided again in a later term, or completed once it is accepted. */
+function mayFollow(facts: Facts, { committee, decision }: InForce, next: Committee): boolean {
+  if (!isJoint(committee)) return isSameList(next.outgoing, committee.voters);
+  if (!isSameList(next.voters, committee.voters)) return false;
+  return isJoint(next) ? isSameList(next.outgoing, committee.outgoing) : isAccepted(facts, committee, decision);
+}
+
+/** `known` remembers the answers by decision, null where one is missing or invalid, so that many leads cost one walk. */
+function committeeAt(
+  facts: Facts,
+  elected: ReadonlyMap<number, Coordinator>,
+  known: Map<string, InForce | null>,
+  base: DecisionRef | null,
+): InForce | null {
+  const keyOf = (ref: DecisionRef | null): string => (ref === null ? '' : refKey(ref));
+  const path: DecisionEntry[] = [];
+  let key = keyOf(base);
+  while (!known.has(key)) {
+    // This also ends a circle of references.
+    known.set(key, null);
+    const entry = facts.decisions.get(key);
+    if (entry === undefined || elected.get(entry.body.term)?.node !== entry.author) return null;
+    path.push(entry);
+    key = keyOf(entry.body.previous);
+  }
+  let inForce = known.get(key) ?? null;
+  for (const entry of path.reverse()) {
+    if (inForce !== null && entry.kind === 'committee')
+      inForce = mayFollow(facts, inForce, entry.body) ? { committee: entry.body, decision: refOf(entry) } : null;
+    known.set(refKey(entry), inForce);
+  }
+  return inForce;
+}
+
+/** The elected coordinators by ascending term. */
+export function coordinatorsIn(facts: Facts, founder: NodeId): Map<number, Coordinator> {
+  const elected = new Map<number, Coordinator>();
+  const known = new Map<string, InForce | null>([['', { committee: firstCommittee(founder), decision: null }]]);
+  for (const [term, leads] of [...facts.leads].sort(([a], [b]) => a - b)) {
+    const lead = leads.find(({ author, body }) => {
+      const inForce = committeeAt(facts, elected, known, body.base);
+      return inForce !== null && hasVotes(facts, inForce.committee, term, author);
+    });
+    if (lead === undefined) continue;
+    elected.set(term, { node: lead.author, term, base: lead.body.base });
+    // Decisions of this term are valid from here on.
+    for (const [key, inForce] of known) if (inForce === null) known.delete(key);
+  }
+  return elected;
+}
