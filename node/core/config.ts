@@ -51,15 +51,18 @@ export const isLargeSwarm = ({ expectNodes }: Pick<NodeConfig, 'expectNodes'>): 
 
 /** After a stall, a new election and a renewal of the lease take about six round trips. */
 const RENEWAL_MS = 2500;
+const LEASE_MS = 2500;
+/** A coordinator that loses its lease just after a heartbeat got through has no successor for a second lease. */
+const GAP_MS_MIN = 2 * LEASE_MS;
 
 export function timingFor(swarm: { readonly expectNodes: number; readonly coordinatorTimeoutMs?: number | undefined }): Timing {
   const { coordinatorTimeoutMs = COORDINATOR_TIMEOUT_MS.default } = swarm;
   const statusReportMs = isLargeSwarm(swarm) ? 2000 : 1000;
-  const ownerLeaseMs = coordinatorTimeoutMs + statusReportMs + RENEWAL_MS;
+  const ownerLeaseMs = Math.max(coordinatorTimeoutMs, GAP_MS_MIN) + statusReportMs + RENEWAL_MS;
   return {
     heartbeatMs: 1000,
     statusReportMs,
-    leaseMs: 2500,
+    leaseMs: LEASE_MS,
     electionStepMs: 400,
     electionJitterMs: 800,
     coordinatorTimeoutMs,

@@ -71,6 +71,8 @@ export function heardHeartbeat(state: NodeState, term: number, heartbeat: number
   if (term < election.heardTerm || term < (state.coordinator?.term ?? 0)) return false;
   // This node's word is given to a later candidate: the coordinator of an earlier term must not count on it too.
   if (term < election.promisedTerm && nowMs < election.promisedUntilMs) return false;
+  // The others have voted by now. Giving up for a late heartbeat would leave the swarm without a coordinator for another lease.
+  if (election.campaign?.pre === false && term < election.campaign.term) return false;
   if (term > election.heardTerm) [election.heardTerm, election.heardHeartbeat, election.echoedHeartbeat] = [term, 0, 0];
   if (heartbeat < election.heardHeartbeat) return true;
   election.heardMs = nowMs;

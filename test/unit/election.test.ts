@@ -195,6 +195,15 @@ describe('a candidate', () => {
     expect(won.report).toContainEqual({ event: 'became-coordinator', term: 2 });
   });
 
+  it('that has asked for votes does not give up for a late heartbeat of the old coordinator', () => {
+    const { scribe, one } = voterB();
+    untilCampaign(one);
+    for (const from of ['c', 'd']) one.hear(from, yes);
+    heartbeat(one, 'a', 1);
+    const won = one.learn(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term: 2, candidate: 'b' })));
+    expect(won.report).toContainEqual({ event: 'became-coordinator', term: 2 });
+  });
+
   it('does not count vote responses of nodes outside the committee', () => {
     const { scribe, one } = voterB();
     one.learn(['w', 'x', 'y'].map((node) => scribe.hello(node)));
