@@ -125,8 +125,6 @@ export function refreshDerived(state: NodeState): void {
   const key = tip === null ? '' : `${refKey(tip)}#${chain.length}`;
   if (key === state.assignmentFor) return;
   state.assignmentFor = key;
-  const before = state.assignment;
   state.fold = (state.assignmentOf ?? assignmentOf)(plan, chain, chain.manifest.onNodeLoss, state.fold);
   state.assignment = state.fold.assignment;
-  if (state.assignment !== before) state.assignmentKey = key;
 }

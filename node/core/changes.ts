@@ -11,9 +11,10 @@ import { type Handover, type NodeState, swarmNow, type ToldState } from './state
 import { reportStatusSoon } from './status-report.ts';
 
 export const createTold = (): ToldState => ({
-  phase: 'forming',
+  phase: null,
+  endReason: null,
   assignment: null,
-  coordinator: '',
+  coordinator: null,
   coordinatorSinceMs: Number.NEGATIVE_INFINITY,
   isSilent: false,
   committee: null,
@@ -167,15 +168,13 @@ export function reportChanges(state: NodeState, effects: Effects): void {
   reportMoves(state, effects);
   reportHandovers(state, effects);
   const { chain, coordinator, told } = state;
-  const phase = `${chain.phase} ${chain.endReason ?? ''}`;
-  if (phase !== told.phase && state.chainComplete) {
-    told.phase = phase;
+  if ((chain.phase !== told.phase || chain.endReason !== told.endReason) && state.chainComplete) {
+    [told.phase, told.endReason] = [chain.phase, chain.endReason];
     effects.report.push({ event: 'phase', phase: chain.phase, reason: chain.endReason, message: chain.endMessage });
   }
-  const who = coordinator === null ? '' : `${coordinator.node} ${coordinator.term}`;
-  const isNew = who !== told.coordinator && coordinator !== null;
+  const isNew = coordinator !== null && (coordinator.term !== told.coordinator?.term || coordinator.node !== told.coordinator.node);
   if (isNew) {
-    told.coordinator = who;
+    told.coordinator = coordinator;
     told.coordinatorSinceMs = state.nowMs;
     reportStatusSoon(state);
     effects.report.push({ event: 'coordinator', node: coordinator.node, term: coordinator.term });

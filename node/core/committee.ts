@@ -53,7 +53,7 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
     const isOriginal = state.chain.phase === 'forming' || state.chain.originals.has(node);
     candidates.push({ node, isVoter, isOriginal, isDedicated, isRelayed, vendor, region });
   }
-  return candidates.sort((a, b) => (a.node < b.node ? -1 : 1));
+  return candidates;
 }
 
 /** An even committee tolerates no more failures than the next smaller odd one. A committee never shrinks. */
@@ -80,11 +80,15 @@ function isBefore(a: readonly number[], b: readonly number[]): boolean {
 /** The voters that the swarm should have, dedicated ones first. A lost voter keeps its seat until another can take it. */
 export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   const { voters } = state.chain.committee;
-  const remaining = new Set(candidatesOf(state, leader));
+  const candidates = candidatesOf(state, leader);
   // An observer does not hand over to one witness while more are expected: the loss of that one would end the swarm.
   const wanted = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
-  if (!state.config.voter && state.chain.phase === 'forming' && remaining.size < wanted) return [...voters];
-  const size = sizeFor([...remaining], voters.length);
+  if (!state.config.voter && state.chain.phase === 'forming' && candidates.length < wanted) return [...voters];
+  const size = sizeFor(candidates, voters.length);
+  // Nearly every review ends here: all voters are available, and only a dedicated node could displace one.
+  const preferred = candidates.filter(({ node, isVoter, isDedicated }) => isVoter || isDedicated || node === state.config.self);
+  if (preferred.length === size && size === voters.length && preferred.every(({ isVoter }) => isVoter)) return [...voters];
+  const remaining = new Set(candidates.sort((a, b) => (a.node < b.node ? -1 : 1)));
   const chosen: Candidate[] = [];
   while (chosen.length < size) {
     let best: { candidate: Candidate; rank: number[] } | null = null;

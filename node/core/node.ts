@@ -69,7 +69,6 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     chain: emptyChain(config.founder),
     chainComplete: true,
     assignment: null,
-    assignmentKey: '',
     assignmentFor: '',
     fold: null,
     plan: null,

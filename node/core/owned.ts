@@ -15,7 +15,7 @@ export const createOwner = (windowLast: number): OwnerState => ({
   isSettled: false,
   wasBehind: false,
   wasMember: false,
-  reconciledFor: '',
+  reconciledFor: null,
   readyFor: '',
   problem: null,
   startedT0SwarmMs: null,

@@ -29,9 +29,10 @@ const HAND_OVER_MS = 500;
 function reconcile(state: NodeState, effects: Effects): void {
   const { owner, assignment, config } = state;
   if (assignment === null || !state.chainComplete) return;
-  const key = `${state.assignmentKey} ${state.chain.phase} ${state.chain.down.size} ${state.facts.releases.size}`;
-  if (owner.reconciledFor === key) return;
-  owner.reconciledFor = key;
+  const last = owner.reconciledFor;
+  const releases = state.facts.releases.size;
+  if (last?.chain === state.chain && last.assignment === assignment && last.releases === releases) return;
+  owner.reconciledFor = { chain: state.chain, assignment, releases };
   const moved = [...owner.owned.values()].filter((shard) => !isWanted(state, shard.claim));
   for (const shard of moved) {
     owner.owned.delete(shard.claim.shard);
@@ -62,6 +63,7 @@ const lacking = (state: NodeState, plan: Plan, claim: Claim): number[] =>
   meetingsOf(plan, claim).filter((meeting) => !meetingsIn(state).facts.has(meeting));
 
 function provision(state: NodeState, effects: Effects, plan: Plan): void {
+  if (plan.meetingCount === 0) return;
   for (const shard of state.owner.owned.values()) {
     if (shard.stage !== 'ready' || shard.provisioning || plan.shards[shard.claim.shard]?.kind !== 'meetings') continue;
     const meetings = lacking(state, plan, shard.claim);
@@ -102,8 +104,9 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const t0Ms = chain.t0SwarmMs - clock.offsetMs;
   const lateMs = state.nowMs - t0Ms;
   if (lateMs < -HAND_OVER_MS) return;
-  const isDue = (shard: OwnedShard): boolean => shard.stage === 'ready' && plan.shards[shard.claim.shard]?.kind === 'endpoints';
-  const due = [...owner.owned.values()].filter(isDue);
+  const due: OwnedShard[] = [];
+  for (const shard of owner.owned.values())
+    if (shard.stage === 'ready' && plan.shards[shard.claim.shard]?.kind === 'endpoints') due.push(shard);
   if (due.length === 0) return;
   const nodes = [...chain.roster.values()].filter((member) => member.role === 'load' && !chain.down.has(member.node)).length;
   for (const shard of due) {

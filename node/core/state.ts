@@ -39,9 +39,10 @@ export interface Handover {
 
 /** changes.ts: reported once each. */
 export interface ToldState {
-  phase: string;
+  phase: ChainView['phase'] | null;
+  endReason: ChainView['endReason'];
   assignment: Assignment | null;
-  coordinator: string;
+  coordinator: Coordinator | null;
   /** Since when this one is known (own clock): it cannot have been silent for longer. */
   coordinatorSinceMs: number;
   isSilent: boolean;
@@ -188,7 +189,7 @@ export interface OwnerState {
   /** This node was a live member of the roster in the last step. */
   wasMember: boolean;
   /** Assignment, phase and releases that `owned` was last made to match. */
-  reconciledFor: string;
+  reconciledFor: { readonly chain: ChainView; readonly assignment: Assignment; readonly releases: number } | null;
   /** Decision for which `ready` was written. */
   readyFor: string;
   problem: string | null;
@@ -257,11 +258,7 @@ export interface NodeState {
    */
   chainComplete: boolean;
   assignment: Assignment | null;
-  /**
-   * Names the decision that last changed the assignment; `assignmentFor` the one that it was last computed for, from
-   * `fold`.
-   */
-  assignmentKey: string;
+  /** Names the decision that the assignment was last computed for, from `fold`. */
   assignmentFor: string;
   fold: AssignmentFold | null;
   /** Replaces the function of chain.ts with one that gives the same result. Simulated nodes share their results this way. */

@@ -68,15 +68,17 @@ function peerOf(state: NodeState, peer: NodeId): PeerSync {
 /** An author's log has grown: neighbours will be told, except whoever told us. */
 export function noteProgress(state: NodeState, author: NodeId, from: NodeId | null): void {
   const seq = heldSeq(state.log, author);
-  for (const [peer, sync] of state.sync.peers) {
-    if (peer !== from && (sync.known.get(author) ?? 0) < seq) sync.unannounced.add(author);
-  }
+  const source = from === null ? undefined : state.sync.peers.get(from);
+  for (const sync of state.sync.peers.values()) if (sync !== source && (sync.known.get(author) ?? 0) < seq) sync.unannounced.add(author);
   const dueMs = Math.max(state.sync.nextRoundMs, state.nowMs + state.config.timing.syncMs);
   state.sync.announceAtMs = Math.min(state.sync.announceAtMs, dueMs);
 }
 
+/** Without a prototype an object starts as a hash table. Otherwise V8 makes a hidden class for every order of authors. */
+const emptyVector = (): Record<NodeId, number> => Object.create(null);
+
 function vectorOf(state: NodeState, authors: Iterable<NodeId>): Record<NodeId, number> {
-  const vector: Record<NodeId, number> = {};
+  const vector = emptyVector();
   for (const author of authors) vector[author] = heldSeq(state.log, author);
   return vector;
 }
@@ -184,7 +186,8 @@ export function peerDown(state: NodeState, peer: NodeId): void {
 
 /** Asks `peer` for everything it is known to hold beyond ours that nobody else was just asked for. Returns whether it asked. */
 function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
-  const after: Record<NodeId, number> = {};
+  if (sync.known.size === 0 && !full) return false;
+  const after = emptyVector();
   let any = full;
   for (const [author, seq] of sync.known) {
     const held = heldSeq(state.log, author);

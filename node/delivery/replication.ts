@@ -152,17 +152,22 @@ function progressFor(state: ReplicaState, peer: Peer): ProgressMessage {
 }
 
 /** Whether no responding voter has a batch that this replica lacks. */
-export const isCaughtUp = (state: ReplicaState): boolean =>
-  heardSources(state).every((peer) =>
-    Object.entries(peer.progress?.have ?? {}).every(([origin, count]) => count <= storedCount(state, origin)),
-  );
+export function isCaughtUp(state: ReplicaState): boolean {
+  // This runs after every window, so it allocates nothing.
+  for (const [node, peer] of state.peers) {
+    if (peer.progress === null || !isHeard(state, peer) || !state.view.sources.includes(node)) continue;
+    for (const origin in peer.progress.have) if (countAt(peer, origin) > storedCount(state, origin)) return false;
+  }
+  return true;
+}
 
 /** Whether the coordinator is another node and has everything that this one holds, so that this one may leave. */
 export function isHandedOver(state: ReplicaState): boolean {
   const { coordinator } = state.view;
   const peer = coordinator === null ? undefined : state.peers.get(coordinator);
-  const isCopied = [...state.logs].every(([origin, { received }]) => received <= (peer === undefined ? 0 : countAt(peer, origin)));
-  return isCopied && state.intake.pendingBytes === 0;
+  if (state.intake.pendingBytes > 0) return false;
+  for (const [origin, { received }] of state.logs) if (received > (peer === undefined ? 0 : countAt(peer, origin))) return false;
+  return true;
 }
 
 /** Pushes batches and sends progress messages that are due. Returns when it wants to be called next. */
