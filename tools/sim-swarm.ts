@@ -48,6 +48,7 @@ function readArguments(args: string[]): SwarmCase | string {
       faults: values.faults === 'none' ? [] : values.faults.split(',').map((fault) => oneOf('faults', fault, SWARM_FAULTS)),
       pauseMs: whole('pause-ms'),
       syncMs: whole('sync-ms'),
+      tell: print,
       ...(values.trace ? { write: print } : {}),
     };
   } catch (error) {
@@ -61,6 +62,6 @@ if (typeof swarm === 'string') {
   process.exitCode = EXIT.badConfiguration;
 } else {
   const result = runSwarm(swarm);
-  print([...result.story, describeSwarm(result)].join('\n'));
+  print(describeSwarm(result));
   process.exitCode = result.alarm === null ? 0 : 1;
 }

@@ -33,7 +33,8 @@ function describeRanges(results: readonly SwarmResult[]): string {
     return `${Number(Math.min(...values).toFixed(1))} to ${Number(Math.max(...values).toFixed(1))}${unit}`;
   };
   return [
-    `the load runs after the last boot: ${range((result) => result.startMs, 1e-3, ' s')}`,
+    `the load runs after the last join: ${range((result) => result.startMs, 1e-3, ' s')}`,
+    `the load runs after the last boot: ${range((result) => result.startAfterBootMs, 1e-3, ' s')}`,
     `a successor leads after: ${range((result) => result.successorMs, 1e-3, ' s')}`,
     `connections of a load node, median: ${range((result) => result.connectionsMedian, 1, '')}`,
     `connections of a load node, most: ${range((result) => result.connectionsMax, 1, '')}`,

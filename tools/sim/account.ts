@@ -5,7 +5,7 @@
 import { hasNumber } from '../../node/base/number-set.ts';
 import { toTrueMs } from './clock.ts';
 import { numbersOf } from './disk.ts';
-import { groupName, windowAt } from './load-windows.ts';
+import { groupName, skipHistory, windowAt } from './load-windows.ts';
 import type { ShardRun, SimNode, World } from './world.ts';
 
 export const STEP_MS = 250;
@@ -47,9 +47,15 @@ function add(levels: Float64Array, fromMs: number, toMs: number, count: number):
 }
 
 /** Numbers of the windows that hold some of it. */
-function windowsOf({ ghost: { windows } }: SimNode, { beginMs, endMs }: ShardRun): number[] {
+function windowsOf(world: World, node: SimNode, { beginMs, endMs }: ShardRun): number[] {
+  const { windows } = node.ghost;
   const numbers: number[] = [];
-  for (let number = windowAt(windows, beginMs); number > 0 && (windows[number]?.openedMs ?? endMs) < endMs; number++) numbers.push(number);
+  for (
+    let number = windowAt(windows, beginMs);
+    number > 0 && (windows[number]?.openedMs ?? endMs) < endMs;
+    number = skipHistory(world, node, number + 1)
+  )
+    numbers.push(number);
   return numbers;
 }
 
@@ -87,7 +93,7 @@ export function accountOf(world: World, judge: SimNode, { t0Ms, endMs }: { reado
       const first = windowAt(node.ghost.windows, run.beginMs);
       if (hasNumber(merged, first)) account.startsKnown += count;
       if (run.isTornOff && hasNumber(merged, windowAt(node.ghost.windows, run.endMs))) tornOff += count;
-      for (const number of windowsOf(node, run)) {
+      for (const number of windowsOf(world, node, run)) {
         const { openedMs, closedMs } = node.ghost.windows[number]!;
         const fromMs = Math.max(openedMs, run.beginMs) - t0Ms;
         if (!hasNumber(merged, number)) {

@@ -10,8 +10,8 @@ import { isClaimWinner } from '../../node/runtime/claim-winner.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
 import { summaryFacts } from '../../node/runtime/run-facts.ts';
 import type { JudgeStart } from './checkers/checker.ts';
-import { countedNumbers } from './disk.ts';
-import { groupName, loadWindows } from './load-windows.ts';
+import { addRange } from './disk.ts';
+import { groupName, loadWindows, skipHistory } from './load-windows.ts';
 import type { SimNode, World } from './world.ts';
 
 /** Only what a plan's groups are to a report: how many endpoints, from when to when. */
@@ -41,7 +41,13 @@ function aggregateAt(world: World, judge: SimNode): Aggregate {
     const node = world.nodeById.get(id);
     if (node === undefined || intervals.length === 0) continue;
     const windowOf = loadWindows(world, node);
-    for (const number of countedNumbers(judge.disk, id)) absorb(aggregate, id, windowOf(number));
+    for (const { first, last } of intervals) {
+      for (let number = skipHistory(world, node, first); number <= last; number = skipHistory(world, node, number + 1))
+        absorb(aggregate, id, windowOf(number));
+    }
+    // Of the pretended windows, only the numbers that the judge has counted enter the report.
+    const numbers = aggregate.nodes.get(id)?.numbers;
+    if (numbers !== undefined && world.history !== undefined) for (const range of intervals) addRange(numbers, range);
   }
   return aggregate;
 }

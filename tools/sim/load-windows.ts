@@ -33,13 +33,19 @@ export function windowAt(windows: readonly (SimWindow | undefined)[], atMs: numb
   return (windows[low]?.openedMs ?? Number.POSITIVE_INFINITY) <= atMs ? low : 0;
 }
 
+/** The first window from `number` on that was really played: the pretended ones (history.ts) take no time and hold nothing. */
+export function skipHistory({ history }: World, { id }: SimNode, number: number): number {
+  const range = history?.ranges.get(id);
+  return range !== undefined && number >= range.first && number <= range.last ? range.last + 1 : number;
+}
+
 /** Adds one stretch of load to every window that it touches. */
 function addRun(world: World, contents: Map<number, Content>, windows: readonly SimWindow[], run: ShardRun): void {
   const { groupIndex, count } = world.spec.plan.shards[run.claim.shard]!;
   const group = groupName(groupIndex);
   const first = windowAt(windows, run.beginMs);
   if (first === 0) return;
-  for (let number = first; number < windows.length; number++) {
+  for (let number = first; number < windows.length; number = skipHistory(world, world.nodes[run.nodeIndex]!, number + 1)) {
     const { openedMs, closedMs } = windows[number]!;
     if (openedMs > run.endMs) break;
     const content: Content = contents.get(number) ?? { load: new Map(), errors: [] };

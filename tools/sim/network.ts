@@ -51,14 +51,21 @@ function notify(world: World, node: SimNode, peer: SimNode, type: 'peer-up' | 'p
   bring(world, node, delayMs, { type: 'job', costMs: 0, run: () => (isStale() ? undefined : run()) });
 }
 
-const isLinked = (network: Network, a: number, b: number): boolean => network.links[a * network.size + b] === 1;
+export const isLinked = (network: Network, a: number, b: number): boolean => network.links[a * network.size + b] === 1;
 export const isBlocked = (network: Network, a: number, b: number): boolean => network.blocked[a * network.size + b]! > 0;
 
 /** Connects two nodes when nothing is in the way. True when they are connected afterwards. */
 export function connect(world: World, a: SimNode, b: SimNode): boolean {
   const { network } = world;
   if (a === b || isLinked(network, a.index, b.index)) return a !== b;
-  if (!isUp(a) || b.status !== 'live' || isBlocked(network, a.index, b.index) || isBlocked(network, b.index, a.index)) return false;
+  if (
+    !isUp(a) ||
+    b.status !== 'live' ||
+    b.spec.isBehindNat === true ||
+    isBlocked(network, a.index, b.index) ||
+    isBlocked(network, b.index, a.index)
+  )
+    return false;
   network.links[a.index * network.size + b.index] = 1;
   network.links[b.index * network.size + a.index] = 1;
   topologyChanged(network);
@@ -67,7 +74,7 @@ export function connect(world: World, a: SimNode, b: SimNode): boolean {
     notify(world, b, a, 'peer-up', world.chance.network.between(0.5, 5));
   };
   if (world.spec.costs === undefined) onOpen();
-  else shakeHands(world, world.spec.costs, a, b, onOpen);
+  else shakeHands(world, world.spec.costs, a, b, onOpen, () => disconnect(world, a, b, 0));
   return true;
 }
 

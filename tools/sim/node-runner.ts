@@ -2,6 +2,8 @@
 // ticks; starts, restarts and crashes. While a sync is under way nothing is stepped (as in node/runtime/loop.ts); while
 // paused nothing at all. Under the cost model, work also waits while the event loop is busy (event-loop.ts).
 
+import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
+import { hashString } from '../../node/base/rng.ts';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import { seal, verifyOrder } from './authority.ts';
@@ -10,7 +12,7 @@ import { startDelivery } from './delivery.ts';
 import { loseUnsynced, restoredFrom } from './disk.ts';
 import { occupy, stepCostMs, syncTimeMs, type Work } from './event-loop.ts';
 import { createPeers } from './gossip-mesh.ts';
-import { connect, dropLinks, topologyChanged } from './network.ts';
+import { connect, dropLinks, isLinked, topologyChanged } from './network.ts';
 import { makeDurable, performEffects } from './perform.ts';
 import { sharedAssignmentOf } from './shared-assignments.ts';
 import { founderOf, witnessAloneMs } from './spec.ts';
@@ -129,7 +131,7 @@ function configOf(world: World, node: SimNode): NodeConfig {
     voter: spec.voter,
     founder: founderOf(world.spec),
     capabilities: spec.capabilities,
-    addresses: [`sim/${node.id}`],
+    addresses: spec.isBehindNat === true ? [] : [`sim/${node.id}`],
     version: 'sim',
     expectNodes: world.spec.expectNodes,
     expectWitnesses: world.spec.expectWitnesses,
@@ -160,6 +162,7 @@ export function startNode(world: World, node: SimNode): void {
   node.syncing = null;
   node.tickAtMs = 0;
   node.peers = createPeers();
+  node.handshakes = { running: 0, waiting: [] };
   node.workers = createWorkers(node, node.life);
   if (isRestart) world.counts.restarts += 1;
   if (isRestart && world.chance.nodes.yes(0.3))
@@ -177,14 +180,28 @@ export function startNode(world: World, node: SimNode): void {
   closeWindows(world, node);
 }
 
+/** As node/adapters/mesh/seeds.ts: a few of the ticket's seeds, in an order of this node's own. */
+function keepSeeds(world: World, node: SimNode, indexes: readonly number[]): void {
+  const rankOf = ({ id, index }: SimNode): number =>
+    isLinked(world.network, node.index, index) ? -1 : hashString(id, hashString(node.id));
+  let kept = 0;
+  for (const seed of indexes.map((index) => world.nodes[index]!).sort((a, b) => rankOf(a) - rankOf(b)))
+    if (kept < SEEDS_DIALLED && connect(world, node, seed)) kept += 1;
+}
+
 /**
  * What the mesh adapter does on its own: it keeps dialling the ticket's seeds, also when it is not alone, or islands
  * would never meet.
  */
 function joinMesh(world: World, node: SimNode, life: number): void {
   if (node.life !== life || !isUp(node)) return;
+  const { ticketSeeds } = world.spec;
+  if (ticketSeeds !== undefined) {
+    if (node.status === 'live') keepSeeds(world, node, ticketSeeds);
+    return world.agenda.after(DEFAULT_MESH_LIMITS.sweepMs, () => joinMesh(world, node, life));
+  }
   if (node.status === 'live') {
-    const seeds = world.nodes.slice(0, world.spec.ticketSeeds ?? SEEDS_DIALLED).filter((peer) => peer !== node);
+    const seeds = world.nodes.slice(0, SEEDS_DIALLED).filter((peer) => peer !== node);
     if (seeds.length > 0) connect(world, node, world.chance.nodes.pick(seeds));
   }
   world.agenda.after(world.chance.nodes.between(800, 3000), () => joinMesh(world, node, life));

@@ -75,6 +75,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     isWaking: false,
     usage: createUsage(),
     peers: createPeers(),
+    handshakes: { running: 0, waiting: [] },
     syncing: null,
     isSyncedWhilePaused: false,
     tickAtMs: 0,

@@ -13,6 +13,8 @@ export interface NodeSpec {
   readonly id: NodeId;
   readonly role: NodeRole;
   readonly voter: boolean;
+  /** It dials others, and nobody can dial it. */
+  readonly isBehindNat?: boolean;
   /** True time of its start. Infinity: an expected machine that never comes. */
   readonly bornMs: number;
   readonly clock: Clock;
@@ -93,8 +95,8 @@ export interface SimSpec {
   readonly network: NetworkSpec;
   /** Regions and processor time, in place of the delays of `network`. Without it, work is free. */
   readonly costs?: CostSpec;
-  /** The ticket has the addresses of so many of the first nodes; by default, of three. */
-  readonly ticketSeeds?: number;
+  /** The nodes whose addresses are in the ticket, by index. By default, each node dials one of the first three now and then. */
+  readonly ticketSeeds?: readonly number[];
   readonly misfortune: MisfortuneSpec;
   readonly faults: readonly FaultSpec[];
   /** All faults end here; from then on the run must come to its end. */

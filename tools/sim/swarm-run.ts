@@ -19,6 +19,8 @@ export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
   readonly pauseMs: number;
   /** Seconds of windows that every node is given before the first fault. */
   readonly historyS: number;
+  /** Called with each fault, election and decision as it happens. */
+  readonly tell?: (line: string) => void;
   /** Called with every transcript line. */
   readonly write?: (line: string) => void;
 }
@@ -41,8 +43,9 @@ export interface SwarmResult {
   alarm: string | null;
   end: EndReason | null;
   hasVerdict: boolean;
-  /** From the boot of the last machine until every shard runs. */
+  /** Until every shard runs: from the moment at which the last node had a connection to the swarm, and from its boot. */
   startMs: number | null;
+  startAfterBootMs: number | null;
   /** Terms that began although the coordinator was not struck. The first term and an observer's handover are planned. */
   needlessElections: number;
   resignations: number;
@@ -60,8 +63,6 @@ export interface SwarmResult {
   /** Shares of the time just before the first fault: the coordinator's event loop, and the busiest statistics thread. */
   loopUtilization: number;
   statisticsUtilization: number;
-  /** What happened, for people. */
-  readonly story: string[];
 }
 
 /** Utilization is measured between these times after T0, and the first fault strikes within a second after that. */
@@ -69,7 +70,6 @@ const STEADY_FROM_MS = 2000;
 const STEADY_TO_MS = 6000;
 /** Long enough for the leases of lost nodes to run out and their shards to move. */
 const FAULT_GAP_MS = 20_000;
-const STORY_LINES_MAX = 60;
 /** An alarm may name every node. */
 const ALARM_LENGTH_MAX = 600;
 
@@ -83,8 +83,8 @@ interface Run {
   isStarted: boolean;
 }
 
-function tell({ world, result }: Run, what: string): void {
-  if (result.story.length < STORY_LINES_MAX) result.story.push(`${(world.agenda.nowMs / 1000).toFixed(1)} s: ${what}`);
+function tell({ world, swarm }: Run, what: string): void {
+  swarm.tell?.(`${(world.agenda.nowMs / 1000).toFixed(1)} s: ${what}`);
 }
 
 const nameOf = ({ spec, index }: SimNode): string => `${spec.role} ${index} (${spec.capabilities.labels.region})`;
@@ -134,6 +134,9 @@ function measureSteadyState(run: Run): void {
 function onDecision(run: Run, node: SimNode, entry: Entry): void {
   const { world, swarm, result } = run;
   if (entry.kind === 'roster') tell(run, `${entry.body.add.length} nodes enter the roster`);
+  if (entry.kind === 'down') tell(run, `${entry.body.nodes.length} nodes are lost`);
+  if (entry.kind === 'committee' && entry.body.outgoing.length === 0)
+    tell(run, `the voters are ${entry.body.voters.map((id) => nameOf(world.nodeById.get(id)!)).join(', ')}`);
   if (entry.kind !== 'phase') return;
   const { phase, reason, atSwarmMs } = entry.body;
   tell(run, reason === null ? phase : `${phase} (${reason})`);
@@ -172,9 +175,15 @@ function countWindows({ world, result }: Run, { missing }: JudgeStart): void {
 function watch(world: World, swarm: SwarmCase, result: SwarmResult): Checker {
   const run: Run = { world, swarm, result, coordinator: world.nodes[0]!, struckMs: null, isStarted: false };
   const lastBootMs = Math.max(...world.spec.nodes.map(({ bornMs }) => bornMs));
+  const joined = new Set<SimNode>();
+  let lastJoinMs = 0;
   const waiting = new Set(world.spec.plan.shards.map(({ id }) => id));
   return {
-    afterStep(node, _event, effects) {
+    afterStep(node, event, effects) {
+      if (event.type === 'peer-up' && !joined.has(node)) {
+        joined.add(node);
+        lastJoinMs = world.agenda.nowMs;
+      }
       for (const report of effects.report) {
         if (report.event === 'became-coordinator') onElected(run, node, report.term);
         if (report.event !== 'lost-coordination') continue;
@@ -184,7 +193,9 @@ function watch(world: World, swarm: SwarmCase, result: SwarmResult): Checker {
       for (const entry of effects.persist) onDecision(run, node, entry);
     },
     runBegins(_node, { shard }) {
-      if (waiting.delete(shard) && waiting.size === 0) result.startMs = world.agenda.nowMs - lastBootMs;
+      if (!waiting.delete(shard) || waiting.size > 0) return;
+      result.startMs = world.agenda.nowMs - lastJoinMs;
+      result.startAfterBootMs = world.agenda.nowMs - lastBootMs;
     },
     runEnds(node, _claim, isFinished) {
       if (!isFinished && !node.isGone && result.end === null) result.stoppedShards += 1;
@@ -199,6 +210,7 @@ export function runSwarm(swarm: SwarmCase): SwarmResult {
     end: null,
     hasVerdict: false,
     startMs: null,
+    startAfterBootMs: null,
     needlessElections: 0,
     resignations: 0,
     successorMs: null,
@@ -210,7 +222,6 @@ export function runSwarm(swarm: SwarmCase): SwarmResult {
     seedSentBytes: 0,
     loopUtilization: 0,
     statisticsUtilization: 0,
-    story: [],
   };
   const spec = swarmSpec({ ...swarm, durationMs: STEADY_TO_MS + 1000 + swarm.faults.length * FAULT_GAP_MS });
   const options = { watch: (world: World) => watch(world, swarm, result), ...(swarm.write === undefined ? {} : { write: swarm.write }) };
@@ -241,7 +252,7 @@ const percent = (share: number): string => `${Math.round(100 * share)} %`;
 export function describeSwarm(result: SwarmResult): string {
   return [
     `end ${result.end ?? 'none'}${result.hasVerdict ? '' : ' without a verdict'}`,
-    `start ${seconds(result.startMs)}`,
+    `start ${seconds(result.startMs)} after the last join (${seconds(result.startAfterBootMs)} after the last boot)`,
     `needless elections ${result.needlessElections}`,
     `resignations ${result.resignations}`,
     `successor ${seconds(result.successorMs)}`,

@@ -19,6 +19,9 @@ export interface SwarmShape {
   readonly durationMs: number;
 }
 
+/** The ticket has the addresses of the dedicated voters, so they come first, then the first seed, then the load nodes. */
+const SEED_MS = 1000;
+const FIRST_BOOT_MS = 10_000;
 const BOOT_MS = 15_000;
 const SHARDS_PER_NODE = 2;
 const ENDPOINTS_PER_SHARD = 50;
@@ -38,13 +41,15 @@ const regionOf = ({ seed }: SwarmShape, index: number): number => (seed + index)
 
 function nodeOf(shape: SwarmShape, chance: Chance, index: number): NodeSpec {
   const isWitness = index <= shape.dedicatedVoters;
+  const isObserver = index === 0 && shape.dedicatedVoters > 0;
   const region = regionOf(shape, index);
   return {
     index,
     id: peerId(shape.seed, index),
     role: isWitness ? 'witness' : 'load',
-    voter: index > 0 || shape.dedicatedVoters === 0,
-    bornMs: index === 0 ? 0 : 1000 + chance.between(0, BOOT_MS),
+    voter: !isObserver,
+    isBehindNat: isObserver,
+    bornMs: index === 0 ? SEED_MS : isWitness ? chance.between(0, SEED_MS) : FIRST_BOOT_MS + chance.between(0, BOOT_MS),
     clock: { offsetMs: chance.whole(0, 1e7), rate: 1 + chance.between(-DRIFT, DRIFT) },
     capabilities: {
       types: isWitness ? [] : TYPES,
@@ -93,7 +98,7 @@ export function swarmSpec(shape: SwarmShape): SimSpec {
     nodes,
     expectNodes: loadNodes,
     expectWitnesses: 1 + dedicatedVoters,
-    ticketSeeds: 1,
+    ticketSeeds: dedicatedVoters === 0 ? [0] : nodes.slice(1, 1 + dedicatedVoters).map(({ index }) => index),
     timing: timingFor({ expectNodes: loadNodes }),
     plan,
     manifest: {
@@ -108,7 +113,7 @@ export function swarmSpec(shape: SwarmShape): SimSpec {
       setupMsMax: 60_000,
       submittedWallMs: 0,
     },
-    submitMs: 200,
+    submitMs: SEED_MS + 200,
     submitTo: 0,
     network: { loss: 0, duplicates: 0, overtaking: 0, gossipLoss: 0, gossipLossJoining: 0, delayMsMin: 0, delayMsMax: 0 },
     costs: { regions: nodes.map(({ index }) => regionOf(shape, index)), syncMs },

@@ -1,6 +1,8 @@
 // Connections between regions under the cost model: a handshake takes round trips and processor time at both ends, and a
 // message takes processor time, its sender's uplink and the distance.
 
+import { HANDSHAKES_MAX } from '../../node/adapters/mesh/handshakes.ts';
+import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
 import { bytesCostMs, COST_MS, type CostSpec, HANDSHAKE_ROUND_TRIPS, oneWayMs, UPLINK_BYTES_PER_MS } from './costs.ts';
 import { occupy, type Work } from './event-loop.ts';
 import type { SimNode, World } from './world.ts';
@@ -22,24 +24,56 @@ export function bring(world: World, node: SimNode, delayMs: number, work: Work):
 export const pairKey = (world: World, a: SimNode, b: SimNode): number =>
   Math.min(a.index, b.index) * world.network.size + Math.max(a.index, b.index);
 
-/** Calls `onOpen`, and then whatever waits in `network.opening`, unless the connection breaks first. */
-export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode, onOpen: () => void): void {
-  const { opening } = world.network;
+/** The inbound handshakes of one process, which take turns as in node/adapters/mesh/handshakes.ts. */
+export interface Handshakes {
+  running: number;
+  readonly waiting: (() => void)[];
+}
+
+function admitHandshakes(handshakes: Handshakes): void {
+  while (handshakes.running < HANDSHAKES_MAX && handshakes.waiting.length > 0) handshakes.waiting.shift()!();
+}
+
+/** `a` dials `b`. Calls `onOpen` and then whatever waits in `network.opening`, or `onTimeout`, unless the connection breaks first. */
+export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode, onOpen: () => void, onTimeout: () => void): void {
+  const { agenda, network } = world;
+  const { handshakes, life } = b;
   const key = pairKey(world, a, b);
   const waiting = [onOpen];
-  opening.set(key, waiting);
-  const halfMs = HANDSHAKE_ROUND_TRIPS * oneWayMs(costs, a.index, b.index);
+  network.opening.set(key, waiting);
+  const isOpening = (): boolean => network.opening.get(key) === waiting;
+  const roundTripMs = 2 * oneWayMs(costs, a.index, b.index);
+  const halfMs = (HANDSHAKE_ROUND_TRIPS / 2) * roundTripMs;
   const open = (): void => {
-    if (opening.get(key) !== waiting) return;
-    opening.delete(key);
+    if (!isOpening()) return;
+    network.opening.delete(key);
     for (const run of waiting) run();
   };
   let endsLeft = 2;
-  const run = (): void => {
+  const finishEnd = (): void => {
     endsLeft -= 1;
-    if (endsLeft === 0) world.agenda.after(COST_MS.handshake + halfMs, open);
+    if (endsLeft === 0) agenda.after(COST_MS.handshake + halfMs, open);
   };
-  for (const end of [a, b]) bring(world, end, halfMs, { type: 'job', costMs: COST_MS.handshake, run });
+  const accept = (): void => {
+    finishEnd();
+    agenda.after(roundTripMs, () => {
+      handshakes.running -= 1;
+      admitHandshakes(handshakes);
+    });
+  };
+  const takeTurn = (): void => {
+    if (!isOpening() || b.life !== life) return;
+    handshakes.running += 1;
+    bring(world, b, 0, { type: 'job', costMs: COST_MS.handshake, run: accept });
+  };
+  bring(world, a, halfMs, { type: 'job', costMs: COST_MS.handshake, run: finishEnd });
+  agenda.after(halfMs, () => {
+    handshakes.waiting.push(takeTurn);
+    admitHandshakes(handshakes);
+  });
+  agenda.after(DEFAULT_MESH_LIMITS.dialMsMax, () => {
+    if (isOpening()) onTimeout();
+  });
 }
 
 /** Charges the sender for a message, and returns how long from now it takes to arrive. */

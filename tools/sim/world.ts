@@ -22,6 +22,7 @@ import type { Peers } from './gossip-mesh.ts';
 import type { Network } from './network.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
 import type { Trace } from './trace.ts';
+import type { Handshakes } from './wan.ts';
 import type { Workers } from './workers.ts';
 
 export type NodeStatus = 'unborn' | 'live' | 'paused' | 'crashed' | 'exited';
@@ -46,6 +47,7 @@ export interface SimNode {
   readonly usage: Usage;
   /** Kept under the cost model only. */
   peers: Peers;
+  handshakes: Handshakes;
   /** Effects whose persist part is being synced; nothing is stepped meanwhile. */
   syncing: Effects | null;
   /** The sync ended while the node was paused. */

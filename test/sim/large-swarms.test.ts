@@ -1,0 +1,34 @@
+// Swarms under the cost model (tools/sim/costs.ts): cases in which the coordinator's event loop, the distance between
+// regions or a long history decide the outcome. The benchmark swarm-1000 plays the full size.
+
+import { expect, it } from 'vitest';
+import { missedGoals, runSwarm, SWARM_1000, type SwarmCase } from '../../tools/sim/swarm-run.ts';
+
+/** One seed and four load nodes under the default policy. */
+const SMALL: SwarmCase = { ...SWARM_1000, loadNodes: 4, dedicatedVoters: 0, onCoordinatorLoss: 'terminate', faults: [], historyS: 0 };
+
+it.each([2000, 3000, 8000])('a coordinator that is paused for %i ms costs neither the run nor any load', (pauseMs) => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const result = runSwarm({ ...SMALL, seed, faults: ['coordinator-pause'], pauseMs });
+    expect(result, `seed ${seed}`).toMatchObject({ alarm: null, end: 'completed', hasVerdict: true, stoppedShards: 0, missingWindows: 0 });
+  }
+});
+
+it('the report has every window of the survivors when the coordinator is lost after 35 minutes', () => {
+  const result = runSwarm({ ...SMALL, faults: ['coordinator-loss'], historyS: 35 * 60 });
+  expect(result).toMatchObject({ alarm: null, end: 'coordinator-lost', hasVerdict: true, missingWindows: 0 });
+  expect(result.survivorWindows).toBeGreaterThan(4 * 35 * 60);
+});
+
+it('the first successor writes the verdict when 100 nodes lose their coordinator after 90 minutes', () => {
+  const result = runSwarm({ ...SMALL, loadNodes: 100, faults: ['coordinator-loss'], historyS: 90 * 60 });
+  expect(result).toMatchObject({ alarm: null, end: 'coordinator-lost', hasVerdict: true, resignations: 0, missingWindows: 0 });
+});
+
+it('a swarm with dedicated voters meets the goals of swarm-1000, and its event loop has room for 1,000 nodes', () => {
+  const loadNodes = 60;
+  const result = runSwarm({ ...SWARM_1000, loadNodes });
+  expect(missedGoals(result)).toEqual([]);
+  expect(result.loopUtilization).toBeGreaterThan(0);
+  expect((result.loopUtilization * 1000) / loadNodes).toBeLessThan(1);
+});
