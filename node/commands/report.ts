@@ -4,15 +4,19 @@
 
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
-import { analyze } from '../report/analysis/analyze.ts';
+import { WINDOWS_ABSENT_HINT } from '../report/absent-windows.ts';
+import { type AnalyzedRun, analyze } from '../report/analysis/analyze.ts';
 import { watchRequests } from '../report/analysis/changes-requests.ts';
 import { flawsOf } from '../report/analysis/missing.ts';
+import type { Analysis } from '../report/analysis/types.ts';
+import type { Summary } from '../report/summary-types.ts';
 import { timelineReport } from '../report/timeline-report.ts';
 import { formatCount } from '../report/units.ts';
 import { CHECKPOINT_WINDOWS_MIN } from '../runtime/checkpoint-file.ts';
 import { loadEndpointTypes } from '../runtime/registry.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { latestRun, localTarget } from './parts/control-client.ts';
+import { type FetchedReport, readFetchedReport } from './parts/coordinator-analysis.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { wantsColor } from './parts/live-board.ts';
 import { type OpenFlags, openRun } from './parts/open-run.ts';
@@ -28,7 +32,7 @@ import {
 } from './parts/report-files.ts';
 import { type SummaryMode, showSummary, summaryModeOption } from './parts/run-report.ts';
 import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
-import { openSources } from './parts/sources.ts';
+import { openSources, type Sources } from './parts/sources.ts';
 import { isStoreAddress } from './parts/stored-report.ts';
 
 interface Flags extends OpenFlags, SourceFlags {
@@ -58,6 +62,9 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   }
   const sources = await openSources(flags);
   if (!sources.ok) return finishWithProblems(sources.problems);
+  const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
+  const fetched = needsWindows || isStoreAddress(chosen) ? null : readFetchedReport(chosen);
+  if (fetched !== null) return reportFetched(chosen, fetched, sources.value, flags);
   const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
   const rebuilt = await openRun(chosen, flags, { raw: flags.raw, onWindow: watch.onWindow });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
@@ -69,18 +76,40 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows are taken from a checkpoint: --raw reads them again`);
   for (const { text } of flawsOf(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
-  else showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode, writesHtml: true });
+  else show(summary, flags);
+  const runFolder = isStoreAddress(chosen) ? null : chosen;
+  await writeFiles(runFolder, rebuilt.value, flags, async () => {
+    const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
+    const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
+    return analyze({ ...rebuilt.value, requests }, details, readings, placeMarks(flags.mark ?? [], summary.run));
+  });
+}
 
-  const { out: files = [], mark: marks = [] } = flags;
+async function reportFetched(folder: string, { summary, analysis }: FetchedReport, sources: Sources, flags: Flags): Promise<void> {
+  err(WINDOWS_ABSENT_HINT);
+  if (flags.timeline) out(JSON.stringify(analysis().timeline));
+  else show(summary, flags);
+  await writeFiles(folder, null, flags, async () =>
+    analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), placeMarks(flags.mark ?? [], summary.run)),
+  );
+}
+
+const show = (summary: Summary, flags: Flags): void =>
+  showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode, writesHtml: true });
+
+async function writeFiles(
+  folder: string | null,
+  run: AnalyzedRun | null,
+  flags: Flags,
+  analyzeRun: () => Promise<Analysis>,
+): Promise<void> {
+  const { out: files = [] } = flags;
   const wantsUsualPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
   const namesSources = (flags.source ?? []).length > 0 || flags.sources !== undefined;
   if (!wantsUsualPage && files.length === 0 && !namesSources) return;
-  const runFolder = isStoreAddress(chosen) ? null : chosen;
-  const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
-  const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
-  const analysis = analyze({ ...rebuilt.value, requests }, details, readings, placeMarks(marks, summary.run));
-  if (wantsUsualPage) writeUsualPage(runFolder, analysis, rebuilt.value);
-  const problems = files.flatMap((file) => writeReportFile(file, analysis, rebuilt.value) ?? []);
+  const analysis = await analyzeRun();
+  if (wantsUsualPage) writeUsualPage(folder, analysis, run);
+  const problems = files.flatMap((file) => writeReportFile(file, analysis, run) ?? []);
   if (problems.length > 0) finishWithProblems(problems);
 }
 

@@ -85,6 +85,11 @@ export class CheckpointKeeper {
     else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.giveUp();
   }
 
+  /** Complete after `finish`. Null when it was given up. */
+  fold(): RunFold | null {
+    return this.#tell === null ? null : this.#fold;
+  }
+
   addUnreadable(): void {
     if (this.#fold !== null) this.#fold.flaws.unreadable += 1;
   }

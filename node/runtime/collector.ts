@@ -2,20 +2,24 @@
 // all the time, so a successor already has the history. Only while its node acts as coordinator does the collector check
 // thresholds and the cost limit once a second; at the end, the coordinator asks it for the report.
 
+import { join } from 'node:path';
 import { assert } from '../base/assert.ts';
 import { highestNumber } from '../base/number-set.ts';
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { type Aggregate, absorb, createAggregate, hasStaleClaims, hasWindow } from '../report/aggregate.ts';
+import type { Analysis } from '../report/analysis/types.ts';
 import { boardView } from '../report/board-view.ts';
 import { createBreaches, noteBreaches, noteFound } from '../report/breaches.ts';
 import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import { latencyMetrics, type PlaceLatency, type PlaceRules, placeLatencies, placeMetrics } from '../report/places.ts';
+import type { RunFold } from '../report/run-fold.ts';
+import { secretsAmong } from '../report/secrets.ts';
 import { mustEndFor, type Spending, spendingOf, WIND_DOWN_MS } from '../report/spending.ts';
 import { summarize } from '../report/summary.ts';
-import { type SavedFacts, savedFacts } from '../report/summary-facts.ts';
+import { type SavedFacts, type SummaryFacts, savedFacts } from '../report/summary-facts.ts';
 import type { BoardView, Summary, ThresholdResult, TimelineReport } from '../report/summary-types.ts';
 import { abortingThreshold, type EvaluationFacts, evaluateSettled, evaluateThresholds } from '../report/threshold-eval.ts';
 import { completeUntilMs, type HeatColumns, heatColumns, timelineInSteps, timelineReport } from '../report/timeline-report.ts';
@@ -27,12 +31,20 @@ import type { RuntimeClock, RuntimeLog } from './components.ts';
 import { type LoadedRun, metricsOf } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
 import { boardFacts, plannedOf, summaryFacts } from './run-facts.ts';
-import { RUN_FILES, type RunFolder, readWindows } from './run-folder.ts';
+import { RUN_FILES, type RunFolder, readWindows, replaceFile } from './run-folder.ts';
 
 export interface AbortWanted {
   readonly type: 'abort-wanted';
   readonly reason: 'cost-limit' | 'aborted-by-threshold';
   readonly message: string;
+}
+
+export interface FoldedRun {
+  readonly fold: RunFold;
+  readonly facts: SummaryFacts;
+  readonly summary: Summary;
+  readonly secrets: readonly string[];
+  readonly folder: string;
 }
 
 export interface CollectorInit {
@@ -49,6 +61,8 @@ export interface CollectorInit {
   /** How long nodes may stay after the end to upload artifacts, which costs money. */
   readonly uploadMsMax: number;
   readonly renderSummary: (summary: Summary) => string;
+  /** Without it, witnesses get no analysis, and need the windows for an HTML report. */
+  readonly analyze?: ((run: FoldedRun) => Promise<Analysis>) | undefined;
   /** Gets the thresholds that are crossed or met again. */
   readonly note: (note: Note) => void;
   readonly onAbortWanted: (abort: AbortWanted) => void;
@@ -164,7 +178,15 @@ export class Collector {
   #windowsPlanned(): number | null {
     const { config, chain } = this.#init.state;
     const run = this.#init.run();
-    return run === null ? null : (Math.max(config.expectNodes, chain.roster.size) * run.plan.durationMs) / WINDOW_MS;
+    if (run === null) return null;
+    // The analysis needs the same fold as a checkpoint, however small the run is.
+    if (this.#isAnalysisWanted()) return Number.POSITIVE_INFINITY;
+    return (Math.max(config.expectNodes, chain.roster.size) * run.plan.durationMs) / WINDOW_MS;
+  }
+
+  #isAnalysisWanted(): boolean {
+    const { state, analyze } = this.#init;
+    return analyze !== undefined && state.config.expectWitnesses > (state.config.role === 'witness' ? 1 : 0);
   }
 
   readonly #isWinner = (claimId: string, node: NodeId): boolean => isClaimWinner(this.#init.state, claimId, node);
@@ -358,7 +380,26 @@ export class Collector {
       runFolder.writeHeat(heatColumns(aggregate, latencyMetrics(run.types), facts.t0SwarmMs));
     }
     await this.#keeper.finish();
+    if (madeAloneBy === undefined && this.#isAnalysisWanted()) await this.#writeAnalysis(run, facts, summary);
     return { report, saved };
+  }
+
+  /** A failure here must not cost the verdict. */
+  async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<void> {
+    const { analyze, runFolder, log } = this.#init;
+    const fold = this.#keeper.fold();
+    if (fold === null || analyze === undefined) return;
+    try {
+      const analysis = await analyze({ fold, facts, summary, secrets: secretsAmong(bundle.variables), folder: runFolder.path });
+      replaceFile(join(runFolder.path, RUN_FILES.lentAnalysis), JSON.stringify(analysis));
+    } catch (error) {
+      log.warn({ error: String(error) }, 'analysis not written');
+    }
+  }
+
+  /** Whether this node has counted as many windows of each node as a coordinator's summary has. */
+  hasWindowsOf(nodes: Summary['nodes']): boolean {
+    return nodes.every(({ node, windows }) => (this.#aggregate.nodes.get(node)?.windows ?? 0) === windows);
   }
 
   #missingOfOthers(): MissingWindows[] {

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 
-export const CONTROL_ASKS = ['status', 'order', 'report', 'timeline', 'log', 'file'] as const;
+export const CONTROL_ASKS = ['status', 'order', 'report', 'timeline', 'log'] as const;
 export interface ControlRequest {
   readonly ask: (typeof CONTROL_ASKS)[number];
   /** order: base64 of the signed order's encoding. */
@@ -19,9 +19,6 @@ export interface ControlRequest {
   readonly fromMs?: number;
   /** log: whose; default: the asked node's own. */
   readonly node?: string;
-  /** file: its name in the run folder, and where to begin. */
-  readonly name?: string;
-  readonly offset?: number;
   /** Answer for yourself: do not ask the coordinator. */
   readonly direct?: boolean;
 }
@@ -57,8 +54,6 @@ export function parseControlRequest(text: string): ControlRequest | undefined {
       !isKnown ||
       (value.order !== undefined && typeof value.order !== 'string') ||
       (value.node !== undefined && typeof value.node !== 'string') ||
-      (value.name !== undefined && typeof value.name !== 'string') ||
-      (value.offset !== undefined && !(Number.isSafeInteger(value.offset) && value.offset >= 0)) ||
       (value.fromMs !== undefined && !Number.isFinite(value.fromMs))
     )
       return undefined;

@@ -21,6 +21,7 @@ import { createCallerHands } from './caller-hands.ts';
 import type { RunReport } from './collector.ts';
 import type { LogFields } from './components.ts';
 import { type ControlAnswer, type ControlRequest, parseControlRequest } from './control.ts';
+import { fetchReportFiles } from './fetch-report.ts';
 import { createHealthMonitor } from './health.ts';
 import { inTurn } from './in-turn.ts';
 import { createInbound } from './inbound.ts';
@@ -36,7 +37,7 @@ import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outp
 import { answerControl, type StatusView, statusOf } from './node-status.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform.ts';
-import { type FilePart, fetchFiles, LEND_MS_MAX, Lender, readFilePart } from './run-files.ts';
+import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
 import { Statistics } from './statistics.ts';
 import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
@@ -49,6 +50,7 @@ const WALL_SLACK_MS = 120_000;
 const LEAVE_MS_MAX = 5_000;
 /** A voter that ends alone writes the report of everything that it has counted, which may be hours of a large swarm. */
 const REPORT_MS_MAX = 60_000;
+const REPORT_ATTEMPTS_MAX = 3;
 /** A scout has no load to stop on time, and each waking is paid by a host under test. */
 const SCOUT_TICK_MS_MAX = 250;
 
@@ -413,38 +415,47 @@ class Running {
     if (report.event === 'phase' && report.phase === 'sealed' && isWatcher) this.#adopting = this.#adoptReport();
   }
 
-  /** Witnesses are where people look: what another coordinator wrote is copied here before it leaves. */
+  /** People look for the report on witnesses, so they copy it from the coordinator before it leaves. */
   async #adoptReport(): Promise<void> {
-    if (this.#statistics.report() !== null) return;
-    const answer = await this.#onControl({ ask: 'report' });
+    const { runFolder, clock, mesh, artifacts } = this.#init;
+    const coordinator = this.#state.coordinator?.node;
+    if (this.#statistics.report() !== null || coordinator === undefined) return;
+    let answer = await this.#onControl({ ask: 'report' });
+    for (let attempt = 1; !answer.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) answer = await this.#onControl({ ask: 'report' });
     if (!answer.ok) return;
-    this.#statistics.adopt(answer.value as RunReport);
-    await fetchFiles(this.#init.runFolder.path, async (name, offset) => {
-      const part = await this.#onControl({ ask: 'file', name, offset });
-      return part.ok ? (part.value as FilePart) : null;
+    const report = answer.value as RunReport;
+    this.#statistics.adopt(report);
+    const hasWindows = await fetchReportFiles({
+      folder: runFolder.path,
+      clock,
+      hasWindows: await this.#statistics.hasWindowsOf(report.summary),
+      hasArtifactStore: artifacts !== undefined,
+      ask: async (request) => {
+        const part = await mesh.request(coordinator, 'control', new TextEncoder().encode(JSON.stringify(request)));
+        return part.ok ? part.value : null;
+      },
     });
+    if (!hasWindows) this.#statistics.noteWindowsAbsent();
   }
 
-  #lend(name: string, offset: number): FilePart | null {
-    this.#lender.asked();
-    return readFilePart(this.#init.runFolder.path, name, offset);
-  }
-
-  /** Files move at the end, from who coordinated to a witness, and this node is one of them. */
-  #areFilesMoving(): boolean {
-    const { coordinator, chain } = this.#state;
-    const isWatcher = ({ node, role }: { readonly node: NodeId; readonly role: string }): boolean =>
-      role === 'witness' && node !== coordinator?.node && !chain.down.has(node);
-    const watchers = [...chain.roster.values()].filter(isWatcher);
-    const { self } = this.#init.config;
-    return chain.phase === 'sealed' && watchers.some(({ node }) => node === self || coordinator?.node === self);
+  /** Those that fetch the report of a sealed run, also if they were away when it ended. */
+  #fetchingWitnesses(): NodeId[] {
+    const { coordinator, chain, facts } = this.#state;
+    if (chain.phase !== 'sealed') return [];
+    return [...facts.hellos.values()].flatMap(({ author, body }) =>
+      body.role === 'witness' && author !== coordinator?.node ? author : [],
+    );
   }
 
   async #onRequest(from: NodeId, protocol: 'control' | 'blob', bytes: Uint8Array): Promise<Uint8Array> {
     if (protocol === 'blob') return this.#blobs.serve(from, bytes);
-    const request = parseControlRequest(new TextDecoder().decode(bytes));
-    if (request === undefined) throw new Error('not a control request');
-    return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));
+    const text = new TextDecoder().decode(bytes);
+    const request = parseControlRequest(text);
+    if (request !== undefined) return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));
+    const fileRequest = parseFileRequest(text);
+    if (fileRequest === null || !this.#fetchingWitnesses().includes(from)) throw new Error('not a control request');
+    this.#lender.asked(from);
+    return encodeFilePart(this.#init.runFolder.path, fileRequest);
   }
 
   #onControl(request: ControlRequest): Promise<ControlAnswer> {
@@ -454,7 +465,6 @@ class Running {
       ask: (peer, ask) => this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(ask))),
       status: () => this.#status(),
       statistics: this.#statistics,
-      file: (name, offset) => this.#lend(name, offset),
       log: () => this.#init.log.tail(),
       order: (order) => this.#push({ type: 'order', order }),
       verifyOrder: this.#init.config.verifyOrder,
@@ -523,8 +533,9 @@ class Running {
       this.#exited.resolve(exit);
     };
     const sendMsMax = (this.#artifacts?.msMax() ?? 0) + (this.#outputs === null ? 0 : OUTPUTS_MS_MAX);
-    const areFilesMoving = this.#areFilesMoving();
-    const isLending = areFilesMoving && this.#state.coordinator?.node === this.#init.config.self;
+    const witnesses = this.#fetchingWitnesses();
+    const isLending = witnesses.length > 0 && this.#state.coordinator?.node === this.#init.config.self;
+    const areFilesMoving = isLending || witnesses.includes(this.#init.config.self);
     const reportMsMax = this.#statistics.isStarted() && this.#state.chain.phase !== 'sealed' ? REPORT_MS_MAX : 0;
     clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + (areFilesMoving ? LEND_MS_MAX : 0), this.#done);
     const reported = [
@@ -538,7 +549,7 @@ class Running {
     const uploaded = [
       () => this.#artifacts?.finish(),
       () => this.#surveyArtifacts(),
-      () => (isLending ? this.#lender.untilNobodyAsks() : undefined),
+      () => (isLending ? this.#lender.untilNobodyAsks(witnesses, () => mesh.peers()) : undefined),
     ];
     void inTurn(log, [() => this.#goblin.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(this.#done);
   }

@@ -15,7 +15,6 @@ import type { BoardView, ThresholdResult } from '../report/summary-types.ts';
 import type { LiveFacts, NodeHealth, RunReport, TimelineAnswer } from './collector.ts';
 import type { ControlAnswer, ControlRequest } from './control.ts';
 import type { EventNote } from './node-names.ts';
-import type { FilePart } from './run-files.ts';
 
 export interface StatusNode {
   readonly node: NodeId;
@@ -168,7 +167,6 @@ export interface ControlParts {
     timeline(fromMs?: number): Promise<TimelineAnswer | null>;
     refreshViews(): Promise<void>;
   };
-  readonly file: (name: string, offset: number) => FilePart | null;
   /** Last lines of this node's log, oldest first. */
   readonly log: () => readonly string[];
   readonly verifyOrder: (order: SignedOrder) => boolean;
@@ -232,11 +230,6 @@ export async function answerControl(request: ControlRequest, parts: ControlParts
       return fromCoordinator(request, parts, async () => {
         const timeline = await parts.statistics.timeline(request.fromMs);
         return timeline === null ? refuse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
-      });
-    case 'file':
-      return fromCoordinator(request, parts, () => {
-        const part = parts.file(request.name ?? '', request.offset ?? 0);
-        return part === null ? refuse('QUILT_NO_FILE', `there is no ${request.name}`) : { ok: true, value: part };
       });
     case 'log':
       return logOf(request, parts);

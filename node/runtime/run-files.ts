@@ -1,86 +1,107 @@
-// What a coordinator has merged moves to the witnesses before it leaves: they are where people look, and the machine of
-// a load node that coordinated at the end goes with it. Witnesses ask for the files piece by piece; the coordinator stays
-// as long as somebody asks.
+// The coordinator's side of handing the report to witnesses, whose computers outlast the run. Witnesses ask for the
+// files of the run folder in compressed parts (fetch-report.ts), and the coordinator stays while one is still asking.
 
-import { closeSync, fstatSync, openSync, readSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import type { NodeId } from '../core/messages.ts';
 import type { RuntimeClock } from './components.ts';
 import { RUN_FILES } from './run-folder.ts';
+import { wait } from './runtime-clock.ts';
 
-/** The report can be made again from the first two; the others are what pages draw. */
-export const LENT_FILES: readonly string[] = [RUN_FILES.windows, RUN_FILES.facts, RUN_FILES.timeline, RUN_FILES.heat];
+const { facts, lentAnalysis, timeline, heat, windows, checkpoint } = RUN_FILES;
+const LENT_FILES: ReadonlySet<unknown> = new Set([facts, lentAnalysis, timeline, heat, windows, checkpoint]);
+
+/** Before compression. A compressed part then usually fits the first flow-control window of a stream. */
+export const PART_BYTES = 512 * 1024;
+const SIZE_BYTES = 8;
+/** The report's JSON files must arrive over the worst link, while the binary files are large and optional. */
+const LEVEL = { json: 12, binary: 1 } as const;
+
+export interface FileRequest {
+  readonly file: string;
+  readonly offset: number;
+}
 
 export interface FilePart {
-  /** base64. */
-  readonly bytes: string;
+  readonly bytes: Uint8Array;
+  /** Of the whole file; 0 when it does not exist. */
   readonly sizeBytes: number;
 }
 
-const PART_BYTES = 1024 * 1024;
-
-/** Null: it is not lent, or not there. */
-export function readFilePart(folder: string, name: string, offset: number): FilePart | null {
-  if (!LENT_FILES.includes(name)) return null;
-  let fd: number;
+/** Null when the text is no request for a file that is handed out. */
+export function parseFileRequest(text: string): FileRequest | null {
   try {
-    fd = openSync(join(folder, name), 'r');
+    const request = JSON.parse(text) as FileRequest;
+    return LENT_FILES.has(request.file) && Number.isSafeInteger(request.offset) && request.offset >= 0 ? request : null;
   } catch {
     return null;
   }
+}
+
+async function readPart(path: string, offset: number): Promise<FilePart> {
+  const file = await open(path, 'r').catch(() => null);
+  if (file === null) return { bytes: new Uint8Array(), sizeBytes: 0 };
   try {
-    const part = Buffer.alloc(PART_BYTES);
-    const length = readSync(fd, part, 0, PART_BYTES, offset);
-    return { bytes: part.toString('base64', 0, length), sizeBytes: fstatSync(fd).size };
+    const { size } = await file.stat();
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(PART_BYTES), 0, PART_BYTES, offset);
+    return { bytes: buffer.subarray(0, bytesRead), sizeBytes: size };
   } finally {
-    closeSync(fd);
+    await file.close();
   }
 }
 
-/** Each file whole or not at all: what this node had itself stays where nothing better comes. */
-export async function fetchFiles(folder: string, ask: (name: string, offset: number) => Promise<FilePart | null>): Promise<void> {
-  for (const name of LENT_FILES) {
-    const path = join(folder, name);
-    const draft = join(folder, `.${name}.part`);
-    const fd = openSync(draft, 'w', 0o600);
-    let offset = 0;
-    let sizeBytes = Number.POSITIVE_INFINITY;
-    while (offset < sizeBytes) {
-      const part = await ask(name, offset);
-      const bytes = Buffer.from(part?.bytes ?? '', 'base64');
-      if (part === null || bytes.length === 0) break;
-      sizeBytes = part.sizeBytes;
-      offset += writeSync(fd, bytes);
-    }
-    closeSync(fd);
-    if (offset >= sizeBytes) renameSync(draft, path);
-    else rmSync(draft);
+/** The size of the file, and then the part in zstd. Reading and compressing happen outside the event loop. */
+export async function encodeFilePart(folder: string, { file, offset }: FileRequest): Promise<Uint8Array> {
+  const { bytes, sizeBytes } = await readPart(join(folder, file), offset);
+  const head = Buffer.alloc(SIZE_BYTES);
+  head.writeDoubleBE(sizeBytes);
+  const params = { [constants.ZSTD_c_compressionLevel]: file.endsWith('.bin') ? LEVEL.binary : LEVEL.json };
+  return Buffer.concat([head, await promisify(zstdCompress)(bytes, { params })]);
+}
+
+/** Null when the bytes are no part. */
+export async function decodeFilePart(encoded: Uint8Array): Promise<FilePart | null> {
+  try {
+    const sizeBytes = new DataView(encoded.buffer, encoded.byteOffset, encoded.length).getFloat64(0);
+    const bytes = await promisify(zstdDecompress)(encoded.subarray(SIZE_BYTES), { maxOutputLength: PART_BYTES });
+    return Number.isSafeInteger(sizeBytes) && sizeBytes >= 0 ? { bytes, sizeBytes } : null;
+  } catch {
+    return null;
   }
 }
 
-/** Until somebody asks for the first time, and between two questions. */
-const PATIENCE_MS = 1500;
+/** Between two requests of a witness. On a bad link, the answers to its last requests take this long. */
+const SILENCE_MS_MAX = 20_000;
+/** A witness whose connection broke may dial again. */
+const RECONNECT_MS = 2000;
+const LOOK_MS = 100;
 /** A machine that nobody needs any more costs money. */
 export const LEND_MS_MAX = 60_000;
 
-/** How long a coordinator stays for those who fetch. */
+/** Decides how long a coordinator stays for the witnesses. */
 export class Lender {
   readonly #clock: RuntimeClock;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  readonly #askedMs = new Map<NodeId, number>();
 
   constructor(clock: RuntimeClock) {
     this.#clock = clock;
   }
 
-  asked(): void {
-    this.#askedMs = this.#clock.nowMs();
+  asked(witness: NodeId): void {
+    this.#askedMs.set(witness, this.#clock.nowMs());
   }
 
-  async untilNobodyAsks(): Promise<void> {
-    const beganMs = this.#clock.nowMs();
-    for (;;) {
-      const restMs = Math.max(this.#askedMs, beganMs) + PATIENCE_MS - this.#clock.nowMs();
-      if (restMs <= 0 || this.#clock.nowMs() - beganMs > LEND_MS_MAX) return;
-      await new Promise<void>((resolve) => void this.#clock.after(restMs, resolve));
-    }
+  /** A witness that has everything leaves, which closes its connection. */
+  async untilNobodyAsks(witnesses: readonly NodeId[], peers: () => readonly NodeId[]): Promise<void> {
+    const clock = this.#clock;
+    const beganMs = clock.nowMs();
+    const mayAsk = (witness: NodeId): boolean => {
+      const askedMs = this.#askedMs.get(witness);
+      if (peers().includes(witness)) return clock.nowMs() < (askedMs ?? beganMs) + SILENCE_MS_MAX;
+      return askedMs !== undefined && clock.nowMs() < askedMs + RECONNECT_MS;
+    };
+    while (clock.nowMs() < beganMs + LEND_MS_MAX && witnesses.some(mayAsk)) await wait(clock, LOOK_MS);
   }
 }

@@ -34,6 +34,10 @@ export const RUN_FILES = {
   checkpoint: 'checkpoint.bin',
   /** The same, written on the way or by a report. By its name it goes to no artifact store, which would keep every one. */
   localCheckpoint: 'checkpoint.local',
+  /** The analysis that a coordinator makes for witnesses, as JSON. */
+  lentAnalysis: 'analysis.local',
+  /** The same on a witness. It is there only while windows.bin lacks the run's windows. */
+  fetchedAnalysis: 'analysis.fetched',
   summary: 'summary.json',
   summaryText: 'summary.txt',
   /** What the summary was made from beside the windows; `report` makes it again from both. */
@@ -88,7 +92,7 @@ function jsonLine(entry: Entry): string {
  * A file that may be written again is another file then: whoever collects it as it grows must not take the new text for
  * a continuation.
  */
-function replaceFile(path: string, text: string, mode = 0o666): void {
+export function replaceFile(path: string, text: string, mode = 0o666): void {
   const part = join(dirname(path), `.${basename(path)}.part`);
   writeFileSync(part, text, { mode });
   renameSync(part, path);

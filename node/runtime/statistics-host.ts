@@ -8,7 +8,7 @@ import { type NodeState, swarmNow } from '../core/state.ts';
 import { mergeWindows, type NodeWindow } from '../report/merge-windows.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { DecodedWindow } from '../report/window-groups.ts';
-import { Collector } from './collector.ts';
+import { Collector, type CollectorInit } from './collector.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
 import { mergeRulesOf } from './merge-rules.ts';
@@ -16,7 +16,7 @@ import { Replica } from './replica.ts';
 import type { RunFolder } from './run-folder.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
-export interface StatisticsHostInit {
+export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {
   readonly setup: HostSetup;
   readonly clock: RuntimeClock;
   /** The host alone writes windows.bin. */
@@ -46,7 +46,7 @@ export class StatisticsHost {
   #actingTerm: number | null = null;
   #ageMsMax = 0;
 
-  constructor({ setup, clock, runFolder, renderSummary, post, state }: StatisticsHostInit) {
+  constructor({ setup, clock, runFolder, renderSummary, analyze, post, state }: StatisticsHostInit) {
     this.state = state ?? createStateCopy(setup);
     this.post = post;
     this.log = {
@@ -65,6 +65,7 @@ export class StatisticsHost {
       version: setup.config.version,
       uploadMsMax: setup.uploadMsMax,
       renderSummary,
+      analyze,
       note: (note) => post({ type: 'note', note }),
       onAbortWanted: post,
     });
@@ -81,6 +82,7 @@ export class StatisticsHost {
     this.#calls = {
       views: () => this.collector.views(),
       timeline: (fromMs) => this.collector.timeline(fromMs),
+      hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
       judge: (request) => this.collector.judge(request),
       closeReplica: () => this.#replica.close(),
       close: async () => {

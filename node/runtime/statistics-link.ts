@@ -8,7 +8,7 @@ import { type FromHost, type HostCalls, listenTo, postTo, type ToHost } from './
 type Answer = Extract<FromHost, { type: 'returned' | 'threw' }>;
 export type HostEvent = Exclude<FromHost, Answer>;
 
-export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'post'>> {
+export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'post' | 'analyze'>> {
   /** The program of the thread. Without it, the host runs on the main thread. */
   readonly threadPath: string | undefined;
   readonly onEvent: (event: HostEvent) => void;

@@ -7,6 +7,7 @@ import type { NodeConfig } from '../core/config.ts';
 import type { NodeState } from '../core/state.ts';
 import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
+import type { Summary } from '../report/summary-types.ts';
 import type { AbortWanted, Judgement, JudgeRequest, LiveTimeline, LiveViews } from './collector.ts';
 import type { LogFields } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
@@ -32,6 +33,7 @@ export type MomentSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'hold'> & {
 export interface HostCalls {
   views(): LiveViews;
   timeline(fromMs: number | undefined): LiveTimeline | null;
+  hasWindowsOf(nodes: Summary['nodes']): boolean;
   judge(request: JudgeRequest): Promise<Judgement>;
   /** Everything that the replica has received is counted when it returns, and it takes nothing more. */
   closeReplica(): Promise<void>;

@@ -5,6 +5,7 @@
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { isActing, nodeName } from '../core/view.ts';
+import { WINDOWS_ABSENT } from '../report/absent-windows.ts';
 import { createAggregate } from '../report/aggregate.ts';
 import { boardView } from '../report/board-view.ts';
 import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
@@ -21,6 +22,7 @@ import type { NodeProcessInit } from './node-contract.ts';
 import type { NoteList } from './note-list.ts';
 import type { FromReplica } from './replica.ts';
 import { boardFacts } from './run-facts.ts';
+import { RUN_FILES } from './run-folder.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
 
@@ -258,6 +260,20 @@ export class Statistics {
   /** Keeps the report that another coordinator wrote. */
   adopt({ summary }: RunReport): void {
     this.#keep({ ...summary, files: filesOf(this.#init.runFolder.path) });
+  }
+
+  /** Whether this node's windows.bin holds everything that the summary counts. */
+  async hasWindowsOf({ nodes }: Summary): Promise<boolean> {
+    return this.#link?.isAlive() === true && this.#link.call('hasWindowsOf', nodes);
+  }
+
+  /** Takes windows.bin out of the files that the adopted report names, and adds a note. */
+  noteWindowsAbsent(): void {
+    if (this.#report === null) return;
+    const { summary } = this.#report;
+    const files = summary.files.filter(({ path }) => path !== RUN_FILES.windows);
+    const note = { code: 'windows-absent', level: 'note', message: WINDOWS_ABSENT } as const;
+    this.#keep({ ...summary, files, verdict: { ...summary.verdict, reasons: [...summary.verdict.reasons, note] } });
   }
 
   /** Adds the state of the artifacts to the report. */

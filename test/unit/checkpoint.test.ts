@@ -12,6 +12,7 @@ import { programVersion } from '../../node/commands/parts/program-version.ts';
 import { readFacts } from '../../node/commands/parts/rebuild-report.ts';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
 import { analyze } from '../../node/report/analysis/analyze.ts';
+import { mergeWindows } from '../../node/report/merge-windows.ts';
 import type { Watcher } from '../../node/report/run-fold.ts';
 import { meetingRows } from '../../node/report/session-rows.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
@@ -20,6 +21,7 @@ import { createNodeArtifacts, OWN_WINDOWS } from '../../node/runtime/node-artifa
 import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
 import { createHandClock } from '../support/hand-clock.ts';
 import { sampleFacts } from '../support/sample-run.ts';
+import { framed, MERGE_ALL } from '../support/swarm-windows.ts';
 import { makeWindow } from '../support/windows.ts';
 
 let root: string;
@@ -99,6 +101,54 @@ async function expectAsRaw(resumed: number, where = pathOf()): Promise<void> {
   expect(quick.run.watched).toEqual(raw.run.watched);
 }
 
+/** Each node sends its folder to a store, with those of its own windows that `isUploaded` selects. */
+async function upload(isUploaded = (_window: (typeof all)[number]): boolean => true): Promise<void> {
+  const artifacts = { store: createDirStore({ path: join(root, 'store') }), everyMs: 1000, random: () => 0.5 };
+  for (const self of ['seed', 'a', 'b']) {
+    const path = join(root, self);
+    mkdirSync(path, { recursive: true });
+    append(
+      all.filter((window) => window.node === self && isUploaded(window)),
+      join(path, OWN_WINDOWS),
+    );
+    const sender = createNodeArtifacts({ artifacts, config: { self }, dataFolder: path, runFolder: { path }, clock, log }, () => {});
+    sender?.start('run');
+    await sender?.finish();
+  }
+}
+
+describe('merged windows give the analysis of the raw windows', () => {
+  const merged = mergeWindows(
+    all.map(({ node, window }) => framed(node, window)),
+    MERGE_ALL,
+  ).flat();
+  const writeMerged = (some: typeof merged): void =>
+    writeFileSync(pathOf(RUN_FILES.windows), Buffer.concat(some.map(({ node, frame }) => windowRecord(node, frame))));
+  async function analysisOf(where = pathOf()) {
+    const { run } = await read({}, where);
+    const { summary, ...analysis } = analyze(run, run.details);
+    return { ...analysis, summary: { ...summary, files: [], artifacts: null, verdict: summary.verdict.exit }, watched: run.watched };
+  }
+  async function rawAnalysis() {
+    writeFacts({ nodes: [anna, { ...bert, labels: anna?.labels }] });
+    append(all);
+    return analysisOf();
+  }
+
+  it('from a run folder', async () => {
+    const raw = await rawAnalysis();
+    writeMerged(merged);
+    expect(await analysisOf()).toEqual(raw);
+  });
+
+  it('from a store, where they are cut off within a group and a lost node uploaded only its later windows', async () => {
+    const raw = await rawAnalysis();
+    writeMerged(merged.slice(0, 11));
+    await upload(({ node, window }) => node === 'a' || window.number > 3);
+    expect(await analysisOf(`dir:${join(root, 'store')}`)).toEqual(raw);
+  });
+});
+
 describe('a report is that of the raw windows', () => {
   it('from the checkpoint at the end, which takes the place of earlier ones', async () => {
     const { keeper, add } = await coordinate(all.slice(0, 30));
@@ -123,18 +173,7 @@ describe('a report is that of the raw windows', () => {
   it('from a store, with the window that a lost node never delivered', async () => {
     writeFacts({ nodes: [anna, { ...bert, state: 'lost', windowLast: 0 }] });
     await finished(all.slice(0, -1));
-    const artifacts = { store: createDirStore({ path: join(root, 'store') }), everyMs: 1000, random: () => 0.5 };
-    for (const self of ['seed', 'a', 'b']) {
-      const path = join(root, self);
-      mkdirSync(path, { recursive: true });
-      append(
-        all.filter(({ node }) => node === self),
-        join(path, OWN_WINDOWS),
-      );
-      const sender = createNodeArtifacts({ artifacts, config: { self }, dataFolder: path, runFolder: { path }, clock, log }, () => {});
-      sender?.start('run');
-      await sender?.finish();
-    }
+    await upload();
     await expectAsRaw(79, `dir:${join(root, 'store')}`);
   });
 

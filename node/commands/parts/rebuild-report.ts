@@ -8,6 +8,7 @@ import type { Manifest } from '../../core/messages.ts';
 import type { Play } from '../../goblin/types.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
+import { WINDOWS_ABSENT_HINT } from '../../report/absent-windows.ts';
 import { type Aggregate, type AggregateInit, claimKey, hasWindow } from '../../report/aggregate.ts';
 import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
 import { CLOCK_SLACK_MS, hasClockFlaws } from '../../report/analysis/missing.ts';
@@ -17,6 +18,7 @@ import { ANY_TIME, type RunFold } from '../../report/run-fold.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
+import type { Summary } from '../../report/summary-types.ts';
 import { targetAddresses } from '../../report/target-addresses.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
@@ -139,9 +141,17 @@ function widened(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
   return { ...common, piecedFrom: read.map(({ name }) => name).sort() };
 }
 
-function stretchOf({ t0SwarmMs, endSwarmMs, plannedCurve }: SummaryFacts): Pick<RebuiltReport, 't0SwarmMs' | 'plannedAt'> {
-  const endMs = t0SwarmMs === null || endSwarmMs === null ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
-  return { t0SwarmMs: t0SwarmMs ?? 0, plannedAt: plannedFromCurve(plannedCurve, endMs) };
+export function timesOf(
+  facts: SummaryFacts,
+  summary: Summary,
+  { aggregate, loaded }: RunFold,
+): Pick<AnalyzedRun, 't0SwarmMs' | 'plannedAt' | 'stretch'> {
+  const endMs = facts.t0SwarmMs === null || facts.endSwarmMs === null ? Number.POSITIVE_INFINITY : facts.endSwarmMs - facts.t0SwarmMs;
+  const t0SwarmMs = facts.t0SwarmMs ?? 0;
+  const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
+  // The window in which the last endpoint leaves has its samples, and no load at its end.
+  const stretch = { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) };
+  return { t0SwarmMs, plannedAt: plannedFromCurve(facts.plannedCurve, endMs), stretch };
 }
 
 /** What a folder says of its run beside the windows. */
@@ -154,6 +164,12 @@ export function readFacts(folder: string): RunAccount & { manifest: Manifest | n
 
 /** The summary of a run folder, from its windows. */
 export async function rebuildReport(folder: string, options: FoldOptions = {}): Promise<Result<RebuiltReport>> {
+  if (existsSync(join(folder, RUN_FILES.fetchedAnalysis)))
+    return fail({
+      code: 'QUILT_NO_WINDOWS',
+      message: `${folder} contains the report of a run, but not its windows`,
+      hint: WINDOWS_ABSENT_HINT,
+    });
   const { known, written, factsFlaw, copies, manifest, terms } = readFacts(folder);
   if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
     return fail({
@@ -163,15 +179,13 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
     });
   }
   const folded = await foldRun(folder, terms, options, copies);
-  const { aggregate, flaws, loaded, details, watched, windowsResumed } = folded;
+  const { aggregate, flaws, details, watched, windowsResumed } = folded;
   const facts = known === null ? await partialFacts(folder, manifest, folded) : widened(known.facts, aggregate);
   const recomputed = written ?? summarize(aggregate, facts, hasClockFlaws(flaws));
   // The summary of a node that evaluated the run alone is not final.
   const summarized = known !== null && copies.length === 0 ? withStoredVerdict(recomputed, folder) : recomputed;
   const judged = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
   const summary = factsFlaw === null ? judged : { ...judged, files: [{ what: 'run folder', path: folder }] };
-  const { t0SwarmMs, plannedAt } = stretchOf(facts);
-  const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
   const secrets = secretsOf(folder);
   return ok({
     summary,
@@ -182,10 +196,7 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
     windowsResumed,
     factsFlaw,
     unreadableWindows: flaws.unreadable,
-    t0SwarmMs,
-    plannedAt,
-    // The window in which the last endpoint leaves has its samples, and no load at its end.
-    stretch: { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) },
+    ...timesOf(facts, summary, folded),
     types: facts.types,
     secrets,
     // Without the record of the command, the secrets that a hostname may contain are unknown.

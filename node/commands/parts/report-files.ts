@@ -20,8 +20,8 @@ const FORMATS = {
   html: (analysis) => [reportPage(analysis)],
   json: (analysis) => [JSON.stringify(analysis)],
   csv: csvLines,
-  hlog: (_analysis, run) => hlogLines(run, deflateSync),
-} satisfies Record<string, (analysis: Analysis, run: AnalyzedRun) => Iterable<string>>;
+  hlog: (_analysis, run) => (run === null ? [] : hlogLines(run, deflateSync)),
+} satisfies Record<string, (analysis: Analysis, run: AnalyzedRun | null) => Iterable<string>>;
 
 export interface ReportFile {
   readonly format: keyof typeof FORMATS;
@@ -65,8 +65,8 @@ export function placeMarks(marks: readonly Mark[], { startedWallMs, durationMs }
   });
 }
 
-/** Says where it is; null = it is written. */
-export function writeReportFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun): Problem | null {
+/** Prints where the file is, and returns null when it was written. Only the format hlog needs `run`. */
+export function writeReportFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun | null): Problem | null {
   const lines = FORMATS[format](analysis, run);
   let fd: number | undefined;
   try {
@@ -87,7 +87,7 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
 }
 
 /** Into the run's folder; where there is none or it takes nothing, here. */
-export function writeUsualPage(folder: string | null, analysis: Analysis, run: AnalyzedRun): void {
+export function writeUsualPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
   if (folder !== null && writeReportFile({ format: 'html', path: join(folder, PAGE) }, analysis, run) === null) return;
   const problem = writeReportFile({ format: 'html', path: PAGE }, analysis, run);
   if (problem !== null) err(`${problem.message}; ${problem.hint}`);

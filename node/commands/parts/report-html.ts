@@ -10,6 +10,7 @@ import { reportPage } from '../../report/page/report-page.ts';
 import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/checkpoint-file.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { readFetchedReport } from './coordinator-analysis.ts';
 import { rebuildReport } from './rebuild-report.ts';
 import { secretsOf } from './reproduction.ts';
 import { openSources } from './sources.ts';
@@ -26,6 +27,8 @@ export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> 
   if (stored === null)
     return fail({ code: 'QUILT_NO_SUMMARY', message: 'this run has no report yet', hint: 'try again when the run has finished' });
   const place = existsSync(join(folder, RUN_FILES.windows)) ? folder : stored;
+  const fetched = readFetchedReport(place, folder);
+  if (fetched !== null) return ok({ runId: fetched.summary.run.runId, html: reportPage(fetched.analysis()) });
   const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
   const [rebuilt, sources] = await Promise.all([rebuildReport(place, { onWindow: watch.onWindow }), openSources({})]);
   if (!rebuilt.ok) return rebuilt;

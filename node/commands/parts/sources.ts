@@ -11,15 +11,16 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../metrics/kit/choose.ts';
 import { type Pulled, questionOf, withKept } from '../../metrics/kit/kept.ts';
 import { type ChosenSource, checkSource, clockWords, type PullComponents, pullSource, titleOf } from '../../metrics/kit/pull.ts';
-import { beginReading, gapOf } from '../../metrics/kit/reading.ts';
+import { gapOf } from '../../metrics/kit/reading.ts';
 import type { SourceReading } from '../../report/analysis/types.ts';
 import type { RunSummary, Summary } from '../../report/summary-types.ts';
 import { formatClock } from '../../report/units.ts';
-import { loadMetricSources, loadWindowSources } from '../../runtime/metric-registry.ts';
+import { loadMetricSources } from '../../runtime/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { finish, finishWithProblems } from './finish.ts';
 import { UNJUDGED } from './rebuild-report.ts';
 import type { SourceFlags } from './source-flags.ts';
+import { windowReadings } from './window-readings.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;
 /** Of a source, on the terminal. The report has all. */
@@ -80,22 +81,14 @@ function tellGaps({ source, missing }: SourceReading): void {
 export async function openSources(flags: SourceFlags): Promise<Result<Sources>> {
   const chosen = await choose(flags);
   if (!chosen.ok) return chosen;
-  const watchers = await loadWindowSources();
   return ok({
     async pull({ folder, summary, t0SwarmMs, watched }) {
-      const own = watchers.map((watcher) => {
-        const findings = beginReading(watcher.name, { fromMs: t0SwarmMs, toMs: t0SwarmMs + summary.run.durationMs });
-        watcher.watch(watched?.get(watcher.name)).tell(findings, summary);
-        const reading = findings.end();
-        // A node without load is silent here and no gap; windows that are lost the report names by itself.
-        return { ...reading, missing: reading.missing.filter(({ fromMs }) => fromMs === null) };
-      });
       const fresh: Pulled[] = await Promise.all(
         chosen.value.map(async (each) => ({ question: questionOf(each), reading: await pullFor(summary.run, each) })),
       );
       const pulled = folder === null ? fresh.map(({ reading }) => reading) : withKept(folder, summary.run.runId, fresh);
       if (fresh.length > 0) for (const reading of pulled) tellGaps(reading);
-      return [...pulled, ...own.filter(({ series }) => series.length > 0)];
+      return [...pulled, ...(await windowReadings(summary, t0SwarmMs, watched))];
     },
   });
 }

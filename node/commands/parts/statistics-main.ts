@@ -18,6 +18,7 @@ const host = new StatisticsHost({
   runFolder: openRunFolder(setup.runFolder),
   clock: createRuntimeClock(monotonicNowMs, wallNowMs),
   renderSummary: summaryText,
+  analyze: async (run) => (await import('./coordinator-analysis.ts')).analyzeFold(run),
   post: (message) => postTo(port, message),
 });
 listenTo<ToHost>(port, (message) => host.handle(message));

@@ -1,0 +1,57 @@
+// The analysis that a coordinator makes for witnesses, and its use on a witness whose run folder lacks the windows
+// because they were too large to fetch (runtime/fetch-report.ts). It holds everything that the HTML report shows.
+
+import { join } from 'node:path';
+import type { Manifest } from '../../core/messages.ts';
+import { analyze } from '../../report/analysis/analyze.ts';
+import type { Analysis, Marker, SourceReading } from '../../report/analysis/types.ts';
+import { hiddenIn, hiderOf } from '../../report/secrets.ts';
+import type { Summary } from '../../report/summary-types.ts';
+import type { FoldedRun } from '../../runtime/collector.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { timesOf } from './rebuild-report.ts';
+import { reproductionOf, secretsOf } from './reproduction.ts';
+import { readJson } from './run-account.ts';
+import { windowReadings } from './window-readings.ts';
+
+export async function analyzeFold({ fold, facts, summary, secrets, folder }: FoldedRun): Promise<Analysis> {
+  const { aggregate, flaws, details, watched } = fold;
+  const times = timesOf(facts, summary, fold);
+  const run = {
+    summary,
+    aggregate,
+    flaws,
+    factsFlaw: null,
+    ...times,
+    types: facts.types,
+    secrets,
+    reproduction: reproductionOf(folder, null),
+  };
+  return analyze(run, details, await windowReadings(summary, times.t0SwarmMs, watched));
+}
+
+export interface FetchedReport {
+  readonly summary: Summary;
+  /** With what only this computer knows: the command, its secrets, and the given sources and marks. */
+  readonly analysis: (sources?: readonly SourceReading[], marks?: readonly Marker[]) => Analysis;
+}
+
+/** Null for a folder that has its windows. `runFolder` records the command, if `folder` is a node's folder inside it. */
+export function readFetchedReport(folder: string, runFolder = folder): FetchedReport | null {
+  const fetched = readJson<Analysis>(join(folder, RUN_FILES.fetchedAnalysis));
+  const summary = readJson<Summary>(join(folder, RUN_FILES.summary));
+  if (fetched?.analysisVersion !== 1 || summary === null) return null;
+  const hide = hiderOf(summary, secretsOf(runFolder));
+  const bundleHash = readJson<Manifest>(join(folder, RUN_FILES.manifest))?.bundleHash ?? null;
+  return {
+    summary,
+    analysis: (sources = [], marks = []) => ({
+      ...fetched,
+      summary: hiddenIn(summary, hide),
+      changes: fetched.changes.map((change) => ({ ...change, what: hide(change.what) })),
+      markers: [...fetched.markers, ...marks, ...sources.flatMap(({ markers }) => markers)].sort((left, right) => left.atMs - right.atMs),
+      sources: [...sources, ...fetched.sources],
+      reproduction: reproductionOf(folder, bundleHash),
+    }),
+  };
+}

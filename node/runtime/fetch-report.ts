@@ -1,0 +1,151 @@
+// A witness's side of getting the files of the report from the coordinator (run-files.ts). First come the files that a
+// complete report needs, whose size does not grow with the swarm. The windows follow only if they can arrive in time;
+// otherwise the coordinator's analysis stays in their place.
+
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Analysis } from '../report/analysis/types.ts';
+import type { RuntimeClock } from './components.ts';
+import { decodeFilePart, type FilePart, type FileRequest, LEND_MS_MAX, PART_BYTES } from './run-files.ts';
+import { RUN_FILES } from './run-folder.ts';
+
+export interface FetchInit {
+  readonly folder: string;
+  readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
+  /** Null when the request failed. */
+  readonly ask: (request: FileRequest) => Promise<Uint8Array | null>;
+  /** True for a voter that has counted every window of the report itself. */
+  readonly hasWindows: boolean;
+  readonly hasArtifactStore: boolean;
+}
+
+/** Requests under way. The mesh serves 16 for each peer. It starts low, so that a slow link is not flooded. */
+const IN_FLIGHT = { first: 4, max: 14 } as const;
+const ATTEMPTS_MAX = 3;
+/** Ends before the coordinator leaves. */
+const FETCH_MS_MAX = LEND_MS_MAX - 5000;
+/** The operator waits for the summary meanwhile, so windows that are safe in an artifact store get less time. */
+const STORED_WINDOWS_MS_MAX = 20_000;
+/** An optional file is given up when even this multiple of the rate so far would not bring it in time. */
+const RATE_OPTIMISM = 3;
+const RATE_KNOWN_MS = 3000;
+const LOOK_MS = 500;
+
+interface Limit {
+  readonly untilMs: number;
+  readonly isOptional: boolean;
+}
+
+/** The transfer of one file, with several parts under way. */
+class Transfer {
+  readonly #init: FetchInit;
+  readonly #file: string;
+  readonly #ended = Promise.withResolvers<boolean>();
+  readonly #beganMs: number;
+  #isEnded = false;
+  #sizeBytes = Number.POSITIVE_INFINITY;
+  #askedBytes = 0;
+  #doneBytes = 0;
+  #inFlight = 0;
+  #inFlightMax: number = IN_FLIGHT.first;
+  #cancelTimer: () => void = () => {};
+
+  constructor(init: FetchInit, file: string) {
+    this.#init = init;
+    this.#file = file;
+    this.#beganMs = init.clock.nowMs();
+  }
+
+  /** Whether the whole file has arrived. */
+  into(draft: FileHandle, limit: Limit): Promise<boolean> {
+    this.#watch(limit);
+    this.#askMore(draft);
+    return this.#ended.promise;
+  }
+
+  #end(isWhole: boolean): void {
+    this.#isEnded = true;
+    this.#cancelTimer();
+    this.#ended.resolve(isWhole);
+  }
+
+  #watch(limit: Limit): void {
+    const { clock } = this.#init;
+    const [spentMs, leftMs] = [clock.nowMs() - this.#beganMs, limit.untilMs - clock.nowMs()];
+    const isTooSlow = (RATE_OPTIMISM * this.#doneBytes * leftMs) / spentMs < this.#sizeBytes - this.#doneBytes;
+    if (leftMs <= 0 || (limit.isOptional && spentMs >= RATE_KNOWN_MS && isTooSlow)) this.#end(false);
+    else this.#cancelTimer = clock.after(LOOK_MS, () => this.#watch(limit));
+  }
+
+  #askMore(draft: FileHandle): void {
+    while (!this.#isEnded && this.#inFlight < this.#inFlightMax && this.#askedBytes < this.#sizeBytes) {
+      this.#inFlight += 1;
+      this.#take(draft, this.#askedBytes).catch(() => this.#end(false));
+      this.#askedBytes += PART_BYTES;
+    }
+  }
+
+  async #partAt(offset: number): Promise<FilePart | null> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#isEnded; attempt++) {
+      const encoded = await this.#init.ask({ file: this.#file, offset });
+      if (encoded !== null) return decodeFilePart(encoded);
+      await new Promise<void>((resolve) => this.#init.clock.after(LOOK_MS, resolve));
+    }
+    return null;
+  }
+
+  async #take(draft: FileHandle, offset: number): Promise<void> {
+    const part = await this.#partAt(offset);
+    if (this.#isEnded) return;
+    if (part === null || part.sizeBytes === 0) return this.#end(false);
+    // The file may still grow by late windows. The first size that is heard holds.
+    if (this.#sizeBytes === Number.POSITIVE_INFINITY) this.#sizeBytes = part.sizeBytes;
+    const length = Math.max(0, Math.min(PART_BYTES, this.#sizeBytes - offset));
+    if (part.bytes.length < length || (await draft.write(part.bytes, 0, length, offset)).bytesWritten < length) return this.#end(false);
+    this.#doneBytes += length;
+    if (this.#doneBytes === this.#sizeBytes) return this.#end(true);
+    this.#inFlight -= 1;
+    this.#inFlightMax = Math.min(IN_FLIGHT.max, this.#inFlightMax + 1);
+    this.#askMore(draft);
+  }
+}
+
+/** The file arrives completely or not at all, so what this node had itself stays unless something better comes. */
+async function fetchFile(init: FetchInit, file: string, limit: Limit, localName = file): Promise<boolean> {
+  const draftPath = join(init.folder, `.${localName}.part`);
+  const draft = await open(draftPath, 'w', 0o600);
+  const isWhole = await new Transfer(init, file).into(draft, limit);
+  await draft.close();
+  if (isWhole) renameSync(draftPath, join(init.folder, localName));
+  else rmSync(draftPath);
+  return isWhole;
+}
+
+/** The analysis holds the timeline and the heat maps from the start to the end of the load. */
+function takeChartsFromAnalysis(folder: string): void {
+  const { timeline, heat } = JSON.parse(readFileSync(join(folder, RUN_FILES.fetchedAnalysis), 'utf8')) as Analysis;
+  writeFileSync(join(folder, RUN_FILES.timeline), JSON.stringify(timeline));
+  writeFileSync(join(folder, RUN_FILES.heat), JSON.stringify(heat));
+}
+
+/** Returns whether the run folder holds all windows afterward. */
+export async function fetchReportFiles(init: FetchInit): Promise<boolean> {
+  const { folder, clock, hasWindows, hasArtifactStore } = init;
+  const beganMs = clock.nowMs();
+  const needed = { untilMs: beganMs + FETCH_MS_MAX, isOptional: false };
+  const optional = { untilMs: beganMs + (hasArtifactStore ? STORED_WINDOWS_MS_MAX : FETCH_MS_MAX), isOptional: true };
+  const [, hasAnalysis] = await Promise.all([
+    fetchFile(init, RUN_FILES.facts, needed),
+    !hasWindows && fetchFile(init, RUN_FILES.lentAnalysis, needed, RUN_FILES.fetchedAnalysis),
+  ]);
+  if (hasAnalysis) takeChartsFromAnalysis(folder);
+  else await Promise.all([RUN_FILES.timeline, RUN_FILES.heat].map((file) => fetchFile(init, file, needed)));
+  if (hasWindows) return true;
+  if (!(await fetchFile(init, RUN_FILES.windows, optional))) return false;
+  rmSync(join(folder, RUN_FILES.fetchedAnalysis), { force: true });
+  // This node's own checkpoint is of the file that was just replaced.
+  rmSync(join(folder, RUN_FILES.localCheckpoint), { force: true });
+  await fetchFile(init, RUN_FILES.checkpoint, optional);
+  return true;
+}
