@@ -85,8 +85,9 @@ export class CheckpointKeeper {
     else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.giveUp();
   }
 
-  /** Complete after `finish`. Null when it was given up. */
-  fold(): RunFold | null {
+  /** Null when it was given up. */
+  async fold(): Promise<RunFold | null> {
+    await this.#loading;
     return this.#tell === null ? null : this.#fold;
   }
 

@@ -342,15 +342,20 @@ export class Collector {
     for (const changed of noteBreaches(this.#breaches, results, nowMs)) note(changed);
   }
 
-  /** Writes the report. The scenario must be loaded. Windows that come meanwhile wait, so that all its files agree. */
+  /**
+   * Writes the report; the scenario must be loaded. The checkpoint follows after the answer, because nobody waits for it.
+   * Windows that come meanwhile wait, so that all files agree.
+   */
   judge(request: JudgeRequest): Promise<Judgement> {
-    const written = this.#writing
-      .then(() => this.#write(request))
+    const written = this.#writing.then(() => this.#write(request));
+    const finished = written
+      .then(() => this.#init.clock.turn())
+      .then(() => this.#keeper.finish())
       .finally(() => {
         this.#isWriting = false;
         this.foldWaiting();
       });
-    this.#writing = Promise.allSettled([written]);
+    this.#writing = Promise.allSettled([finished]);
     return written;
   }
 
@@ -375,25 +380,30 @@ export class Collector {
     runFolder.flush();
     runFolder.writeSummary(summary, report.text);
     runFolder.writeFacts(saved);
-    if (facts.t0SwarmMs !== null) {
-      runFolder.writeTimeline(await withBreaks(clock, timelineInSteps(aggregate, facts.t0SwarmMs, {}, plannedOf(state, run))));
-      runFolder.writeHeat(heatColumns(aggregate, latencyMetrics(run.types), facts.t0SwarmMs));
+    const analysis = madeAloneBy === undefined && this.#isAnalysisWanted() ? await this.#writeAnalysis(run, facts, summary) : null;
+    const { t0SwarmMs } = facts;
+    if (t0SwarmMs !== null) {
+      // The timeline of a long run takes seconds, so it is computed only once.
+      runFolder.writeTimeline(
+        analysis?.timeline ?? (await withBreaks(clock, timelineInSteps(aggregate, t0SwarmMs, {}, plannedOf(state, run)))),
+      );
+      runFolder.writeHeat(analysis?.heat ?? heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs));
     }
-    await this.#keeper.finish();
-    if (madeAloneBy === undefined && this.#isAnalysisWanted()) await this.#writeAnalysis(run, facts, summary);
     return { report, saved };
   }
 
   /** A failure here must not cost the verdict. */
-  async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<void> {
+  async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<Analysis | null> {
     const { analyze, runFolder, log } = this.#init;
-    const fold = this.#keeper.fold();
-    if (fold === null || analyze === undefined) return;
+    const fold = await this.#keeper.fold();
+    if (fold === null || analyze === undefined) return null;
     try {
       const analysis = await analyze({ fold, facts, summary, secrets: secretsAmong(bundle.variables), folder: runFolder.path });
       replaceFile(join(runFolder.path, RUN_FILES.lentAnalysis), JSON.stringify(analysis));
+      return analysis;
     } catch (error) {
       log.warn({ error: String(error) }, 'analysis not written');
+      return null;
     }
   }
 

@@ -48,7 +48,7 @@ import { createWorkerPool, type WorkerPool } from './workers.ts';
 const WALL_SLACK_MS = 120_000;
 /** 'now' means now: seconds, also when the disk or the mesh hangs. */
 const LEAVE_MS_MAX = 5_000;
-/** A voter that ends alone writes the report of everything that it has counted, which may be hours of a large swarm. */
+/** For a voter's checkpoint, or its own report if it ends alone. Either may cover hours of a large swarm. */
 const REPORT_MS_MAX = 60_000;
 const REPORT_ATTEMPTS_MAX = 3;
 /** A scout has no load to stop on time, and each waking is paid by a host under test. */
@@ -536,7 +536,7 @@ class Running {
     const witnesses = this.#fetchingWitnesses();
     const isLending = witnesses.length > 0 && this.#state.coordinator?.node === this.#init.config.self;
     const areFilesMoving = isLending || witnesses.includes(this.#init.config.self);
-    const reportMsMax = this.#statistics.isStarted() && this.#state.chain.phase !== 'sealed' ? REPORT_MS_MAX : 0;
+    const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
     clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + (areFilesMoving ? LEND_MS_MAX : 0), this.#done);
     const reported = [
       () => this.#adopting,

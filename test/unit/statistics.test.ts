@@ -1,0 +1,199 @@
+// A voter's statistics: the collector with the state of a simulated run, and the thread that hosts it.
+
+import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
+import { entryPaths } from '../../node/commands/parts/entries.ts';
+import { programVersion } from '../../node/commands/parts/program-version.ts';
+import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
+import { reportHtmlOf } from '../../node/commands/parts/report-html.ts';
+import type { NodeState } from '../../node/core/state.ts';
+import { mergeWindows, type NodeWindow } from '../../node/report/merge-windows.ts';
+import { parseExpression, parseSelector } from '../../node/report/threshold-syntax.ts';
+import { Collector, type CollectorInit } from '../../node/runtime/collector.ts';
+import type { LoadedRun } from '../../node/runtime/load-run.ts';
+import type { EventDraft } from '../../node/runtime/loop.ts';
+import { mergeRulesOf } from '../../node/runtime/merge-rules.ts';
+import { createNoteList } from '../../node/runtime/note-list.ts';
+import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../node/runtime/run-folder.ts';
+import { createRuntimeClock } from '../../node/runtime/runtime-clock.ts';
+import { Statistics } from '../../node/runtime/statistics.ts';
+import { simulate } from '../../tools/bench/report-long/simulated.ts';
+import { scenarioOf } from '../../tools/sim/final-report.ts';
+import { createHandClock } from '../support/hand-clock.ts';
+import { framed, MERGE_ALL } from '../support/swarm-windows.ts';
+import { makeWindow } from '../support/windows.ts';
+
+const simulated = simulate(1, 25);
+const { plan, manifest, lostAtMs, end } = simulated;
+const log = { info() {}, warn() {}, error() {}, flush() {}, tail: () => [] };
+const types = [{ type: 'http', metrics: [{ name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '' }] }];
+const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types } as unknown as LoadedRun;
+const raw = simulated.windows.flatMap(({ window, nodes }) =>
+  nodes.map((node) => framed(node, { ...window, series: makeWindow({ number: 1, durations: { g0: [10, 20] } }).series })),
+);
+const alone = (windows: readonly NodeWindow[]): NodeWindow[][] => windows.map((window) => [window]);
+const request = { ...end, notes: [], lostAtMs };
+
+function createFolder(): RunFolder {
+  const runFolder = openRunFolder(mkdtempSync(join(tmpdir(), 'quilt-statistics-')));
+  onTestFinished(() => {
+    runFolder.close();
+    rmSync(runFolder.path, { recursive: true });
+  });
+  return runFolder;
+}
+
+function createCollector(init: Partial<CollectorInit> = {}) {
+  const state: NodeState = { ...simulated.state, facts: { ...simulated.state.facts, claims: new Map() } };
+  const [clock, runFolder] = [createHandClock(), init.runFolder ?? createFolder()];
+  const quiet = { onCounted() {}, note() {}, onAbortWanted() {}, renderSummary: () => '', version: '', uploadMsMax: 0 };
+  return {
+    state,
+    clock,
+    runFolder,
+    collector: new Collector({ clock, log, runFolder, state, run: () => run, actingTerm: () => null, ...quiet, ...init }),
+  };
+}
+
+function storedCount(runFolder: RunFolder): number {
+  runFolder.flush();
+  return [...readWindows(runFolder.path)].length;
+}
+
+describe('the collector', () => {
+  it('folds on every voter, and asks to abort only while its node acts as coordinator', async () => {
+    const [selector, expression] = [parseSelector('http_req_duration'), parseExpression('p(95)<5')];
+    const parsed = { ...(selector.ok && selector.value), ...(expression.ok && expression.value) };
+    const thresholds = [{ ...parsed, selectorText: '', expressionText: '', abortOnFail: true, delayAbortEvalMs: 0 }];
+    const [actingTerm, onAbortWanted, note] = [vi.fn((): number | null => null), vi.fn(), vi.fn()];
+    const strict = { ...run, scenario: { ...run.scenario, thresholds } } as LoadedRun;
+    const { collector, clock } = createCollector({ run: () => strict, actingTerm, onAbortWanted, note });
+    collector.start();
+    collector.add(alone(raw));
+    await clock.advance(10_000);
+    expect(collector.views().live.thresholds).toMatchObject([{ state: 'fail' }]);
+    expect([onAbortWanted.mock.calls, note.mock.calls]).toEqual([[], []]);
+    actingTerm.mockReturnValue(2);
+    await clock.advance(1000);
+    expect(onAbortWanted.mock.calls).toMatchObject([[{ reason: 'aborted-by-threshold' }]]);
+  });
+
+  it('keeps windows back until the scenario is loaded, so that they count for their place', () => {
+    const loaded = vi.fn((): LoadedRun | null => null);
+    const { collector, runFolder } = createCollector({ run: loaded });
+    collector.add(alone(raw));
+    expect([collector.isReady(), storedCount(runFolder)]).toEqual([false, 0]);
+    loaded.mockReturnValue(run);
+    collector.foldWaiting();
+    expect([collector.isReady(), storedCount(runFolder)]).toEqual([true, raw.length]);
+  });
+
+  it('refuses a group with a window that it has, and a single window that claims to be merged', () => {
+    const { collector, runFolder } = createCollector();
+    const [first = [], second = []] = mergeWindows(raw, MERGE_ALL).filter(({ length }) => length > 2);
+    collector.add([raw.filter(({ node, frame }) => node === first[1]?.node && frame.number === first[1].frame.number)]);
+    collector.add([first, ...alone(second)]);
+    expect(storedCount(runFolder)).toBe(1);
+  });
+
+  it('begins windows.bin again after a restart', () => {
+    const { collector, runFolder } = createCollector();
+    collector.add(alone(raw));
+    expect(storedCount(runFolder)).toBe(raw.length);
+    createCollector({ runFolder }).collector.add(alone(raw.slice(0, 3)));
+    expect(storedCount(runFolder)).toBe(3);
+  });
+
+  it.each([
+    ['raw windows', alone(raw), 1000, false],
+    ['merged windows', mergeWindows(raw, MERGE_ALL), 1000, true],
+    ['too many windows to fold again', alone(raw), 10, true],
+  ])('with %s of a claim that loses afterward', async (_what, groups, refoldWindowsMax, isTainted) => {
+    const { collector, state, runFolder } = createCollector({ refoldWindowsMax });
+    collector.add(groups);
+    state.facts.claims.set('0.1', new Set(['another']));
+    const { summary } = (await collector.judge(request)).report;
+    expect(summary.verdict.reasons.some(({ code }) => code === 'merged-claim-lost')).toBe(isTainted);
+    expect(summary.integrity.discardedWindows > 0).toBe(refoldWindowsMax > raw.length);
+    const rebuilt = await rebuildReport(runFolder.path);
+    expect(rebuilt.ok && rebuilt.value.summary.verdict).toEqual(summary.verdict);
+  });
+});
+
+it('merges only the windows of load nodes in the roster, under claims that nobody else made', () => {
+  const { state } = createCollector();
+  const [[claimId, holder] = ['', '']] = state.fold?.holders ?? [];
+  const { placeOf, isSettled } = mergeRulesOf(state);
+  expect([...state.chain.roster.values()].map(({ node }) => placeOf(node) !== null)).toEqual(
+    [...state.chain.roster.values()].map(({ role }) => role === 'load'),
+  );
+  expect([placeOf('stranger'), isSettled(claimId, holder)]).toEqual([null, false]);
+  state.facts.claims.set(claimId, new Set([holder]));
+  expect([isSettled(claimId, holder), isSettled(claimId, 'another')]).toEqual([true, false]);
+  state.facts.claims.get(claimId)?.add('another');
+  expect(isSettled(claimId, holder)).toBe(false);
+});
+
+describe('the statistics thread', { timeout: 60_000 }, () => {
+  function startStatistics(statisticsPath: string, runFolder = createFolder()) {
+    const config = { ...simulated.state.config, expectWitnesses: 2, version: programVersion() };
+    const [judged, onFault, onWindow] = [Promise.withResolvers<EventDraft>(), vi.fn(), vi.fn()];
+    const statistics = new Statistics({
+      clock: createRuntimeClock(monotonicNowMs, wallNowMs),
+      log,
+      runFolder,
+      dataFolder: runFolder.path,
+      statisticsPath,
+      renderSummary: () => '',
+      state: { ...simulated.state, config },
+      notes: createNoteList(() => 0),
+      lostAtMs,
+      uploadMsMax: 0,
+      onWindow,
+      onReplica() {},
+      emit: judged.resolve,
+      onFault,
+    });
+    onTestFinished(() => statistics.close());
+    statistics.start();
+    statistics.setRun(run);
+    return { statistics, runFolder, judged: judged.promise, onFault, onWindow };
+  }
+
+  it('passes windows on, and writes a report whose HTML page is the same without the windows', async () => {
+    const { statistics, runFolder, judged, onFault, onWindow } = startStatistics(entryPaths().statistics);
+    statistics.subscribe(Number.POSITIVE_INFINITY);
+    statistics.add(mergeWindows(raw, MERGE_ALL));
+    statistics.judge(end);
+    expect(await judged).toMatchObject({ type: 'judged', exit: statistics.report()?.summary.verdict.exit });
+    const { summary } = statistics.report()!;
+    expect([summary.integrity.windows, onWindow.mock.calls.length]).toEqual([raw.length, raw.length]);
+    expect(await statistics.hasWindowsOf(summary)).toBe(true);
+    await statistics.close();
+    expect(statistics.views().live.health.size).toBe(new Set(raw.map(({ node }) => node)).size);
+    expect(onFault).not.toHaveBeenCalled();
+
+    const pathOf = (name: string): string => join(runFolder.path, name);
+    const whole = await reportHtmlOf(runFolder.path);
+    copyFileSync(pathOf(RUN_FILES.lentAnalysis), pathOf(RUN_FILES.fetchedAnalysis));
+    writeFileSync(pathOf(RUN_FILES.windows), '');
+    expect(whole.ok).toBe(true);
+    expect(await reportHtmlOf(runFolder.path)).toEqual(whole);
+    expect(await rebuildReport(runFolder.path)).toMatchObject({ problems: [{ code: 'QUILT_NO_WINDOWS' }] });
+  });
+
+  it.each(['throw new Error("broken")', 'process.exit(0)'])('is an internal fault when it ends by %s', async (program) => {
+    const runFolder = createFolder();
+    const path = join(runFolder.path, 'broken.mjs');
+    writeFileSync(path, program);
+    const { statistics, judged, onFault } = startStatistics(path, runFolder);
+    statistics.judge(end);
+    expect(await judged).toMatchObject({ type: 'judged', exit: 'internalFault' });
+    expect(onFault.mock.calls).toMatchObject([[{ message: expect.stringContaining('the statistics thread') }]]);
+    expect(await statistics.timeline()).toBeNull();
+    expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);
+  });
+});
