@@ -2,6 +2,7 @@
 // spread over the seeds, and a clear refusal of another wire version.
 
 import { randomBytes } from 'node:crypto';
+import { Socket } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HANDSHAKES_MAX, limitHandshakes } from '../../node/adapters/mesh/handshakes.ts';
@@ -27,6 +28,28 @@ describe('a peer', () => {
     await until('all arrived', () => b.messages.length === 500);
     // An update for each would add 15 kB.
     expect(b.mesh.counters().wireOutBytes).toBeLessThan(10_000);
+  });
+
+  it('gets a small message ahead of the bulk data that was queued before it', async () => {
+    const b = await startMesh({ message: () => arrivedAtBytes.push(b.mesh.counters().wireInBytes) });
+    const a = await startMesh();
+    const arrivedAtBytes: number[] = [];
+    a.mesh.learn(b.mesh.self, b.mesh.addresses());
+    await a.mesh.sendDelivery(b.mesh.self, text('opens the older stream'));
+    await a.mesh.send(b.mesh.self, text('opens the younger stream'));
+    await until('both streams are open', () => arrivedAtBytes.length === 1);
+    // A corked socket stands in for a saturated link.
+    const cork = vi.spyOn(Socket.prototype, 'write').mockImplementationOnce(function (this: Socket, chunk) {
+      this.cork();
+      return this.write(chunk);
+    });
+    await a.mesh.sendDelivery(b.mesh.self, new Uint8Array(1_000_000));
+    void a.mesh.send(b.mesh.self, text('heartbeat'));
+    await new Promise(setImmediate);
+    (cork.mock.contexts[0] as Socket).uncork();
+    cork.mockRestore();
+    await until('it arrived', () => arrivedAtBytes.length === 2);
+    expect(arrivedAtBytes[1]).toBeLessThan(150_000);
   });
 
   it('that floods a full queue is held back by its stream, and heard again afterward', async () => {

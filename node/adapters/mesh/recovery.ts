@@ -1,20 +1,15 @@
 // Makes a connection usable soon after an outage. TCP doubles its retransmission timeout, so after 8 s without a link it
-// may wait as long again. Where Linux allows it (6.15 and later), the timeout is capped at one second. Everywhere, the
+// may wait as long again. Where Linux allows it, the timeout is capped at one second (socket.ts). Everywhere, the
 // dialing side notices silence after a send and replaces the connection once the peer is reachable. A peer whose kernel
 // accepts connections is merely slow or paused, and is left alone: a handshake from every node would slow it further.
 
 import { connect, type Socket } from 'node:net';
 import type { Connection, StreamMuxer } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
-import { linuxCalls } from '../../media/udp-linux-calls.ts';
 import { parsePeer } from './dial.ts';
 import type { Host } from './host.ts';
+import { tuneSocket } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
-
-const IPPROTO_TCP = 6;
-const TCP_RTO_MAX_MS = 44;
-/** The smallest value that Linux accepts. */
-const RETRANSMISSION_MS_MAX = new Int32Array(new ArrayBuffer(4)).fill(1000);
 
 /** The following times are multiples of `limits.answerMsMax`. A new dial starts this often while the link is down. */
 const DIAL_PERIOD = 0.25;
@@ -33,14 +28,6 @@ interface Internals {
 const internalsOf = (connection: Connection): Internals => connection as unknown as Internals;
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms).unref());
-
-/** Older kernels refuse the option, and nothing changes. */
-function capRetransmissionTimeout(socket: Socket): void {
-  if (socket.remoteAddress === socket.localAddress) return;
-  const fd = (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
-  const calls = linuxCalls();
-  calls?.setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, calls.addressOf(RETRANSMISSION_MS_MAX.buffer), RETRANSMISSION_MS_MAX.byteLength);
-}
 
 /** Whether the peer's kernel accepts a connection from the same local address. If not, the link is down or has changed. */
 function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Socket, timeoutMs: number): Promise<boolean> {
@@ -85,7 +72,7 @@ export class Recovery {
   /** A peer dials again only when it has given up its earlier connection. */
   #onOpen(opened: Connection): void {
     const { socket } = internalsOf(opened).maConn;
-    if (socket !== undefined) capRetransmissionTimeout(socket);
+    if (socket !== undefined) tuneSocket(socket);
     for (const earlier of this.#host.getConnections(opened.remotePeer)) {
       if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.answerMsMax) continue;
       this.#counters.replaced += 1;
