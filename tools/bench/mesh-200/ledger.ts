@@ -19,6 +19,7 @@ const FIELDS = [
   'rosterMs',
   'claimMs',
   'runningMs',
+  'endedMs',
   'heldAllClaimsMs',
   'lastEntryMs',
 ] as const;
@@ -57,6 +58,8 @@ export interface Ledger {
   hashes(): string[];
   /** `${shard}.${epoch}` of every claim held, as often as it was claimed. */
   claims(): string[];
+  /** Why this node ended the run; empty if it has not. */
+  ending(): string;
 }
 
 export interface LedgerInit {
@@ -79,6 +82,7 @@ export function createLedger({ rows, index, self, shards, nowMs, sizeOf }: Ledge
   };
   const held: string[] = [];
   const claimed: string[] = [];
+  let ending = '';
 
   const addOwn = (entry: Entry, digest: number): void => {
     write('ownEntries', read('ownEntries') + 1);
@@ -86,6 +90,10 @@ export function createLedger({ rows, index, self, shards, nowMs, sizeOf }: Ledge
     const timeField = TIME_OF_KIND[entry.kind];
     if (timeField !== undefined) write(timeField, nowMs());
     if (entry.kind === 'phase' && entry.body.phase === 'running') write('runningMs', nowMs());
+    if (entry.kind === 'phase' && entry.body.reason !== null && ending === '') {
+      ending = entry.body.message;
+      write('endedMs', nowMs());
+    }
     if (entry.kind === 'claim') write('ownClaims', read('ownClaims') + entry.body.claims.length);
   };
 
@@ -105,6 +113,7 @@ export function createLedger({ rows, index, self, shards, nowMs, sizeOf }: Ledge
       if (entries.length > 0) write('lastEntryMs', nowMs());
     },
     hashes: () => [...held].sort(),
+    ending: () => ending,
     claims: () => [...claimed].sort(),
   };
 }

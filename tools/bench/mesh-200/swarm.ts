@@ -110,7 +110,7 @@ async function formAndWatch(init: SwarmRunInit, folder: string, threads: Thread[
   const cpu = process.cpuUsage(cpuAtHello);
   const forming = await countersOf(threads, nodes);
   await checkAll(threads, shards);
-  await untilRunning(rows, startMs + init.limitMs);
+  await untilRunning(rows, threads, startMs + init.limitMs);
   const idleFrom = await countersOf(threads, nodes);
   await pause(init.idleMs);
   const after = await countersOf(threads, nodes);
@@ -141,10 +141,14 @@ async function untilOneLog(rows: SharedArrayBuffer, shards: number, limitMs: num
  * Nodes may agree on the claims before everybody is ready: only once the start is decided, and known, is there nothing
  * left to tell.
  */
-async function untilRunning(rows: SharedArrayBuffer, limitMs: number): Promise<void> {
+async function untilRunning(rows: SharedArrayBuffer, threads: readonly Thread[], limitMs: number): Promise<void> {
   for (;;) {
     const now = readRows(rows);
     if (latest(now, 'runningMs') > 0 && isOneLog(now)) return;
+    if (latest(now, 'endedMs') > 0) {
+      const endings = await Promise.all(threads.map((thread) => thread.ask<string>({ ask: 'ending' })));
+      throw new Error(`the coordinator ended the run: ${endings.join('')}`);
+    }
     if (monotonicNowMs() > limitMs) throw new Error('one log, but no start was decided in time');
     await pause(POLL_MS);
   }

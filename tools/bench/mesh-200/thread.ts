@@ -13,6 +13,7 @@ export type Ask =
   | { readonly ask: 'order'; readonly bundle: Uint8Array; readonly order: SignedOrder }
   | { readonly ask: 'counters' }
   | { readonly ask: 'verify' }
+  | { readonly ask: 'ending' }
   | { readonly ask: 'stop' };
 
 export interface Checked {
@@ -58,6 +59,8 @@ export class Share {
           const logHash = createHash('sha256').update(ledger.hashes().join()).digest('hex');
           return { index, logHash, claims: claims.length, claimsTwice: claims.length - new Set(claims).size };
         });
+      case 'ending':
+        return [...this.#members.values()].map(({ ledger }) => ledger.ending()).join('');
       case 'stop':
         await Promise.all([...this.#members.values()].map(({ mesh }) => mesh.stop()));
         return null;
