@@ -1,0 +1,90 @@
+// wan-failover: real nodes in network namespaces, with round trips of 300 ms and 1 % loss in each direction. The operator
+// and the load nodes are behind NAT without a forwarded port. A repetition is two runs (wan-failover/runs.ts):
+// - under `terminate`, with three hours of windows from each load node: the coordinator is paused for 3 and 8 s and loses
+//   its link for 3 and 8 s, while the operator sleeps for 60 s and wakes with another address. No load may be lost. Then
+//   the coordinator is killed: the operator must have the whole report within 30 s, and every node must exit with 112;
+// - under `reelect`: the coordinator is killed, no load may be lost, and the run must pass.
+// Load is judged at the target. The quick form is one repetition with ten minutes of windows and without the stalls.
+// Sizes: QUILT_WAN_REPETITIONS, QUILT_WAN_SIDE_BY_SIDE, QUILT_WAN_VOTERS, QUILT_WAN_LOAD_NODES.
+
+import { environmentVariable } from '../../node/adapters/environment.ts';
+import { out } from '../../node/adapters/terminal.ts';
+import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
+import { missingForNetwork } from '../lab/network.ts';
+import { sleep, withSwarmKit } from './kit/swarm-kit.ts';
+import { makeHistory } from './wan-failover/history.ts';
+import { type RecordMs, runWithReelect, runWithTerminate } from './wan-failover/runs.ts';
+import { type SwarmInit, WanSwarm } from './wan-failover/swarm.ts';
+
+export const about =
+  'real nodes at 300 ms, 1 % loss and NAT: repetitions that outlast stalls and an absent operator, and a killed coordinator';
+export const minutesMax = 45;
+
+const HISTORY_WINDOWS = { full: 3 * 3600, quick: 600 };
+/** Swarms start this far apart, because starting is most of what they cost. */
+const STAGGER_MS = 10_000;
+
+function sizeOf(name: string, otherwise: number): number {
+  const size = Number(environmentVariable(name) ?? otherwise);
+  if (!Number.isInteger(size) || size < 1 || size > 100) throw new Error(`${name} must be a whole number from 1 to 100`);
+  return size;
+}
+
+async function passes(init: SwarmInit, run: (swarm: WanSwarm) => Promise<void>): Promise<boolean> {
+  const name = `run ${init.number + 1} (${init.policy})`;
+  return WanSwarm.with(init, async (swarm) => {
+    try {
+      await run(swarm);
+      out(`${name} passed`);
+      return true;
+    } catch (error) {
+      out(`${name} failed: ${(error as Error).message}\n${swarm.logs()}`);
+      return false;
+    }
+  });
+}
+
+function describeTimes(times: ReadonlyMap<string, readonly number[]>): void {
+  out(`${'seconds'.padEnd(60)} median  longest  count`);
+  for (const [what, values] of times) {
+    const [median, longest] = [0.5, 1].map((share) => (quantile(values, share) / 1000).toFixed(1).padStart(7));
+    out(`${what.padEnd(60)}${median}  ${longest}  ${String(values.length).padStart(5)}`);
+  }
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  if (missingForNetwork() !== '') throw new Error(`this benchmark needs ${missingForNetwork()}`);
+  const repetitions = sizeOf('QUILT_WAN_REPETITIONS', quick ? 1 : 20);
+  const sideBySide = Math.min(2 * repetitions, sizeOf('QUILT_WAN_SIDE_BY_SIDE', 5));
+  const [voters, loadNodes] = [sizeOf('QUILT_WAN_VOTERS', 3), sizeOf('QUILT_WAN_LOAD_NODES', 2)];
+  const times = new Map<string, number[]>();
+  const record: RecordMs = (what, ms) => void times.set(what, [...(times.get(what) ?? []), ms]);
+  const failed = new Set<number>();
+  await withSwarmKit(async (kit) => {
+    const history = await makeHistory(kit, loadNodes, quick ? HISTORY_WINDOWS.quick : HISTORY_WINDOWS.full);
+    out(
+      `an operator, ${voters} voters and ${loadNodes} load nodes with ${history.windowsPerNode} windows of ${history.windowBytes} bytes each`,
+    );
+    const play = (number: number): Promise<boolean> => {
+      const init = { kit, number, voters, loadNodes };
+      if (number % 2 === 1) return passes({ ...init, policy: 'reelect' }, (swarm) => runWithReelect(swarm, record));
+      return passes({ ...init, policy: 'terminate', historyFolders: history.folders }, (swarm) =>
+        runWithTerminate(swarm, record, history.windowsPerNode * loadNodes, !quick),
+      );
+    };
+    const numbers = Array.from({ length: 2 * repetitions }, (_, number) => number).values();
+    const lanes = Array.from({ length: sideBySide }, async (_, lane) => {
+      await sleep(lane * STAGGER_MS);
+      for (const number of numbers) if (!(await play(number))) failed.add(number >> 1);
+    });
+    await Promise.all(lanes);
+  });
+  describeTimes(times);
+  return {
+    figure: repetitions - failed.size,
+    unit: `of ${repetitions} repetitions pass`,
+    baseline: null,
+    reach: repetitions,
+    better: 'higher',
+  };
+}

@@ -1,0 +1,59 @@
+// Data folders of load nodes whose spools already hold hours of windows. The windows are copies of one from a short real
+// run, with consecutive numbers and times and without load, because no claim of the coming run covers them.
+
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { loadOrMakeIdentity } from '../../../node/adapters/identity.ts';
+import type { Result } from '../../../node/base/errors.ts';
+import { openNodeStore } from '../../../node/commands/parts/node-store.ts';
+import type { Window } from '../../../node/report/stats-types.ts';
+import { decodeWindow, encodeWindow } from '../../../node/report/window-codec.ts';
+import { readWindows } from '../../../node/runtime/run-folder.ts';
+import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
+import { startRecordingTarget } from '../kit/recording-target.ts';
+import type { SwarmKit } from '../kit/swarm-kit.ts';
+import { scenarioOf } from './swarm.ts';
+
+export interface History {
+  /** One for each load node, to be copied. */
+  readonly folders: readonly string[];
+  readonly windowsPerNode: number;
+  readonly windowBytes: number;
+}
+
+function valueOrThrow<T>(result: Result<T>): T {
+  if (!result.ok) throw new Error(result.problems.map(({ message }) => message).join('; '));
+  return result.value;
+}
+
+async function recordWindow(kit: SwarmKit): Promise<Window> {
+  const target = await startRecordingTarget();
+  const runs = join(kit.folder, 'sample');
+  const run = kit.start(['run', kit.writeScenario(scenarioOf(target.url, 4, 3)), '--nodes', '1', '--run-folder', runs, '--quiet']);
+  await run.ended;
+  await target.stop();
+  if (!existsSync(runs)) throw new Error(`the sample run did not start:\n${run.text()}`);
+  const folder = join(runs, readdirSync(runs, { withFileTypes: true }).find((entry) => entry.isDirectory())?.name ?? '');
+  const [largest] = [...readWindows(folder)].sort((a, b) => b.frame.payload.byteLength - a.frame.payload.byteLength);
+  if (largest === undefined) throw new Error(`the sample run has no windows:\n${run.text()}`);
+  const window = valueOrThrow(decodeWindow(largest.frame.payload));
+  return { ...window, durationMs: 1000, errors: [], load: [], health: { ...window.health, tainted: [] } };
+}
+
+export async function makeHistory(kit: SwarmKit, loadNodes: number, windowsPerNode: number): Promise<History> {
+  const window = await recordWindow(kit);
+  const firstMs = monotonicNowMs() - windowsPerNode * window.durationMs;
+  const frames = Array.from({ length: windowsPerNode }, (_, index) => ({
+    number: index + 1,
+    payload: encodeWindow({ ...window, number: index + 1, startMs: firstMs + index * window.durationMs }),
+  }));
+  const folders = Array.from({ length: loadNodes }, (_, index) => join(kit.folder, `history-${index}`));
+  for (const folder of folders) {
+    const { nodeId } = valueOrThrow(loadOrMakeIdentity(join(folder, 'node.key')));
+    const store = valueOrThrow(await openNodeStore(join(folder, 'store'), createEntryCodec('history')));
+    await store.putWindows(nodeId, frames);
+    await store.close();
+  }
+  return { folders, windowsPerNode, windowBytes: frames[0]?.payload.byteLength ?? 0 };
+}
