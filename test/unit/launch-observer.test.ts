@@ -1,8 +1,12 @@
 // Tests that a launcher with a committee never takes its own absence for the end of the run, and that it starts the run
 // with a majority of the committee.
 
+import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
 import { identityFromSeed } from '../../node/adapters/identity.ts';
@@ -17,7 +21,7 @@ import { createHandClock } from '../support/hand-clock.ts';
 const HOUR_MS = 3_600_000;
 const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of the run was reached' };
 
-function observing() {
+function observing(more: Partial<ObserveInit> = {}) {
   const clock = createHandClock();
   const world = { isOnline: true, state: 'running', phase: 'running' };
   const list: Cloud['list'] = async () =>
@@ -33,6 +37,7 @@ function observing() {
     record: { runId: 'r1', expiresWallMs: clock.wallMs() + 2 * HOUR_MS, places: [{ cloud: 'aws', region: 'us-east-1' }] },
     flags: {},
     runFolder: 'no-such-folder',
+    ...more,
   });
   const givenUp: NodeExit[] = [];
   const resolved: NodeExit[] = [];
@@ -63,6 +68,21 @@ describe('an observer that hears nobody', () => {
     expect(resolved).toEqual([]);
     await clock.advance(HOUR_MS + 15_000);
     expect(resolved).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('--artifacts') }]);
+  });
+
+  it('reads the report from the artifact store when the instances are gone', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'quilt-observer-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, 'facts.json'), '{}');
+    const store = fileURLToPath(new URL('../golden/released/2615698b/evidence', import.meta.url));
+    cpSync(store, join(folder, 'store'), { recursive: true });
+    const record = { runId: 'r4acdf59803e8', expiresWallMs: 0, places: [] };
+    const { clock, observer } = observing({ record, runFolder: folder, flags: { artifacts: `dir:${join(folder, 'store')}` } });
+    const resolving = observer.resolveEnd(TIMED_OUT);
+    await clock.advance(15_000);
+    const { exit, summary } = await resolving;
+    expect(summary).toMatchObject({ verdict: { exit }, nodes: expect.arrayContaining([expect.objectContaining({ role: 'load' })]) });
+    expect(readdirSync(folder).sort()).toEqual(['store', 'summary.json', 'summary.txt']);
   });
 
   it('stops waiting at Ctrl-C', async () => {

@@ -1,7 +1,7 @@
 // What a launcher may conclude about a run that its committee conducts. Its own node may have slept or lost the network, so
 // silence proves nothing: only the coordinator can say that the run has not started, and only the providers that it is over.
 
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { cloudOf, type FleetComponents, type FleetRecord, isAlive } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -93,12 +93,20 @@ export function observeRun({ seed, fleet, record, flags, runFolder }: ObserveIni
       if (!isKnownOver) err('this machine has lost contact with the run and waits for its instances to end; Ctrl-C terminates them');
       if (!(await isOver)) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
       const exit = phase === 'sealed' ? left.exit : 'quorumLost';
-      if (flags.artifacts === undefined) return { exit, message: NO_STORE };
+      // The node's own summary, which has no measurements, is shown in place of the message.
+      const withoutReport = (message: string): NodeExit => {
+        if (node.report() !== null) err(message);
+        return { exit, message };
+      };
+      if (flags.artifacts === undefined) return withoutReport(NO_STORE);
       const again = words('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
       const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
-      if (!stored.ok) return { exit, message: `${MISSED}, and ${stored.problems[0]?.message}; try again with ${again}` };
+      if (!stored.ok) return withoutReport(`${MISSED}, and ${stored.problems[0]?.message}; try again with ${again}`);
       err(`${MISSED}; the report is from the artifact store: ${again}`);
       const { summary } = stored.value;
+      // This node wrote them without any measurements, so a report made from them would contradict the stored one.
+      for (const name of [RUN_FILES.facts, RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat])
+        rmSync(join(runFolder, name), { force: true });
       writeSummaryTo(runFolder, summary, summaryText(summary));
       return { exit: summary.verdict.exit, message: MISSED, summary };
     },
