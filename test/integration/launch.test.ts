@@ -191,9 +191,13 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     await until('the run', () => said().includes('running 00:') || child.exitCode !== null, 90_000);
     child.kill('SIGSTOP');
     expect(listeningPorts(child.pid as number), said()).toEqual([]);
-    const cloud = await openLocal();
-    await until('only the coordinator is left', async () => (await alive(cloud)) <= 1, 60_000);
-    expect(await alive(cloud)).toBe(1);
+    // The provider lists them until the launcher, their parent, has collected their exit status.
+    const poweredOff = (): number =>
+      readdirSync(join(folder, 'machines')).filter((name) =>
+        readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').includes('exit 0: power off'),
+      ).length;
+    await until('all but the coordinator have powered off', () => poweredOff() >= 4, 60_000);
+    expect(poweredOff()).toBe(4);
     child.kill('SIGCONT');
     const { code, stdout, stderr } = await ended;
     expectPassed(code, stdout, stderr);
@@ -202,7 +206,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(summary.nodes.filter(({ role }) => role === 'load')).toHaveLength(2);
     const rebuilt = await start('report', 'runs/latest', '--json').ended;
     expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'pass' }, load: summary.load, integrity: summary.integrity });
-    expect(await alive(cloud)).toBe(0);
+    expect(await alive(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
 
