@@ -1,9 +1,11 @@
 // The yamux stream multiplexer, with two changes. Window updates are sent once half of the receive window is used, as in the
 // reference implementation: the JavaScript package answers every data frame with one, which doubles the packets of a node
-// that exchanges small messages. And frames are small, so that a heartbeat does not wait behind a large one (socket.ts).
+// that exchanges small messages. And bulk data goes in small frames, as the socket has room, so that heartbeats pass it.
 
+import type { Socket } from 'node:net';
 import { yamux } from '@chainsafe/libp2p-yamux';
 import type { StreamMuxerFactory } from '@libp2p/interface';
+import { bulkRoomBytes } from './socket.ts';
 
 /** The private members of the package's stream and muxer that are needed here. mesh-scale.test.ts fails if they change. */
 interface Bytes {
@@ -17,6 +19,7 @@ interface YamuxStream {
   sendWindowUpdate(): void;
   sendData(data: Bytes): { readonly sentBytes: number; readonly canSendMore: boolean };
   onMuxerNeedsDrain(): void;
+  onMuxerDrain(): void;
 }
 interface YamuxMuxer {
   _newStream(...parameters: unknown[]): YamuxStream;
@@ -25,17 +28,35 @@ interface YamuxMuxer {
 /** In these states (Init and SYNReceived) the update carries the flag that opens the stream, so it cannot wait. */
 const OPENING_STATES: readonly number[] = [0, 2];
 
-const FRAME_BYTES_MAX = 8 * 1024;
+const FRAME_BYTES_MAX = 16 * 1024;
 /** Frames up to this size do not wait for a saturated connection to drain. The stream's window still bounds them. */
 const SMALL_FRAME_BYTES = 1024;
 
-function adjust(stream: YamuxStream): YamuxStream {
+/** How soon a stream that found no room in the socket looks again. */
+const ROOM_POLL_MS = 10;
+
+/** The layers under the muxer: noise, the swarm key's cipher and TCP. A relayed connection ends without a socket. */
+interface Layer {
+  readonly stream?: Layer;
+  readonly maConn?: Layer;
+  readonly socket?: Socket;
+}
+const socketUnder = (layer: Layer | undefined): Socket | undefined => layer && (layer.socket ?? socketUnder(layer.stream ?? layer.maConn));
+
+function adjust(stream: YamuxStream, socket: Socket | undefined): YamuxStream {
   // The stream keeps what was not sent, and offers it again while the connection takes more.
   const sendData = stream.sendData.bind(stream);
+  let poll: NodeJS.Timeout | undefined;
   stream.sendData = (data) => {
     const { byteLength } = data;
-    const { sentBytes, canSendMore } = sendData(byteLength > FRAME_BYTES_MAX ? data.sublist(0, FRAME_BYTES_MAX) : data);
-    return { sentBytes, canSendMore: canSendMore || (sentBytes === byteLength && byteLength <= SMALL_FRAME_BYTES) };
+    if (byteLength <= SMALL_FRAME_BYTES) {
+      const { sentBytes } = sendData(data);
+      return { sentBytes, canSendMore: sentBytes === byteLength };
+    }
+    const frameBytes = Math.min(byteLength, FRAME_BYTES_MAX, socket === undefined ? byteLength : bulkRoomBytes(socket));
+    if (frameBytes > 0) return sendData(data.sublist(0, frameBytes));
+    poll = poll?.refresh() ?? setTimeout(() => stream.onMuxerDrain(), ROOM_POLL_MS).unref();
+    return { sentBytes: 0, canSendMore: false };
   };
   // A stream waits only after a frame of its own saturated the connection. Otherwise the oldest would starve the others.
   stream.onMuxerNeedsDrain = () => {};
@@ -54,7 +75,7 @@ export const streamMuxer = (options: Parameters<typeof yamux>[0]) => (): StreamM
       const muxer = factory.createStreamMuxer(connection);
       const internals = muxer as unknown as YamuxMuxer;
       const newStream = internals._newStream.bind(internals);
-      internals._newStream = (...parameters) => adjust(newStream(...parameters));
+      internals._newStream = (...parameters) => adjust(newStream(...parameters), socketUnder(connection as Layer));
       return muxer;
     },
   };

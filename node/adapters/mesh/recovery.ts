@@ -8,7 +8,7 @@ import type { Connection, StreamMuxer } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
 import { parsePeer } from './dial.ts';
 import type { Host } from './host.ts';
-import { tuneSocket } from './socket.ts';
+import { capRetransmissionTimeout } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
 /** The following times are multiples of `limits.answerMsMax`. A new dial starts this often while the link is down. */
@@ -72,7 +72,7 @@ export class Recovery {
   /** A peer dials again only when it has given up its earlier connection. */
   #onOpen(opened: Connection): void {
     const { socket } = internalsOf(opened).maConn;
-    if (socket !== undefined) tuneSocket(socket);
+    if (socket !== undefined) capRetransmissionTimeout(socket);
     for (const earlier of this.#host.getConnections(opened.remotePeer)) {
       if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.answerMsMax) continue;
       this.#counters.replaced += 1;

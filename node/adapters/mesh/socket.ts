@@ -1,35 +1,61 @@
-// TCP settings for connections that carry heartbeats beside bulk data. At 300 ms and 1 % loss TCP moves about 60 kB/s, so
-// the usual buffers would delay a heartbeat by many seconds and cost the coordinator its lease. With short queues here,
-// bulk data waits in its own stream, where other streams can pass it. The kernel options need Linux and are optional.
+// TCP control for connections that carry heartbeats beside bulk data. At 300 ms and 1 % loss TCP moves about 60 kB/s, so
+// a full socket buffer would delay a heartbeat by many seconds and cost the coordinator its lease. Bulk data therefore
+// waits in its own stream, where other streams can pass it, until the kernel is about to run dry. TCP_NOTSENT_LOWAT does
+// not suffice, because the kernel still fills its last segment to 64 kB. Without Linux and koffi, nothing here has effect.
 
 import type { Socket } from 'node:net';
-import { linuxCalls } from '../../media/udp-linux-calls.ts';
+import { loadKoffi } from '../../media/udp-linux-calls.ts';
 
 const IPPROTO_TCP = 6;
-const TCP_NOTSENT_LOWAT = 25;
+const TCP_INFO = 11;
 /** Linux 6.15 and later. Older kernels refuse it, and recovery.ts makes up for that. */
 const TCP_RTO_MAX_MS = 44;
-/** Unsent bytes in the kernel, and again in the process. Bytes in flight do not count, so throughput stays the same. */
-const UNSENT_BYTES_MAX = 8 * 1024;
 /** The smallest value that Linux accepts. */
 const RETRANSMISSION_MS_MAX = 1000;
+/** Indexes of 32-bit words in struct tcp_info. */
+const INFO = { segmentBytes: 4, roundTripUs: 17, congestionWindow: 20, unsentBytes: 36, words: 37 };
+/** The kernel may hold what it can send in this time, and at least two segments. */
+const QUEUE_US = 50_000;
 
-const optionValue = new Int32Array(new ArrayBuffer(4));
+interface Calls {
+  setsockopt(fd: number, level: number, option: number, value: Uint32Array, length: number): number;
+  getsockopt(fd: number, level: number, option: number, value: Uint32Array, length: Uint32Array): number;
+}
+let calls: Calls | null | undefined;
 
-interface SocketInternals {
-  readonly _handle?: { readonly fd?: number };
-  readonly _writableState: { highWaterMark: number };
+function loadCalls(): Calls | null {
+  const libc = loadKoffi()?.load(null);
+  if (libc === undefined) return null;
+  return {
+    setsockopt: libc.func('setsockopt', 'int', ['int', 'int', 'int', 'void *', 'uint32']),
+    getsockopt: libc.func('getsockopt', 'int', ['int', 'int', 'int', 'void *', 'void *']),
+  };
 }
 
-export function tuneSocket(socket: Socket): void {
-  if (socket.remoteAddress === socket.localAddress) return;
-  const { _handle, _writableState } = socket as unknown as SocketInternals;
-  _writableState.highWaterMark = UNSENT_BYTES_MAX;
-  const calls = linuxCalls();
-  const set = (option: number, value: number): void => {
-    optionValue[0] = value;
-    calls?.setsockopt(_handle?.fd ?? -1, IPPROTO_TCP, option, calls.addressOf(optionValue.buffer), optionValue.byteLength);
-  };
-  set(TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX);
-  set(TCP_RTO_MAX_MS, RETRANSMISSION_MS_MAX);
+/** Null for a connection within one machine, which needs none of this. */
+function callsFor(socket: Socket): Calls | null {
+  if (socket.remoteAddress === socket.localAddress) return null;
+  if (calls === undefined) calls = loadCalls();
+  return calls;
+}
+
+const descriptorOf = (socket: Socket): number => (socket as { _handle?: { fd?: number } })._handle?.fd ?? -1;
+
+export function capRetransmissionTimeout(socket: Socket): void {
+  const value = Uint32Array.of(RETRANSMISSION_MS_MAX);
+  callsFor(socket)?.setsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_RTO_MAX_MS, value, value.byteLength);
+}
+
+const info = new Uint32Array(new ArrayBuffer(INFO.words * Uint32Array.BYTES_PER_ELEMENT));
+const infoBytes = new Uint32Array(new ArrayBuffer(Uint32Array.BYTES_PER_ELEMENT));
+
+/** How much bulk data the socket can take now without delaying what follows; Infinity where that is unknown. */
+export function bulkRoomBytes(socket: Socket): number {
+  infoBytes[0] = info.byteLength;
+  const isRead = callsFor(socket)?.getsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_INFO, info, infoBytes) === 0;
+  if (!isRead || infoBytes[0] < info.byteLength) return Number.POSITIVE_INFINITY;
+  const word = (index: number): number => info[index] ?? 0;
+  const segments = Math.max(2, (word(INFO.congestionWindow) * QUEUE_US) / Math.max(1, word(INFO.roundTripUs)));
+  const roomBytes = Math.floor(segments * word(INFO.segmentBytes)) - word(INFO.unsentBytes) - socket.writableLength;
+  return roomBytes < word(INFO.segmentBytes) ? 0 : roomBytes;
 }
