@@ -69,7 +69,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       const init = { kit, number, voters, loadNodes };
       if (number % 2 === 1) return passes({ ...init, policy: 'reelect' }, (swarm) => runWithReelect(swarm, record));
       return passes({ ...init, policy: 'terminate', historyFolders: history.folders }, (swarm) =>
-        runWithTerminate(swarm, record, history.windowsPerNode * loadNodes, !quick),
+        runWithTerminate(swarm, record, history, !quick),
       );
     };
     const numbers = Array.from({ length: 2 * repetitions }, (_, number) => number).values();

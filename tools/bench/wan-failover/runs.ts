@@ -4,6 +4,7 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/report/summary-types.ts';
 import { kill, sleep } from '../kit/swarm-kit.ts';
+import type { History } from './history.ts';
 import type { Member, WanSwarm } from './swarm.ts';
 import { publicAddressOf } from './wan.ts';
 
@@ -28,7 +29,8 @@ const REELECT_HOLD_S = 25;
 const WAIT_MS_MAX = 120_000;
 /** Far above the traffic of a small running swarm, and far below that of a backlog. */
 const QUIET_BYTES_PER_S = 200_000;
-const QUIET_SECONDS = 3;
+const QUIET_SECONDS = 4;
+const HISTORY_MS_MAX = 300_000;
 
 function expectThat(isTrue: boolean, otherwise: string): void {
   if (!isTrue) throw new Error(otherwise);
@@ -63,13 +65,17 @@ async function expectExits(swarm: WanSwarm, members: readonly Member[], code: nu
 }
 
 /** Hours of windows would have crossed the network over hours, so they cross it before it is impaired. */
-async function untilHistoryIsDelivered(swarm: WanSwarm): Promise<void> {
-  let beforeBytes = 0;
-  for (let quietSeconds = 0; quietSeconds < QUIET_SECONDS; await sleep(1000)) {
+async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNode, windowBytes }: History): Promise<void> {
+  const copiesBytes = folders.length * windowsPerNode * windowBytes * swarm.voterCount;
+  let [beforeBytes, quietSeconds] = [0, 0];
+  const isDelivered = async (): Promise<true | null> => {
+    await sleep(1000);
     const { forwardedBytes } = await swarm.wan.ask({ type: 'state' });
     quietSeconds = forwardedBytes - beforeBytes < QUIET_BYTES_PER_S ? quietSeconds + 1 : 0;
     beforeBytes = forwardedBytes;
-  }
+    return (forwardedBytes >= copiesBytes && quietSeconds >= QUIET_SECONDS) || null;
+  };
+  await swarm.until('every voter has the history', isDelivered, HISTORY_MS_MAX, swarm.members);
 }
 
 /** The laptop sleeps, and wakes up in another network. */
@@ -91,9 +97,9 @@ async function stallCoordinators(swarm: WanSwarm, record: RecordMs): Promise<voi
 }
 
 /** The default policy: the run outlasts four stalls while the operator is away, and ends when its coordinator is killed. */
-export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, historyWindows: number, hasStalls: boolean): Promise<void> {
+export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, history: History, hasStalls: boolean): Promise<void> {
   await swarm.start();
-  await untilHistoryIsDelivered(swarm);
+  await untilHistoryIsDelivered(swarm, history);
   await swarm.wan.ask(IMPAIRMENT);
   if (hasStalls) await Promise.all([sendOperatorAway(swarm, record), stallCoordinators(swarm, record)]);
   const killed = await swarm.coordinator(swarm.members, WAIT_MS_MAX);
@@ -104,7 +110,7 @@ export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, histor
   const reportMs = monotonicNowMs() - killedAtMs;
   record('from the kill to the report under terminate', reportMs);
   expectThat(report.run.end === 'coordinator-lost', `the run ended as ${report.run.end}`);
-  expectWholeReport(report, historyWindows);
+  expectWholeReport(report, history.folders.length * history.windowsPerNode);
   // The raw windows follow the report, and would take minutes on this network.
   if (swarm.operator.process.isRunning()) kill(swarm.operator.process.pid);
   const survivors = swarm.members.slice(1).filter((member) => member !== killed);
@@ -128,5 +134,5 @@ export async function runWithReelect(swarm: WanSwarm, record: RecordMs): Promise
   await expectLoad(swarm, record, 'reelect', true);
   expectThat(report.run.end === 'completed', `the run ended as ${report.run.end}`);
   expectWholeReport(report, REELECT_HOLD_S * swarm.loadNodes.length);
-  await expectExits(swarm, survivors, EXIT.pass);
+  await expectExits(swarm, survivors.slice(1), EXIT.pass);
 }

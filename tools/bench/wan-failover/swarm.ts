@@ -81,6 +81,10 @@ export class WanSwarm {
     return this.members[0]!;
   }
 
+  get voterCount(): number {
+    return this.#init.voters;
+  }
+
   get loadNodes(): Member[] {
     return this.members.slice(1 + this.#init.voters);
   }
