@@ -28,7 +28,8 @@ interface YamuxMuxer {
 /** In these states (Init and SYNReceived) the update carries the flag that opens the stream, so it cannot wait. */
 const OPENING_STATES: readonly number[] = [0, 2];
 
-const FRAME_BYTES_MAX = 16 * 1024;
+/** A frame fits into one Noise message. */
+const FRAME_BYTES_MAX = 60 * 1024;
 /** Frames up to this size do not wait for a saturated connection to drain. The stream's window still bounds them. */
 const SMALL_FRAME_BYTES = 1024;
 
