@@ -92,6 +92,7 @@ export function receive(state: NodeState, effects: Effects, entries: readonly En
     const refusal = ingest(state.log, entry, accepted);
     if (refusal !== null) countRefused(state, refusal);
   }
+  let notedAuthor: NodeId | null = null;
   for (const entry of accepted) {
     absorb(state.facts, entry, state.config.verifyOrder);
     effects.keep.push(entry);
@@ -102,7 +103,8 @@ export function receive(state: NodeState, effects: Effects, entries: readonly En
     if (entry.kind === 'release')
       effects.report.push({ event: 'left', node: entry.author, claims: entry.body.claims.length, reason: entry.body.reason });
     if (CHANGES_NEIGHBOURS.has(entry.kind)) state.sync.neighboursDirty = true;
-    noteProgress(state, entry.author, from);
+    if (entry.author !== notedAuthor) noteProgress(state, entry.author, from);
+    notedAuthor = entry.author;
   }
   if (accepted.length > 0) refreshDerived(state);
   return accepted.length;

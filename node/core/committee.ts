@@ -85,9 +85,8 @@ export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   const wanted = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
   if (!state.config.voter && state.chain.phase === 'forming' && candidates.length < wanted) return [...voters];
   const size = sizeFor(candidates, voters.length);
-  // Nearly every review ends here: all voters are available, and only a dedicated node could displace one.
-  const preferred = candidates.filter(({ node, isVoter, isDedicated }) => isVoter || isDedicated || node === state.config.self);
-  if (preferred.length === size && size === voters.length && preferred.every(({ isVoter }) => isVoter)) return [...voters];
+  // Nearly every review ends here, because an available voter keeps its seat.
+  if (size === voters.length && candidates.filter(({ isVoter }) => isVoter).length === size) return [...voters];
   const remaining = new Set(candidates.sort((a, b) => (a.node < b.node ? -1 : 1)));
   const chosen: Candidate[] = [];
   while (chosen.length < size) {

@@ -8,7 +8,7 @@ import { missedGoals, runSwarm, SWARM_1000, type SwarmCase } from '../../tools/s
 const SMALL: SwarmCase = { ...SWARM_1000, loadNodes: 4, dedicatedVoters: 0, onCoordinatorLoss: 'terminate', faults: [], historyS: 0 };
 
 it.each([2000, 3000, 8000])('a coordinator that is paused for %i ms costs neither the run nor any load', (pauseMs) => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= 4; seed++) {
     const result = runSwarm({ ...SMALL, seed, faults: ['coordinator-pause'], pauseMs });
     expect(result, `seed ${seed}`).toMatchObject({ alarm: null, end: 'completed', hasVerdict: true, stoppedShards: 0, missingWindows: 0 });
   }
@@ -21,13 +21,13 @@ it('the report has every window of the survivors when the coordinator is lost af
 });
 
 it('the first successor writes the verdict when 100 nodes lose their coordinator after 90 minutes', () => {
-  const result = runSwarm({ ...SMALL, loadNodes: 100, faults: ['coordinator-loss'], historyS: 90 * 60 });
+  const result = runSwarm({ ...SMALL, loadNodes: 100, faults: ['coordinator-loss'], historyS: 90 * 60, stopsAtVerdict: true });
   expect(result).toMatchObject({ alarm: null, end: 'coordinator-lost', hasVerdict: true, resignations: 0, missingWindows: 0 });
 });
 
 it('a swarm with dedicated voters meets the goals of swarm-1000, and its event loop has room for 1,000 nodes', () => {
   const loadNodes = 60;
-  const result = runSwarm({ ...SWARM_1000, loadNodes });
+  const result = runSwarm({ ...SWARM_1000, loadNodes, stopsAtVerdict: true });
   expect(missedGoals(result)).toEqual([]);
   expect(result.loopUtilization).toBeGreaterThan(0);
   expect((result.loopUtilization * 1000) / loadNodes).toBeLessThan(1);

@@ -1,7 +1,7 @@
 // swarm-1000: 1,000 load nodes in six regions, in the simulator with its cost model (tools/sim/costs.ts) and all checkers.
 // An observer founds the swarm and hands over to five dedicated voters in different regions. The swarm is given three hours
 // of history, then loses a region with one of its voters, and 20 s later its coordinator. The figure is the number of seeds
-// that miss a goal.
+// that miss a goal. The first seed is played until every node has exited, and the others until the verdict.
 //
 // SWARM_NODES, SWARM_SEEDS and SWARM_VOTERS in the environment change the size. SWARM_VOTERS=0 is the plain shape: one
 // seed and joins, of which the seed makes some voters. `npm run sim:swarm -- --seed S` tells the story of one seed.
@@ -52,7 +52,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const results: SwarmResult[] = [];
   const playSeeds = async (): Promise<void> => {
     for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
-      const result = await runSwarmInThread({ ...SWARM_1000, seed, loadNodes, dedicatedVoters });
+      const result = await runSwarmInThread({ ...SWARM_1000, seed, loadNodes, dedicatedVoters, stopsAtVerdict: seed > 1 });
       results.push(result);
       out(`seed ${seed}: ${describeSwarm(result)}`);
       for (const goal of missedGoals(result)) out(`seed ${seed} misses a goal: ${goal}`);

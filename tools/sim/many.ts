@@ -33,6 +33,9 @@ interface Share {
 }
 type News = { readonly failure: Failure } | { readonly seeds: number; readonly counts: Counts };
 
+/** With a large young generation, a whole seed dies before the garbage collector copies any of it. */
+const HEAP = { maxYoungGenerationSizeMb: 192 };
+
 /** Plays every `step`-th seed of [from, end). */
 function playShare(share: Share, tell: (news: News) => void): void {
   const counts = createCounts();
@@ -75,15 +78,14 @@ export async function runSeeds(options: ManyOptions): Promise<ManyResult> {
     { length: jobs },
     (_, job): Share => ({ from: from + job, end: from + count, step: jobs, secondsMax, failuresMax }),
   );
-  if (jobs === 1) playShare(shares[0]!, hear);
-  else await Promise.all(shares.map((share) => playInThread(share, hear)));
+  await Promise.all(shares.map((share) => playInThread(share, hear)));
   failures.sort((a, b) => a.seed - b.seed);
   return { seeds, counts, failures, elapsedMs: monotonicNowMs() - startedMs, jobs };
 }
 
 function playInThread(share: Share, hear: (news: News) => void): Promise<void> {
   return new Promise((resolve, reject) => {
-    const worker = new Worker(new URL(import.meta.url), { workerData: { share } });
+    const worker = new Worker(new URL(import.meta.url), { workerData: { share }, resourceLimits: HEAP });
     worker.on('message', hear);
     worker.on('error', reject);
     worker.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`a simulator thread ended with ${code}`))));

@@ -52,6 +52,8 @@ export interface SeedOptions {
   readonly write?: (line: string) => void;
   /** Plays this instead of what the seed would draw. */
   readonly spec?: SimSpec;
+  /** Ends the simulation early, without the checks of its end. */
+  readonly isEnough?: () => boolean;
   /** One more checker, which is called before those of the promises. */
   readonly watch?: (world: World) => Checker;
 }
@@ -168,13 +170,14 @@ const isOver = (world: World): boolean =>
       (node.status !== 'crashed' || node.isGone || world.isHealed),
   );
 
-function play(world: World): void {
+function play(world: World, { isEnough }: SeedOptions): void {
   schedule(world);
   const boundMs = endBoundMs(world.spec) + 2 * AUDIT_MS;
   let nextLookMs = 0;
   while (world.agenda.runNext(boundMs)) {
     if (world.agenda.nowMs < nextLookMs) continue;
     nextLookMs = world.agenda.nowMs + 250;
+    if (isEnough?.() === true) return;
     if (isOver(world)) break;
   }
   const deathMs = world.agenda.nowMs + 2 * world.spec.timing.stopMs;
@@ -188,7 +191,7 @@ export function playOnce(spec: SimSpec, options: SeedOptions, linesKept: number)
   const world = createWorld(spec, options, linesKept);
   let failure: Failure | null = null;
   try {
-    play(world);
+    play(world, options);
   } catch (error) {
     const promise = error instanceof SimAlarm ? error.promise : 'crash';
     const message = error instanceof SimAlarm ? error.message : String(error instanceof Error ? error.stack : error);

@@ -7,7 +7,7 @@ import type { Checker, JudgeStart } from './checkers/checker.ts';
 import { toTrueMs } from './clock.ts';
 import { addHistory } from './history.ts';
 import { crashNode, pauseNode, resumeNode } from './node-runner.ts';
-import { playOnce } from './run-seed.ts';
+import { playOnce, type SeedOptions } from './run-seed.ts';
 import { type SwarmShape, swarmSpec } from './swarm-spec.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
@@ -19,6 +19,8 @@ export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
   readonly pauseMs: number;
   /** Seconds of windows that every node is given before the first fault. */
   readonly historyS: number;
+  /** Leaves out the exit of the nodes, which takes a fifth of the processor time. */
+  readonly stopsAtVerdict?: boolean;
   /** Called with each fault, election and decision as it happens. */
   readonly tell?: (line: string) => void;
   /** Called with every transcript line. */
@@ -224,7 +226,11 @@ export function runSwarm(swarm: SwarmCase): SwarmResult {
     statisticsUtilization: 0,
   };
   const spec = swarmSpec({ ...swarm, durationMs: STEADY_TO_MS + 1000 + swarm.faults.length * FAULT_GAP_MS });
-  const options = { watch: (world: World) => watch(world, swarm, result), ...(swarm.write === undefined ? {} : { write: swarm.write }) };
+  const options: SeedOptions = {
+    watch: (world) => watch(world, swarm, result),
+    isEnough: () => swarm.stopsAtVerdict === true && result.hasVerdict,
+    ...(swarm.write === undefined ? {} : { write: swarm.write }),
+  };
   result.alarm = playOnce(spec, options, 0).failure?.message ?? null;
   return result;
 }

@@ -5,7 +5,7 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 import { runSwarm, type SwarmCase, type SwarmResult } from './swarm-run.ts';
 
 /** A large young generation lets most messages die before the garbage collector copies them. */
-const HEAP = { maxOldGenerationSizeMb: 6144, maxYoungGenerationSizeMb: 384 };
+const HEAP = { maxOldGenerationSizeMb: 8192, maxYoungGenerationSizeMb: 384 };
 
 if (!isMainThread && workerData?.swarm !== undefined) parentPort?.postMessage(runSwarm(workerData.swarm));
 
