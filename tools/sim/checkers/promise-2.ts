@@ -4,6 +4,7 @@
 
 import type { NodeId } from '../../../node/core/messages.ts';
 import { toNodeMs } from '../clock.ts';
+import { pairKey } from '../wan.ts';
 import type { SimNode, World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
@@ -84,14 +85,18 @@ function checkSnapshot(world: World, snapshot: Snapshot): void {
  */
 function islandsOf(world: World): number[] {
   const { network, nodes } = world;
-  const island = nodes.map((_, index) => index);
-  for (let changed = true; changed; ) {
-    changed = false;
-    for (let a = 0; a < nodes.length; a++) {
-      for (let b = 0; b < nodes.length; b++) {
-        if (network.links[a * network.size + b] === 0 || island[b]! >= island[a]!) continue;
-        island[a] = island[b]!;
-        changed = true;
+  const { links, opening, size } = network;
+  const island = nodes.map(() => -1);
+  for (let first = 0; first < size; first++) {
+    if (island[first] !== -1) continue;
+    island[first] = first;
+    const reached = [first];
+    for (const a of reached) {
+      for (let b = 0; b < size; b++) {
+        // Nothing passes while a handshake waits for its turn.
+        if (links[a * size + b] === 0 || island[b] !== -1 || opening.has(pairKey(world, nodes[a]!, nodes[b]!))) continue;
+        island[b] = first;
+        reached.push(b);
       }
     }
   }
