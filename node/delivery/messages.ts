@@ -83,6 +83,8 @@ export interface DeliveryView {
   /** Present and former voters. Batches of other nodes are refused (P7). */
   readonly sources: readonly NodeId[];
   readonly isMerging: boolean;
+  /** Senders keep their windows for now, and offer them together later. */
+  readonly isDeferring?: boolean;
 }
 
 export const EMPTY_VIEW: DeliveryView = { coordinator: null, aggregators: [], replicas: [], sources: [], isMerging: false };

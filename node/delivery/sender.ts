@@ -44,6 +44,8 @@ export interface SenderState {
   serial: number;
   last: number;
   closedMs: number;
+  /** The first window that was closed while the view said to defer, and has not been sent. */
+  deferredFrom: number | null;
   /** Offers of the last TRANSIT_MS, oldest first. */
   offers: Offer[];
   readonly avoidedUntilMs: Map<NodeId, number>;
@@ -64,6 +66,7 @@ export const createSender = (last: number, nowMs: number): SenderState => ({
   serial: 0,
   last,
   closedMs: nowMs,
+  deferredFrom: null,
   offers: [],
   avoidedUntilMs: new Map(),
   confirmed: 0,
@@ -91,13 +94,17 @@ function expireOffers(state: SenderState, nowMs: number): void {
 function offer(state: SenderState, number: number, nowMs: number): Transmission[] {
   state.last = number;
   state.closedMs = nowMs;
+  const first = state.deferredFrom ?? number;
+  state.deferredFrom = state.view.isDeferring === true ? first : null;
+  if (state.deferredFrom !== null) return [];
   const to = state.view.aggregators.find((voter) => (state.avoidedUntilMs.get(voter) ?? nowMs) <= nowMs);
   if (to === undefined) {
     state.doubtful = number;
     return [];
   }
-  const transmission = transmit(state, to, [{ first: number, last: number }], true);
-  state.offers.push({ number, to, serial: state.serial, sentMs: nowMs, isAcknowledged: false });
+  const transmission = transmit(state, to, [{ first, last: number }], true);
+  for (let each = first; each <= number; each++)
+    state.offers.push({ number: each, to, serial: state.serial, sentMs: nowMs, isAcknowledged: false });
   return [transmission];
 }
 
@@ -124,6 +131,8 @@ function retransmit(state: SenderState, to: NodeId, { serial, missing, credit }:
   const newest = ranges.at(-1);
   if (newest === undefined) return [];
   const transmission = transmit(state, to, ranges, false);
+  // A window that has been sent raw must not be offered for merging.
+  if (newest.last >= (state.deferredFrom ?? Number.POSITIVE_INFINITY)) state.deferredFrom = null;
   state.resentUpTo = newest.last;
   state.resentSerial = state.serial;
   return [transmission];
@@ -146,8 +155,10 @@ function onView(state: SenderState, view: DeliveryView): void {
   state.view = view;
 }
 
-function pollAtMs({ view, confirmed, last, doubtful, polledMs, closedMs }: SenderState): number {
+function pollAtMs({ view, confirmed, last, doubtful, polledMs, closedMs, deferredFrom }: SenderState): number {
   if (view.coordinator === null || confirmed >= last) return Number.POSITIVE_INFINITY;
+  // A node that leaves before the start closes no further window.
+  if (deferredFrom !== null) return Math.max(polledMs + POLL_MS, closedMs + QUIET_MS);
   if (confirmed < doubtful) return polledMs + POLL_MS;
   return Math.min(polledMs + POLL_IDLE_MS, Math.max(polledMs + POLL_MS, closedMs + QUIET_MS));
 }

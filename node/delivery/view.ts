@@ -30,7 +30,11 @@ export function deliveryViewOf(state: NodeState, isMerging: boolean): DeliveryVi
   const voters = [...chain.voters].filter((voter) => voter !== coordinator && !hasLeft(state, voter));
   const available = voters.filter((voter) => !chain.down.has(voter));
   const witnesses = isMerging ? [] : [...chain.roster.values()].filter(({ node, role }) => role === 'witness' && !hasLeft(state, node));
+  // Until the load starts, a lone seed and the load nodes that become voters are busy with a handshake from every node.
+  const isStarting = chain.phase === 'forming' || chain.phase === 'claiming';
+  const isDeferring = isMerging && isStarting && !available.some((voter) => state.facts.hellos.get(voter)?.body.role === 'witness');
   return {
+    isDeferring,
     coordinator,
     aggregators: isMerging && available.length > 0 ? orderAggregators(state, available) : leading,
     replicas: [...new Set([...leading, ...voters, ...witnesses.map(({ node }) => node)])],
