@@ -34,7 +34,7 @@ export const WINDOW_BYTES = 11_200;
 /** Measured: the window that carries the sums of a merged group, and each other window of the group. */
 export const CARRIER_BYTES = 22_000;
 export const REMAINDER_BYTES = 700;
-/** Estimated: a window of a node that runs no load. */
+/** Estimated: a window from before the start. Merging it costs less in proportion. */
 export const IDLE_WINDOW_BYTES = 300;
 /** Assumed: 1 Gbit/s from each machine. */
 export const UPLINK_BYTES_PER_MS = 125_000;

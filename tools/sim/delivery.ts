@@ -22,7 +22,7 @@ import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/
 import { keepsLog, watchDeliveryView } from '../../node/delivery/view.ts';
 import { alarm } from './checkers/checker.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
-import { CARRIER_BYTES, COST_MS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
+import { CARRIER_BYTES, COST_MS, IDLE_WINDOW_BYTES, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
 import { addRange, numbersOf, storeBatch } from './disk.ts';
 import { onStatisticsThread, syncTimeMs } from './event-loop.ts';
 import { transmit } from './network.ts';
@@ -34,7 +34,12 @@ export const HISTORY_AUTHOR = 'history';
 const MERGING_SEED_EVERY = 3;
 const ENVELOPE_BYTES = 100;
 const EMPTY = new Uint8Array(0);
-const PAYLOADS = { raw: new Uint8Array(WINDOW_BYTES), carrier: new Uint8Array(CARRIER_BYTES), remainder: new Uint8Array(REMAINDER_BYTES) };
+const PAYLOADS = {
+  idle: new Uint8Array(IDLE_WINDOW_BYTES),
+  raw: new Uint8Array(WINDOW_BYTES),
+  carrier: new Uint8Array(CARRIER_BYTES),
+  remainder: new Uint8Array(REMAINDER_BYTES),
+};
 
 /** Of one process. */
 export interface Delivery {
@@ -68,7 +73,10 @@ function merge(world: World, windows: readonly NodeWindow[]): WindowGroup[] {
   const byRegion = Map.groupBy(windows, ({ node }) => costs.regions[world.nodeById.get(node)!.index]);
   const shrink = ({ node, frame }: NodeWindow, index: number): NodeWindow => ({
     node,
-    frame: { number: frame.number, payload: index === 0 ? PAYLOADS.carrier : PAYLOADS.remainder },
+    frame: {
+      number: frame.number,
+      payload: frame.payload === PAYLOADS.idle ? frame.payload : index === 0 ? PAYLOADS.carrier : PAYLOADS.remainder,
+    },
   });
   return [...byRegion.values()].map((group) => (group.length === 1 ? group : group.map(shrink)));
 }
@@ -134,8 +142,9 @@ function receiveFromPeer(world: World, node: SimNode, from: NodeId, message: Del
 
 function receive(world: World, node: SimNode, from: NodeId, message: DeliveryMessage): void {
   if (message.type !== 'ack') {
-    const mergedCount = message.type === 'windows' && message.isFirstOffer && isMerging(world.spec) ? message.frames.length : 0;
-    return runReplica(world, node, { type: 'message', from, message }, mergedCount * COST_MS.mergeWindow);
+    const merged = message.type === 'windows' && message.isFirstOffer && isMerging(world.spec) ? message.frames : [];
+    const bytes = merged.reduce((sum, { payload }) => sum + payload.length, 0);
+    return runReplica(world, node, { type: 'message', from, message }, (bytes / WINDOW_BYTES) * COST_MS.mergeWindow);
   }
   const { sender } = node.delivery!;
   runSender(world, node, { type: 'ack', from, ack: message });
@@ -144,10 +153,12 @@ function receive(world: World, node: SimNode, from: NodeId, message: DeliveryMes
 
 export function runSender(world: World, node: SimNode, event: SenderEvent): void {
   const { sender } = node.delivery!;
-  const payload = world.spec.costs === undefined ? EMPTY : PAYLOADS.raw;
+  const payloadOf = (number: number): Uint8Array =>
+    world.spec.costs === undefined ? EMPTY : number <= node.ghost.idleWindowLast ? PAYLOADS.idle : PAYLOADS.raw;
   for (const { to, header, ranges } of stepSender(sender, event, nowOf(world, node))) {
     const frames: WindowFrame[] = [];
-    for (const { first, last } of ranges) for (let number = first; number <= last; number++) frames.push({ number, payload });
+    for (const { first, last } of ranges)
+      for (let number = first; number <= last; number++) frames.push({ number, payload: payloadOf(number) });
     if (!header.isFirstOffer) world.counts.retransmissions += frames.length;
     const parts = splitFrames(frames);
     const final = parts.pop() ?? [];

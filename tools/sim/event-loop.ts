@@ -10,8 +10,37 @@ export interface Job {
   readonly type: 'job';
   readonly costMs: number;
   readonly run: () => void;
+  /** A message to the core from a node that does not vote, which waits behind everything else (node/runtime/inbox.ts). */
+  readonly isLowPriority?: boolean;
 }
 export type Work = NodeEvent | Job;
+
+/** The messages of low priority. As in node/runtime/loop.ts, they get TURN_MS whenever the sockets have been read. */
+export interface Backlog {
+  readonly jobs: Job[];
+  /** The work in the inbox that comes before the next turn. */
+  workBefore: number;
+  turnEndsMs: number | null;
+}
+
+const TURN_MS = 10;
+
+export const createBacklog = (): Backlog => ({ jobs: [], workBefore: 0, turnEndsMs: null });
+
+export const hasWork = ({ inbox, backlog }: SimNode): boolean => inbox.length > 0 || backlog.jobs.length > 0;
+
+/** The node must have work. */
+export function takeWork({ inbox, backlog }: SimNode, nowMs: number): Work {
+  if (backlog.jobs.length === 0) return inbox.shift()!;
+  if (backlog.turnEndsMs !== null && nowMs >= backlog.turnEndsMs) [backlog.workBefore, backlog.turnEndsMs] = [inbox.length, null];
+  if (backlog.workBefore > 0 && inbox.length > 0) {
+    backlog.workBefore -= 1;
+    return inbox.shift()!;
+  }
+  backlog.workBefore = 0;
+  backlog.turnEndsMs ??= nowMs + TURN_MS;
+  return backlog.jobs.shift()!;
+}
 
 export interface Thread {
   /** True time at which it has finished all work that it has begun. */

@@ -102,11 +102,19 @@ function delayMs(world: World): number {
 
 export function sendMessage(world: World, from: SimNode, to: NodeId, message: Message): void {
   const bytes = world.spec.costs === undefined ? 0 : messageBytes(message);
-  transmit(world, from, to, bytes, (target) => world.step(target, { type: 'message', nowMs: 0, from: from.id, message }));
+  const isLowPriority = world.spec.costs !== undefined && world.nodeById.get(to)?.state?.chain.voters.has(from.id) === false;
+  transmit(world, from, to, bytes, (target) => world.step(target, { type: 'message', nowMs: 0, from: from.id, message }), isLowPriority);
 }
 
 /** Sends `bytes` on a direct stream. `arrive` runs in the receiver's event loop: never if they are lost, twice if duplicated. */
-export function transmit(world: World, from: SimNode, to: NodeId, bytes: number, arrive: (target: SimNode) => void): void {
+export function transmit(
+  world: World,
+  from: SimNode,
+  to: NodeId,
+  bytes: number,
+  arrive: (target: SimNode) => void,
+  isLowPriority = false,
+): void {
   const target = world.nodeById.get(to);
   if (target === undefined || target === from || !isUp(target)) return;
   const { network, counts } = world;
@@ -118,7 +126,7 @@ export function transmit(world: World, from: SimNode, to: NodeId, bytes: number,
     openMs = 2 * delayMs(world);
   }
   const waiting = network.opening.size === 0 ? undefined : network.opening.get(pairKey(world, from, target));
-  if (waiting !== undefined) return void waiting.push(() => transmit(world, from, to, bytes, arrive));
+  if (waiting !== undefined) return void waiting.push(() => transmit(world, from, to, bytes, arrive, isLowPriority));
   const loss = world.isHealed ? 0 : world.spec.network.loss + world.extraLoss;
   if (isBlocked(network, from.index, target.index) || chance.yes(loss)) {
     counts.lostMessages += 1;
@@ -130,7 +138,7 @@ export function transmit(world: World, from: SimNode, to: NodeId, bytes: number,
   if (!world.isHealed && chance.yes(world.spec.network.overtaking)) counts.overtakings += 1;
   else if (arrivalMs <= network.lastArrivalMs[pair]!) arrivalMs = network.lastArrivalMs[pair]! + 0.001;
   if (arrivalMs > network.lastArrivalMs[pair]!) network.lastArrivalMs[pair] = arrivalMs;
-  const job: Work = { type: 'job', costMs: costs === undefined ? 0 : receiveCostMs(bytes), run: () => arrive(target) };
+  const job: Work = { type: 'job', costMs: costs === undefined ? 0 : receiveCostMs(bytes), run: () => arrive(target), isLowPriority };
   bring(world, target, arrivalMs - agenda.nowMs, job);
   if (world.isHealed || !chance.yes(world.spec.network.duplicates)) return;
   counts.duplicates += 1;

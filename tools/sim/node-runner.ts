@@ -10,7 +10,7 @@ import { seal, verifyOrder } from './authority.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { startDelivery } from './delivery.ts';
 import { loseUnsynced, restoredFrom } from './disk.ts';
-import { occupy, stepCostMs, syncTimeMs, type Work } from './event-loop.ts';
+import { createBacklog, hasWork, occupy, stepCostMs, syncTimeMs, takeWork, type Work } from './event-loop.ts';
 import { createPeers } from './gossip-mesh.ts';
 import { connect, dropLinks, isLinked, topologyChanged } from './network.ts';
 import { makeDurable, performEffects } from './perform.ts';
@@ -40,6 +40,7 @@ export function deliver(world: World, node: SimNode, work: Work): void {
   if (isFree(world, node) && !node.isWaking) return perform(world, node, work);
   // The runtime does not let a tick wait behind a queue.
   if (work.type === 'tick' && node.isWaking) node.inbox.unshift(work);
+  else if (work.type === 'job' && work.isLowPriority === true) node.backlog.jobs.push(work);
   else if (node.inbox.length < INBOX_MAX) node.inbox.push(work);
   wakeWhenFree(world, node);
 }
@@ -102,8 +103,8 @@ function finishSync(world: World, node: SimNode): void {
 }
 
 function drainInbox(world: World, node: SimNode): void {
-  while (node.inbox.length > 0 && isFree(world, node)) perform(world, node, node.inbox.shift()!);
-  if (node.inbox.length > 0) wakeWhenFree(world, node);
+  while (hasWork(node) && isFree(world, node)) perform(world, node, takeWork(node, world.agenda.nowMs));
+  if (hasWork(node)) wakeWhenFree(world, node);
 }
 
 function scheduleTick(world: World, node: SimNode): void {
@@ -159,6 +160,7 @@ export function startNode(world: World, node: SimNode): void {
   node.status = 'live';
   node.bornMs = world.agenda.nowMs;
   node.inbox = [];
+  node.backlog = createBacklog();
   node.syncing = null;
   node.tickAtMs = 0;
   node.peers = createPeers();

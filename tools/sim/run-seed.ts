@@ -19,7 +19,7 @@ import { core } from './core.ts';
 import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
 import { drawSpec } from './draw.ts';
-import { createUsage } from './event-loop.ts';
+import { createBacklog, createUsage } from './event-loop.ts';
 import { heal, strike, submit } from './faults.ts';
 import { createPeers, maintainMeshes } from './gossip-mesh.ts';
 import { createNetwork } from './network.ts';
@@ -74,6 +74,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     crashedMs: 0,
     isGone: false,
     inbox: [],
+    backlog: createBacklog(),
     isWaking: false,
     usage: createUsage(),
     peers: createPeers(),

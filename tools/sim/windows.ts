@@ -25,6 +25,7 @@ export function closeWindows(world: World, node: SimNode): void {
     if (node.ghost.manifestMs < 0) return;
     node.disk.windowLast += 1;
     node.ghost.windows[node.disk.windowLast] = window;
+    if (node.state!.chain.t0SwarmMs === null) node.ghost.idleWindowLast = node.disk.windowLast;
     world.counts.windows += 1;
     runSender(world, node, { type: 'window-closed', number: node.disk.windowLast });
     world.deliver(node, { type: 'window-closed', nowMs: 0, window: { number: node.disk.windowLast, payload: PAYLOAD } });

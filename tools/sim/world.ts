@@ -17,7 +17,7 @@ import type { Core, NodeState } from './core.ts';
 import type { Counts } from './counts.ts';
 import type { Delivery } from './delivery.ts';
 import type { Disk } from './disk.ts';
-import type { Usage, Work } from './event-loop.ts';
+import type { Backlog, Usage, Work } from './event-loop.ts';
 import type { Peers } from './gossip-mesh.ts';
 import type { Network } from './network.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
@@ -42,6 +42,7 @@ export interface SimNode {
   isGone: boolean;
   /** Work that arrived while the node was paused, syncing or busy, in order. */
   inbox: Work[];
+  backlog: Backlog;
   /** Whether the agenda will look at the inbox when the event loop is free. */
   isWaking: boolean;
   readonly usage: Usage;
@@ -96,6 +97,8 @@ export interface NodeGhost {
   grantBaseMs: number;
   /** True time at which its last load stopped. */
   loadEndedMs: number;
+  /** The last window that it closed before it knew of the start. */
+  idleWindowLast: number;
   /** Each window by its number. */
   readonly windows: SimWindow[];
   /** When it learned that others were counted out, as the runtime notes it. */

@@ -17,6 +17,7 @@ export const createGhost = (): NodeGhost => ({
   contactMs: 0,
   grantBaseMs: -1,
   loadEndedMs: -1,
+  idleWindowLast: 0,
   windows: [],
   lostAtMs: new Map(),
   pausedMs: 0,
