@@ -3,7 +3,7 @@
 
 import type { EndReason } from '../../../node/core/messages.ts';
 import { observerOf } from '../spec.ts';
-import type { World } from '../world.ts';
+import type { SimNode, World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
 /** The time that an observer needs to connect again and catch up. */
@@ -12,8 +12,15 @@ const RETURN_MS = 15_000;
 export function checkAvailability({ spec, runs, nodes }: World): Checker {
   let endedWith: EndReason | null = null;
   const faults = (): string => spec.faults.map(({ kind }) => kind).join(', ') || 'nothing';
+  /** The nodes that decided a start, in order. */
+  const starters: SimNode[] = [];
   return {
+    afterStep(node, _event, effects) {
+      for (const entry of effects.persist) if (entry.kind === 'phase' && entry.body.phase === 'running') starters.push(node);
+    },
     runEnds(node, { shard }) {
+      // A coordinator that was cut off as it decided the start has started alone, and starts again with the others.
+      if (starters.length > 1 && starters[0] === node) return;
       if (spec.isHarmless && !runs[shard]!.at(-1)!.isFinished)
         alarm('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);
     },
