@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { cloudOf, type FleetComponents, type FleetRecord, isAlive } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
 import { words } from '../../base/shell-words.ts';
-import type { NodeProcess } from '../../runtime/node-contract.ts';
+import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import type { Seed } from './compose-seed.ts';
