@@ -3,7 +3,7 @@
 // files. Nothing here waits for a receiver but the end, and that for OUTPUTS_MS_MAX. What an output is:
 // outputs/output.ts.
 
-import { addNumber, createNumberSet, type NumberSet } from '../base/number-set.ts';
+import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../base/number-set.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
 import { firstManifest, type NodeState } from '../core/state.ts';
@@ -13,9 +13,11 @@ import type { Scrape } from '../outputs/scrape.ts';
 import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
 import { absorbHostWindow, HOST_DECLARATIONS } from '../report/host-families.ts';
 import { HOST_METRICS } from '../report/host-metrics.ts';
+import type { NodeWindow } from '../report/merge-windows.ts';
 import { absorbWindow, createFamilies, type Family } from '../report/metric-families.ts';
 import type { MetricSnapshot, MetricSource } from '../report/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../report/stats-types.ts';
+import { completeGroups } from '../report/window-groups.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
@@ -49,8 +51,10 @@ export interface NodeOutputs {
   begin(): void;
   /** One that this node closed. */
   own(window: Window): void;
-  /** One that this node merged, as coordinator; the same may come again. */
+  /** One that this node counted as a voter; the same may come again. */
   merged(node: NodeId, window: Window): void;
+  /** All windows of the run, for a node that did not coordinate. Those that files lack are added, for at most COMPLETE_MS_MAX. */
+  complete(stored: Iterable<NodeWindow>): Promise<void>;
   finish(): Promise<void>;
 }
 
@@ -58,6 +62,9 @@ export interface NodeOutputs {
 const PUSH_MS = 5_000;
 /** How much longer a node stays for a receiver that does not answer: it is paid for meanwhile. */
 export const OUTPUTS_MS_MAX = 4_000;
+
+/** The operator waits for the summary meanwhile. */
+export const COMPLETE_MS_MAX = 60_000;
 
 /** Null when nothing is to go out. */
 export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputsComponents): NodeOutputs | null {
@@ -87,6 +94,7 @@ class Running implements NodeOutputs {
   #wallLessSwarmMs: number | null = null;
   #isBegun = false;
   #isFinished = false;
+  #isComplete = false;
   #cancelTimer: () => void = () => {};
 
   constructor(choice: OutputsChoice, clock: RuntimeClock, config: NodeConfig, components: NodeOutputsComponents) {
@@ -172,6 +180,18 @@ class Running implements NodeOutputs {
     for (const output of this.#run) output.window(merged);
   }
 
+  async complete(stored: Iterable<NodeWindow>): Promise<void> {
+    if (this.#run.length === 0) return;
+    const untilMs = this.#clock.nowMs() + COMPLETE_MS_MAX;
+    const isWanted = (node: NodeId, number: number): boolean => !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
+    for (const group of completeGroups(stored, { isWanted })) {
+      if (this.#clock.nowMs() > untilMs) return;
+      for (const { node, window } of group) this.merged(node, window);
+      await this.#clock.turn();
+    }
+    this.#isComplete = true;
+  }
+
   async finish(): Promise<void> {
     if (this.#isFinished) return;
     this.#isFinished = true;
@@ -184,12 +204,12 @@ class Running implements NodeOutputs {
     await Promise.all([...sending, this.#scrape?.close()]);
   }
 
-  /** Files hold what this node merged; when another one coordinated, the rest is in that one's windows. */
+  /** Files hold what this node counted or fetched, which may be less than the coordinator had. */
   #tellForeign(): void {
     const { state, note } = this.#components;
     const coordinator = state.coordinator?.node ?? this.#config.self;
-    if (this.#run.length === 0 || !this.#isBegun || coordinator === this.#config.self) return;
-    note('warning', `files of --out lack what ${nodeName(state, coordinator)} merged as coordinator: it is in windows.bin and the summary`);
+    if (this.#run.length === 0 || !this.#isBegun || this.#isComplete || coordinator === this.#config.self) return;
+    note('warning', `files of --out lack some of what ${nodeName(state, coordinator)} counted as coordinator; the summary has all of it`);
   }
 }
 

@@ -33,11 +33,12 @@ import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts'
 import { NodeDelivery } from './node-delivery.ts';
 import { NodeGoblin } from './node-goblin.ts';
 import { noteOf } from './node-names.ts';
-import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
+import { COMPLETE_MS_MAX, createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
 import { answerControl, type StatusView, statusOf } from './node-status.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { createPerformer } from './perform.ts';
 import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
+import { readWindows } from './run-folder.ts';
 import { Statistics } from './statistics.ts';
 import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
@@ -435,7 +436,8 @@ class Running {
         return part.ok ? part.value : null;
       },
     });
-    if (!hasWindows) this.#statistics.noteWindowsAbsent();
+    if (hasWindows) await this.#outputs?.complete(readWindows(runFolder.path));
+    else this.#statistics.noteWindowsAbsent();
   }
 
   /** Those that fetch the report of a sealed run, also if they were away when it ended. */
@@ -537,7 +539,7 @@ class Running {
     const isLending = witnesses.length > 0 && this.#state.coordinator?.node === this.#init.config.self;
     const areFilesMoving = isLending || witnesses.includes(this.#init.config.self);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
-    clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + (areFilesMoving ? LEND_MS_MAX : 0), this.#done);
+    clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + (areFilesMoving ? LEND_MS_MAX + COMPLETE_MS_MAX : 0), this.#done);
     const reported = [
       () => this.#adopting,
       () => this.#reportAlone(exit),

@@ -187,6 +187,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       '--committee',
       '3',
       '--json',
+      '--out',
+      'csv=rows.csv',
     );
     await until('the run', () => said().includes('running 00:') || child.exitCode !== null, 90_000);
     child.kill('SIGSTOP');
@@ -204,6 +206,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(stderr).toContain('all 5 machines have ended');
     const summary = JSON.parse(stdout) as Summary;
     expect(summary.nodes.filter(({ role }) => role === 'load')).toHaveLength(2);
+    const startedRows = [...readFileSync(join(folder, 'rows.csv'), 'utf8').matchAll(/^ep_started,\d+,(\d+)/gm)];
+    expect(startedRows.reduce((sum, [, count]) => sum + Number(count), 0)).toBe(summary.load.total.started);
     const rebuilt = await start('report', 'runs/latest', '--json').ended;
     expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'pass' }, load: summary.load, integrity: summary.integrity });
     expect(await alive(await openLocal())).toBe(0);
