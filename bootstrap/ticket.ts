@@ -54,6 +54,8 @@ type TicketOptions = Pick<Ticket, 'minNodes' | 'coordinatorTimeoutMs' | 'founder
 
 const VERSION = 2;
 const PREFIX = `quilt${VERSION}-`;
+/** A ticket with options differs only in its prefix, so that an earlier release names the version as the reason for refusing it. */
+const VERSION_WITH_OPTIONS = 3;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
 
@@ -104,12 +106,16 @@ export function encodeTicket(ticket: Ticket, sign: (bytes: Uint8Array) => Uint8A
   if (!contentShapes.every((shape, index) => shape(content[index]))) return fail(CONTENT);
   const signed = encodeCbor(content);
   const body = Buffer.concat([sign(signedBytes(signed)), signed]);
-  return ok(PREFIX + Buffer.concat([body, checksum(body)]).toString('base64url'));
+  const version = content.length === contentShapes.length ? VERSION_WITH_OPTIONS : VERSION;
+  return ok(`quilt${version}-${Buffer.concat([body, checksum(body)]).toString('base64url')}`);
 }
 
 /** A ticket without options has the same bytes as those of earlier releases. */
-function optionalContent({ isLedBySeed = false, minNodes, coordinatorTimeoutMs, founder }: Ticket): unknown[] {
-  const options = Object.entries({ minNodes, coordinatorTimeoutMs, founder }).filter(([, value]) => value !== undefined);
+function optionalContent({ isLedBySeed = false, expectNodes, minNodes, coordinatorTimeoutMs, founder }: Ticket): unknown[] {
+  const defaults: Record<string, number> = { minNodes: expectNodes, coordinatorTimeoutMs: COORDINATOR_TIMEOUT_MS.default };
+  const options = Object.entries({ minNodes, coordinatorTimeoutMs, founder }).filter(
+    ([name, value]) => value !== undefined && value !== defaults[name],
+  );
   if (options.length > 0) return [isLedBySeed, Object.fromEntries(options)];
   return isLedBySeed ? [true] : [];
 }
@@ -130,7 +136,7 @@ const PARTS_MAX = 60;
 export function decodeTicket(text: string, nowWallMs: number): Result<Ticket> {
   const [, version, rest = ''] = /quilt(\d+)-(.*)/s.exec(text.slice(0, TEXT_LENGTH_MAX * 2)) ?? [];
   if (version === undefined) return fail(NOT_A_TICKET);
-  if (version !== String(VERSION)) return fail(otherVersion(version));
+  if (version !== String(VERSION) && version !== String(VERSION_WITH_OPTIONS)) return fail(otherVersion(version));
   let compact = PREFIX;
   let body: Buffer | null = null;
   for (const part of rest.split(/[^\w-]+/, PARTS_MAX)) {
@@ -196,7 +202,7 @@ function checksum(body: Uint8Array): Buffer {
 const NOT_A_TICKET: Problem = {
   code: 'QUILT_TICKET_MALFORMED',
   message: 'this is not a ticket',
-  hint: `a ticket starts with ${PREFIX}; copy the whole line that seed, run or launch printed`,
+  hint: `a ticket starts with ${PREFIX} or quilt${VERSION_WITH_OPTIONS}-; copy the whole line that seed, run or launch printed`,
 };
 const DAMAGED: Problem = {
   code: 'QUILT_TICKET_DAMAGED',
@@ -217,7 +223,7 @@ const CONTENT: Problem = {
 function otherVersion(version: string): Problem {
   return {
     code: 'QUILT_TICKET_VERSION',
-    message: `the ticket is of version ${version.slice(0, 9)}, this program reads version ${VERSION}`,
+    message: `the ticket is of version ${version.slice(0, 9)}, this program reads versions ${VERSION} and ${VERSION_WITH_OPTIONS}`,
     hint: 'use the version of quilt-swarm that made the ticket',
   };
 }

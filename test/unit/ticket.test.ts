@@ -39,6 +39,17 @@ describe('a ticket', () => {
     expect(decodeTicket(encoded, NOW)).toEqual({ ok: true, value: ticket });
   });
 
+  it('is of version 3 only if an option differs from its default', () => {
+    const textOf = (options: Partial<Ticket>): string => {
+      const result = encodeTicket({ ...ticket, ...options }, operator.sign);
+      return result.ok ? result.value : '';
+    };
+    expect(textOf({ minNodes: 12, coordinatorTimeoutMs: 10_000 })).toBe(encoded);
+    const options = { minNodes: 9, coordinatorTimeoutMs: 30_000, founder: 'observer' };
+    expect(textOf(options)).toMatch(/^quilt3-/);
+    expect(decodeTicket(textOf(options), NOW)).toEqual({ ok: true, value: { ...ticket, ...options } });
+  });
+
   it('survives line breaks and spaces around it', () => {
     const broken = `  ${encoded.slice(0, 70)}\r\n${encoded.slice(70, 150)}\n  ${encoded.slice(150)}\n`;
     expect(decodeTicket(broken, NOW)).toEqual({ ok: true, value: ticket });
