@@ -51,7 +51,7 @@ function peerOf(state: ReplicaState, node: NodeId): Peer {
 }
 
 const heardSources = (state: ReplicaState): Peer[] =>
-  [...state.peers].flatMap(([node, peer]) => (isHeard(state, peer) && state.view.sources.includes(node) ? [peer] : []));
+  [...state.peers].filter(([node, peer]) => isHeard(state, peer) && state.view.sources.includes(node)).map(([, peer]) => peer);
 
 /** Chooses the peer from which each origin is copied, and tells the peers whose part changed. */
 export function subscribe(state: ReplicaState): void {
@@ -66,7 +66,8 @@ export function subscribe(state: ReplicaState): void {
     }
   }
   for (const peer of state.peers.values()) {
-    const want = [...chosen].flatMap(([origin, source]) => (source.peer === peer ? [origin] : [])).slice(0, DELIVERY_BOUNDS.originsMax);
+    const want: Origin[] = [];
+    for (const [origin, source] of chosen) if (source.peer === peer && want.length < DELIVERY_BOUNDS.originsMax) want.push(origin);
     if (want.length === peer.want.length && want.every((origin) => peer.want.includes(origin))) continue;
     peer.want = want;
     peer.progressAtMs = state.nowMs;
@@ -117,12 +118,12 @@ export function acknowledgeCopies(state: ReplicaState): void {
 
 /** Sends what the peer wants and its window allows. Returns whether there was anything to send. */
 function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: Peer): boolean {
-  const cursors = (peer.progress?.want ?? []).flatMap((origin) => {
-    const endBytes = state.logs.get(origin)?.endBytes ?? [0];
-    const acknowledged = countAt(peer, origin);
-    const sent = Math.max(acknowledged, peer.sent.get(origin) ?? 0);
-    return acknowledged < endBytes.length - 1 ? [{ origin, endBytes, acknowledged, sent }] : [];
-  });
+  const cursors = (peer.progress?.want ?? [])
+    .filter((origin) => countAt(peer, origin) < storedCount(state, origin))
+    .map((origin) => {
+      const acknowledged = countAt(peer, origin);
+      return { origin, endBytes: logOf(state, origin).endBytes, acknowledged, sent: Math.max(acknowledged, peer.sent.get(origin) ?? 0) };
+    });
   const count = effects.sendBatches.length;
   for (const { origin, endBytes, acknowledged, sent } of cursors) {
     const bytesAfter = (from: number, to: number): number => (endBytes[to] ?? Number.POSITIVE_INFINITY) - (endBytes[from] ?? 0);

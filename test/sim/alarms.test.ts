@@ -186,6 +186,21 @@ const BUGS: readonly Bug[] = [
     alarm: /^P4: shard \d+ began -/,
   },
   {
+    name: 'a lease is shorter than the stall that it must outlast',
+    spec: calmSpec({ faults: [fault('sigstop', 12_000, 'coordinator', 9_000)], healMs: 21_000, isHarmless: true }),
+    sabotage: { config: (config) => withTiming(config, { ownerLeaseMs: 6_000 }) },
+    alarm: /^P4: shard \d+ stopped early on n\d+, and all that happened was sigstop/,
+  },
+  {
+    name: 'a run ends although it has nodes enough',
+    spec: { ...crashed, mustComplete: true },
+    sabotage: {
+      event: (event, _node, world) =>
+        event.type === 'tick' && isPast(world, 20_000) ? { type: 'abort-wanted', nowMs: 0, reason: 'node-lost', message: '' } : event,
+    },
+    alarm: /^P4: the run ended with node-lost, although/,
+  },
+  {
     name: 'a node never exits',
     spec: calmSpec(),
     sabotage: {
