@@ -6,6 +6,7 @@ import { observe } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
 import { heardHeartbeat } from './election.ts';
 import type { Effects } from './events.ts';
+import { refKey } from './facts.ts';
 import { isActingLeader, isLeading } from './leader.ts';
 import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
 import { countRefused, type NodeState } from './state.ts';
@@ -69,9 +70,11 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
     owner.isSettled ||= ack.settled && !owner.lapsed;
   }
   const isLarge = isLargeSwarm(config);
+  // Gossip may have overtaken the answer. A request for an entry that does not exist yet would delay the request for it.
+  const isBehind = !state.chainComplete || (ack.decision !== null && !state.facts.decisions.has(refKey(ack.decision)));
   // Gossip is usually just about to bring the decision. If all nodes asked for it, the coordinator would send it to each.
-  if (!upToDate && (owner.wasBehind || !isLarge)) askAuthor(state, effects, from);
-  owner.wasBehind = !upToDate;
+  if (isBehind && (owner.wasBehind || !isLarge)) askAuthor(state, effects, from);
+  owner.wasBehind = isBehind;
   // The answer names a heartbeat that did not arrive. A voter's echo renews the coordinator's lease, so it must not wait.
   if (isNews && (!isLarge || state.chain.voters.has(config.self))) owner.nextReportMs = nowMs;
   else if (!isLarge && isMember(state) && (!ack.granted || !upToDate))
