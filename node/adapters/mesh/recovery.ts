@@ -6,7 +6,6 @@
 import { connect, type Socket } from 'node:net';
 import type { Connection, StreamMuxer } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
-import { parsePeer } from './dial.ts';
 import type { Host } from './host.ts';
 import { capRetransmissionTimeout } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
@@ -27,7 +26,8 @@ interface Internals {
 }
 const internalsOf = (connection: Connection): Internals => connection as unknown as Internals;
 
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms).unref());
+/** Sockets are read once more after the timer, because on a busy process the answer may be waiting already. */
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(setImmediate, ms, resolve).unref());
 
 /** Whether the peer's kernel accepts a connection from the same local address. If not, the link is down or has changed. */
 function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Socket, timeoutMs: number): Promise<boolean> {
@@ -38,7 +38,7 @@ function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Sock
       resolve(isIntact);
     };
     probe.once('connect', () => answer(probe.localAddress === localAddress));
-    probe.once('timeout', () => answer(false));
+    probe.once('timeout', () => setImmediate(answer, false));
     probe.once('error', () => answer(false));
   });
 }
@@ -47,6 +47,8 @@ export class Recovery {
   readonly #host: Host;
   readonly #limits: MeshLimits;
   readonly #counters: MeshCounters;
+  /** The latest connection that this node dialed to each peer. */
+  readonly #dialed = new Map<NodeId, Connection>();
   readonly #watched = new Set<NodeId>();
   readonly #outages = new Map<NodeId, Promise<void>>();
 
@@ -55,13 +57,18 @@ export class Recovery {
     this.#limits = limits;
     this.#counters = counters;
     host.addEventListener('connection:open', ({ detail }) => this.#onOpen(detail));
+    host.addEventListener('connection:close', ({ detail }) => {
+      const peer = detail.remotePeer.toString();
+      if (this.#dialed.get(peer) === detail) this.#dialed.delete(peer);
+    });
   }
 
   /** A message for `peer` was queued, so something should come back. */
   expectAnswer(peer: NodeId): void {
-    if (this.#watched.has(peer)) return;
+    const connection = this.#dialed.get(peer);
+    if (connection === undefined || this.#watched.has(peer)) return;
     this.#watched.add(peer);
-    void this.#watch(peer).finally(() => this.#watched.delete(peer));
+    void this.#watch(peer, connection).finally(() => this.#watched.delete(peer));
   }
 
   /** While the link to `peer` is down, resolves when that ends. What is written meanwhile would be lost with the connection. */
@@ -73,6 +80,7 @@ export class Recovery {
   #onOpen(opened: Connection): void {
     const { socket } = internalsOf(opened).maConn;
     if (socket !== undefined) capRetransmissionTimeout(socket);
+    if (opened.direction === 'outbound') this.#dialed.set(opened.remotePeer.toString(), opened);
     for (const earlier of this.#host.getConnections(opened.remotePeer)) {
       if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.answerMsMax) continue;
       this.#counters.replaced += 1;
@@ -80,14 +88,12 @@ export class Recovery {
     }
   }
 
-  async #watch(peer: NodeId): Promise<void> {
+  async #watch(peer: NodeId, connection: Connection): Promise<void> {
     const { answerMsMax } = this.#limits;
-    const id = parsePeer(peer);
-    const connection = id === null ? undefined : this.#host.getConnections(id).find(({ direction }) => direction === 'outbound');
-    const socket = connection === undefined ? undefined : internalsOf(connection).maConn.socket;
-    const readBytes = socket?.bytesRead;
+    const { socket } = internalsOf(connection).maConn;
+    if (socket === undefined) return;
+    const readBytes = socket.bytesRead;
     await sleep(answerMsMax);
-    if (connection === undefined || socket === undefined) return;
     const isSilent = (): boolean => connection.status === 'open' && socket.bytesRead === readBytes;
     if (!isSilent()) return;
     internalsOf(connection)
