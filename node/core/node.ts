@@ -144,7 +144,7 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
     case 'want':
       return onSyncMessage(state, effects, from, message);
     case 'entries':
-      return askMore(state, effects, from, receive(state, effects, message.entries, from));
+      return askMore(state, effects, from, receive(state, effects, message.entries, from), message.entries.length);
     case 'heartbeat':
       return onHeartbeat(state, effects, from, message, true);
     case 'vote-request':

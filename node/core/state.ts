@@ -74,7 +74,7 @@ export interface SyncState {
   readonly connected: Set<NodeId>;
   readonly peers: Map<NodeId, PeerSync>;
   /** Ranges asked for and not yet here, by author: nobody else is asked for them until then. */
-  readonly asked: Map<NodeId, { seq: number; untilMs: number }>;
+  readonly asked: Map<NodeId, { seq: number; atMs: number }>;
   announceAtMs: number;
   idleAtMs: number;
   neighboursDirty: boolean;
@@ -82,6 +82,8 @@ export interface SyncState {
   readonly unreachable: Map<NodeId, number>;
   /** Nodes that asked for the log while this one was full: since when, and whether they have been told of other nodes. */
   readonly referrals: Map<NodeId, { readonly atMs: number; isSent: boolean }>;
+  /** Smoothed time from a request to its entries. */
+  answerMs: number;
   /** The earliest time for the next round of announcements. */
   nextRoundMs: number;
 }

@@ -17,6 +17,11 @@ import type { NodeState, PeerSync, SyncState } from './state.ts';
  * everything would come twice.
  */
 const ASK_AGAIN_MS = 1500;
+/**
+ * Where answers are slow, the peers are overloaded, and repeated requests and frequent rounds would slow them further.
+ * So both intervals follow the measured time of an answer, up to this.
+ */
+const ANSWER_MS_MAX = 2000;
 /** A node with this many peers refers further ones to other nodes, so that a seed does not send the log to every joiner. */
 const PEERS_MAX = BOUNDS.neighboursMax * 3;
 /** A node with more connections than this is a seed or a voter, and leaves the greeting to the nodes that dial it. */
@@ -53,6 +58,7 @@ export const createSync = (): SyncState => ({
   neighboursDirty: true,
   unreachable: new Map(),
   referrals: new Map(),
+  answerMs: 0,
   nextRoundMs: 0,
 });
 
@@ -184,6 +190,9 @@ export function peerDown(state: NodeState, peer: NodeId): void {
   state.sync.neighboursDirty = true;
 }
 
+/** Whether the answer to a request is still expected. */
+const isAwaited = ({ sync, nowMs }: NodeState, askedAtMs: number): boolean => nowMs - askedAtMs < Math.max(ASK_AGAIN_MS, 4 * sync.answerMs);
+
 /** Asks `peer` for everything it is known to hold beyond ours that nobody else was just asked for. Returns whether it asked. */
 function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
   if (sync.known.size === 0 && !full) return false;
@@ -198,9 +207,9 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
     }
     const asked = state.sync.asked.get(author);
     // What is on its way already is not asked for twice, also when more has been written since.
-    const comingSeq = asked !== undefined && asked.untilMs > state.nowMs ? asked.seq : 0;
+    const comingSeq = asked !== undefined && isAwaited(state, asked.atMs) ? asked.seq : 0;
     if (comingSeq >= seq) continue;
-    state.sync.asked.set(author, { seq, untilMs: state.nowMs + ASK_AGAIN_MS });
+    state.sync.asked.set(author, { seq, atMs: state.nowMs });
     after[author] = Math.max(held, comingSeq);
     any = true;
   }
@@ -212,8 +221,8 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
 export function askAuthor(state: NodeState, effects: Effects, author: NodeId): void {
   const held = heldSeq(state.log, author);
   const asked = state.sync.asked.get(author);
-  if (asked !== undefined && asked.seq > held && asked.untilMs > state.nowMs) return;
-  state.sync.asked.set(author, { seq: held + 1, untilMs: state.nowMs + ASK_AGAIN_MS });
+  if (asked !== undefined && asked.seq > held && isAwaited(state, asked.atMs)) return;
+  state.sync.asked.set(author, { seq: held + 1, atMs: state.nowMs });
   effects.send.push({ to: author, message: { type: 'want', after: { [author]: held }, full: false } });
 }
 
@@ -315,12 +324,19 @@ export function onSyncMessage(
  * same would come back at once and be refused again, as fast as the network carries it (an author whose log exists in
  * two versions).
  */
-export function askMore(state: NodeState, effects: Effects, from: NodeId, news: number): void {
+export function askMore(state: NodeState, effects: Effects, from: NodeId, news: number, received: number): void {
   const sync = state.sync.peers.get(from);
   if (sync === undefined) return refer(state, effects, from);
   if (news === 0) return;
-  for (const [author, { seq }] of state.sync.asked)
-    if (heldSeq(state.log, author) >= seq || (sync.known.get(author) ?? 0) > heldSeq(state.log, author)) state.sync.asked.delete(author);
+  const isCutShort = received >= BOUNDS.entriesPerMessageMax;
+  let answerMs = ANSWER_MS_MAX;
+  let isAnswer = false;
+  for (const [author, { seq, atMs }] of state.sync.asked) {
+    const held = heldSeq(state.log, author);
+    if (held >= seq) [answerMs, isAnswer] = [Math.min(answerMs, state.nowMs - atMs), true];
+    if (held >= seq || (isCutShort && (sync.known.get(author) ?? 0) > held)) state.sync.asked.delete(author);
+  }
+  if (isAnswer) state.sync.answerMs += (answerMs - state.sync.answerMs) / 4;
   ask(state, effects, from, sync, false);
 }
 
@@ -329,7 +345,8 @@ function tellNews(state: NodeState, effects: Effects): void {
   const { sync, nowMs, config } = state;
   let waiting = [...sync.peers].filter(([, peerSync]) => peerSync.unannounced.size > 0);
   const periods = Math.min(ROUND_PERIODS_MAX, Math.ceil(state.log.authors.size / AUTHORS_PER_PERIOD));
-  sync.nextRoundMs = nowMs + config.timing.syncMs * Math.max(1, periods);
+  const roundMs = config.timing.syncMs * Math.max(1, periods);
+  sync.nextRoundMs = nowMs + (periods > 1 && sync.answerMs > roundMs ? 2 * sync.answerMs : roundMs);
   if (waiting.length > TOLD_PER_ROUND_MAX) {
     waiting = waiting.sort(([, a], [, b]) => a.lastSentMs - b.lastSentMs).slice(0, TOLD_PER_ROUND_MAX);
     sync.announceAtMs = sync.nextRoundMs;

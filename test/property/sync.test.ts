@@ -4,12 +4,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
+import { receive } from '../../node/core/append.ts';
 import { BOUNDS, DEFAULT_TIMING } from '../../node/core/config.ts';
+import { noEffects } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
+import { createNode } from '../../node/core/node.ts';
+import { askMore, onSyncMessage } from '../../node/core/sync.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
 import { chains, SEED } from '../support/core-arbitraries.ts';
 import { createScribe } from '../support/scribe.ts';
-import { sealForTests } from '../support/story.ts';
+import { configOf, sealForTests } from '../support/story.ts';
 import { createSyncNet, type SyncNet } from '../support/sync-net.ts';
 
 const NAMES = ['ann', 'bob', 'cid', 'dan', 'eve'];
@@ -80,6 +84,17 @@ describe('anti-entropy', () => {
     net.run(2000);
     expect(digestsOf(net)).toHaveLength(1);
     expect(net.counts.messages).toBeLessThan(40);
+  });
+
+  it('does not ask again for entries that are on their way when an earlier answer arrives', () => {
+    const scribe = createScribe();
+    const [first] = [scribe.hello('x'), scribe.hello('y')];
+    const state = createNode(configOf('ann', 3), 0);
+    for (const author of ['x', 'y'])
+      onSyncMessage(state, noEffects(), 'bob', { type: 'have', have: { [author]: 1 }, digest: 1, full: false });
+    const effects = noEffects();
+    askMore(state, effects, 'bob', receive(state, effects, [first], 'bob'), 1);
+    expect(effects.send).toEqual([]);
   });
 
   it('does not storm over an author whose log exists in two versions', () => {

@@ -63,7 +63,7 @@ export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, 
     act(to, (state, effects) => {
       if (message.type === 'have' || message.type === 'want') return onSyncMessage(state, effects, from, message);
       if (message.type !== 'entries') return;
-      askMore(state, effects, from, receive(state, effects, message.entries, from));
+      askMore(state, effects, from, receive(state, effects, message.entries, from), message.entries.length);
     });
   for (const [node, entries] of Object.entries(logs)) {
     const state = createNode(configOf(node, 3), 0);
