@@ -54,6 +54,7 @@ export function checkNothingLeft(world: World): Checker {
   const judges = new Set<SimNode>();
   /** Entries may lie there for long before the votes behind them come, and a seal may be void. */
   const lastFormingMs = new Map<SimNode, number>();
+  const lastPausedMs = new Map<SimNode, number>();
   const lastOpenMs = new Map<SimNode, number>();
 
   const lonelyMsOf = ({ spec }: SimNode): number =>
@@ -61,7 +62,8 @@ export function checkNothingLeft(world: World): Checker {
   const checkUp = (node: SimNode): void => {
     const { ghost } = node;
     const nowMs = agenda.nowMs;
-    if (node.status === 'paused') return;
+    // A process that stood still does not count that time as silence.
+    if (node.status === 'paused') return void lastPausedMs.set(node, nowMs);
     // Entries without the votes behind them leave a node forming; which bound holds is the one thing asked of the node
     // itself.
     const phase = world.core.phaseOf(node.state!);
@@ -69,7 +71,7 @@ export function checkNothingLeft(world: World): Checker {
     if (node.spec === observer && phase !== 'sealed') return void lastOpenMs.set(node, nowMs);
     if (phase === 'forming') lastFormingMs.set(node, nowMs);
     if (phase !== 'sealed') lastOpenMs.set(node, nowMs);
-    const aloneSinceMs = Math.max(ghost.contactMs, ghost.rosterMs, lastFormingMs.get(node) ?? 0);
+    const aloneSinceMs = Math.max(ghost.contactMs, ghost.rosterMs, lastFormingMs.get(node) ?? 0, lastPausedMs.get(node) ?? 0);
     // The writer of the verdict may wait alone for an observer, within the bound of a sealed run.
     const isKeepingReport = phase === 'sealed' && judges.has(node);
     if (phase !== 'forming' && !isKeepingReport && nowMs - aloneSinceMs > lonelyMsOf(node)) {
