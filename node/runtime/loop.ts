@@ -49,6 +49,8 @@ const TICK_MS_MAX = 50;
 const TICK_MS_MIN = 2;
 /** After stepping for this long, the loop lets the process read its sockets, where a heartbeat may be waiting. */
 const TURN_MS = 10;
+/** If the other work of the process takes longer than that, the loop steps for as long, up to this, so it is not starved. */
+const TURN_MS_MAX = 250;
 /** What a peer is charged for each entry and each element of a version vector that it makes this node send. */
 const ENTRY_BYTES = 128;
 const VECTOR_ELEMENT_BYTES = 32;
@@ -124,16 +126,17 @@ export function createLoop(init: LoopInit): Loop {
   const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > tickMsMax;
 
   const drain = async (): Promise<void> => {
-    let turnedAtMs = clock.nowMs();
+    let yieldAtMs = clock.nowMs() + TURN_MS;
     while (!isStopped && !isStill) {
       const next = own.shift() ?? inbox.take(clock.nowMs());
       if (next === null) return;
       const event = typeof next === 'function' ? next() : next;
       if (event?.type !== 'tick' && isTickOverdue()) await stepOne({ type: 'tick' });
       if (event !== null && !isStopped) await stepOne(event);
-      if (clock.nowMs() - turnedAtMs < TURN_MS) continue;
+      const yieldedAtMs = clock.nowMs();
+      if (yieldedAtMs < yieldAtMs) continue;
       await clock.turn();
-      turnedAtMs = clock.nowMs();
+      yieldAtMs = clock.nowMs() + Math.min(TURN_MS_MAX, Math.max(TURN_MS, clock.nowMs() - yieldedAtMs));
     }
   };
 
