@@ -166,6 +166,18 @@ describe('kill -9', () => {
     const expectEnd = survivors.length === swarm.joined.length ? expectPassed : expectLoadMissing;
     for (const { ran } of survivors) expectEnd(await ran.ended, summary, ran.err());
   });
+
+  it('of a majority of the voters leaves what was delivered in the report of the last one', { timeout: PATIENCE_MS * 2 }, async () => {
+    const { seed, joined, folders } = await separate('terminate', 'majority');
+    const [survivor, victim] = joined as [Ran, Ran];
+    // The survivor's own view, which it has from the coordinator's batches.
+    await kit.untilStatus(folders[0]!, 'the survivor has the windows of both nodes', ({ board }) => board.endpointsActive === 12);
+    for (const { pid } of [seed, victim]) process.kill(pid, 'SIGKILL');
+    expect(await survivor.ended).toBe(112);
+    const summary = JSON.parse(readFileSync(join(folders[0]!, 'report', 'summary.json'), 'utf8')) as Summary;
+    expect(summary.load.total.started).toBe(12);
+    expect(summary.integrity.gaps).toMatchObject([{ name: 'n1', to: null }]);
+  });
 });
 
 describe('a seed that is told to go', () => {

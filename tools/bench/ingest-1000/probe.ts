@@ -1,0 +1,45 @@
+// Imported into each voter's process with --import. Once a second it appends a sample of the main event loop and of the
+// process to a file named after the process id, in the working directory.
+
+import { appendFileSync, readFileSync } from 'node:fs';
+import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
+import { isMainThread } from 'node:worker_threads';
+import { wallNowMs } from '../../../node/adapters/clock.ts';
+
+/** Totals since the start of the process, except the stall and the memory. */
+export interface Sample {
+  readonly wallMs: number;
+  readonly loopCpuMs: number;
+  /** Also counts the time in which the loop waited for a core. */
+  readonly loopActiveMs: number;
+  readonly processCpuMs: number;
+  /** The longest since the previous sample. */
+  readonly stallMs: number;
+  readonly residentBytes: number;
+  readonly writtenBytes: number;
+}
+
+const RESOLUTION_MS = 10;
+const cpuMs = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1000;
+
+if (isMainThread) {
+  const delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  delays.enable();
+  let sampledMs = performance.now();
+  setInterval(() => {
+    // Resetting the histogram loses the interval that is under way, so this timer's own lateness counts too.
+    const lateMs = performance.now() - sampledMs - 1000;
+    sampledMs = performance.now();
+    const sample: Sample = {
+      wallMs: wallNowMs(),
+      loopCpuMs: cpuMs(process.threadCpuUsage()),
+      loopActiveMs: performance.eventLoopUtilization().active,
+      processCpuMs: cpuMs(process.cpuUsage()),
+      stallMs: Math.max(0, lateMs, delays.max / 1e6 - RESOLUTION_MS),
+      residentBytes: process.memoryUsage.rss(),
+      writtenBytes: Number(/^write_bytes: (\d+)/m.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]),
+    };
+    delays.reset();
+    appendFileSync(`samples-${process.pid}.jsonl`, `${JSON.stringify(sample)}\n`);
+  }, 1000).unref();
+}

@@ -1,0 +1,93 @@
+// A load node reduced to what its voters see of it: an identity, a libp2p connection to every voter, signed log entries,
+// status reports, and the real window sender. It has no core, no store and no workers, and takes no part in gossip.
+
+import type { Ticket } from '../../../bootstrap/ticket.ts';
+import { makeIdentity } from '../../../node/adapters/identity.ts';
+import { parseAddresses, peerOf } from '../../../node/adapters/mesh/dial.ts';
+import { createDirect, type Direct } from '../../../node/adapters/mesh/direct.ts';
+import { createHost, type Host } from '../../../node/adapters/mesh/host.ts';
+import { createInboundStreams } from '../../../node/adapters/mesh/inbound.ts';
+import { DEFAULT_MESH_LIMITS, newCounters } from '../../../node/adapters/mesh/limits.ts';
+import type { MeshHandlers } from '../../../node/adapters/mesh/types.ts';
+import {
+  type Entry,
+  type EntryBodies,
+  type EntryDraft,
+  type EntryKind,
+  type Message,
+  type NodeId,
+  WIRE_VERSION,
+} from '../../../node/core/messages.ts';
+import type { AckMessage } from '../../../node/delivery/messages.ts';
+import { decodeDelivery } from '../../../node/wire/delivery-codec.ts';
+import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
+import { createMessageCodec } from '../../../node/wire/message-codec.ts';
+
+/** Handshakes wait for the two cores that all senders and voters share. */
+const LIMITS = { ...DEFAULT_MESH_LIMITS, dialMsMax: 60_000 };
+
+export interface SenderHandlers {
+  readonly message: (message: Message) => void;
+  readonly ack: (from: NodeId, ack: AckMessage) => void;
+}
+
+export interface Sender {
+  readonly id: NodeId;
+  connect(address: string): Promise<void>;
+  send(to: NodeId, message: Message): void;
+  sendDelivery(to: NodeId, bytes: Uint8Array): void;
+  /** Appends an entry to the sender's own log and sends it to every connected voter. */
+  append<K extends EntryKind>(kind: K, body: EntryBodies[K]): void;
+  stop(): Promise<void>;
+}
+
+function openChannel(host: Host, protocol: string): Direct {
+  const open = async (peer: NodeId) => {
+    const connection = host.getConnections().find(({ remotePeer }) => remotePeer.toString() === peer);
+    return (await connection?.newStream(protocol).catch(() => null)) ?? null;
+  };
+  return createDirect({ limits: LIMITS, counters: newCounters(), open, outage: () => undefined });
+}
+
+export async function createSender({ swarmId, swarmKey }: Ticket, heard: SenderHandlers): Promise<Sender> {
+  const self = makeIdentity();
+  const entryCodec = createEntryCodec(swarmId);
+  const codec = createMessageCodec(entryCodec);
+  const handlers: MeshHandlers = {
+    message(_from, bytes) {
+      const decoded = codec.decodeMessage(bytes);
+      if (decoded.ok) heard.message(decoded.value.message);
+    },
+    delivery(from, bytes) {
+      const ack = decodeDelivery(bytes);
+      if (ack?.type === 'ack') heard.ack(from, ack);
+    },
+    gossip: () => {},
+    request: () => Promise.reject(new Error('a sender answers no requests')),
+    peerUp: () => {},
+    peerDown: () => {},
+  };
+  const host = await createHost({ privateKey: self.seed, swarmKey, swarmId, listen: [], seeds: [], handlers }, LIMITS, [], {});
+  const inbound = createInboundStreams(LIMITS, newCounters(), handlers);
+  const prefix = `/quilt/${WIRE_VERSION}/${swarmId}`;
+  await host.handle(`${prefix}/direct`, inbound.onDirect);
+  await host.handle(`${prefix}/delivery`, inbound.onDelivery);
+  await host.start();
+  const direct = openChannel(host, `${prefix}/direct`);
+  const delivery = openChannel(host, `${prefix}/delivery`);
+  const send = (to: NodeId, message: Message): void => void direct.send(to, codec.encodeMessage(message));
+  let last: Entry | undefined;
+  return {
+    id: self.nodeId,
+    connect: async (address) => void (await host.dial(parseAddresses(peerOf(address) ?? '', [address]))),
+    send,
+    sendDelivery: (to, bytes) => void delivery.send(to, bytes),
+    append(kind, body) {
+      const seq = (last?.seq ?? 0) + 1;
+      const draft = { author: self.nodeId, seq, prev: last?.hash ?? '', lamport: seq, kind, body } as EntryDraft;
+      last = entryCodec.seal(draft, (hash) => self.sign(hash));
+      for (const peer of host.getPeers()) send(peer.toString(), { type: 'entries', entries: [last] });
+    },
+    stop: async () => await host.stop(),
+  };
+}
