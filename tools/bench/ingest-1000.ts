@@ -153,6 +153,9 @@ async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { 
   console.log(`the run ended as "${state.chain.endReason}", and its report was there ${((wallNowMs() - toMs) / 1000).toFixed(1)} s later`);
   checkReport(JSON.parse(readFileSync(path, 'utf8')) as Summary, fleet.totals);
   if (state.chain.endReason !== 'completed') throw new Error(`the run ended early: ${state.chain.endMessage}`);
+  const planned = nodes * seconds;
+  if (fleet.totals.windows < 0.95 * planned)
+    throw new Error(`the senders managed only ${fleet.totals.windows} of ${planned} windows: the machine is too busy for this size`);
   return loopPercent;
 }
 
