@@ -58,7 +58,8 @@ export async function encodeFilePart(folder: string, { file, offset }: FileReque
   const head = Buffer.alloc(SIZE_BYTES);
   head.writeDoubleBE(sizeBytes);
   const params = { [constants.ZSTD_c_compressionLevel]: file.endsWith('.bin') ? LEVEL.binary : LEVEL.json };
-  return Buffer.concat([head, await promisify(zstdCompress)(bytes, { params })]);
+  // Without the size, zstd allocates 40 MB of tables for each part at the higher level, even for an empty one.
+  return Buffer.concat([head, await promisify(zstdCompress)(bytes, { params, pledgedSrcSize: bytes.length })]);
 }
 
 /** Null when the bytes are no part. */

@@ -32,6 +32,13 @@ const fetchWith = (init: Partial<FetchInit>): Promise<boolean> =>
   fetchReportFiles({ folder: own(), clock: createHandClock(), ask: serve, hasWindows: false, hasArtifactStore: true, ...init });
 const textOf = (name: string): string => readFileSync(own(name), 'utf8');
 
+it('compresses a part with tables that fit its size, not those of an endless stream', async () => {
+  const part = await encodeFilePart(lent(), { file: RUN_FILES.facts, offset: 0 });
+  // After the file's size and zstd's magic number, this flag says that the window is only as large as the content (RFC 8878).
+  const SINGLE_SEGMENT = 0x20;
+  expect(part[8 + 4]! & SINGLE_SEGMENT).toBe(SINGLE_SEGMENT);
+});
+
 describe('a witness', () => {
   it('fetches the report before the windows, and these with several parts under way', async () => {
     const files = new Set<string>();
