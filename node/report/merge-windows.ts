@@ -99,7 +99,8 @@ function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
       return { node, frame: { number: frame.number, payload: encodeWindow({ ...window, series }) } };
     });
     const bytes = group.reduce((sum, { frame }) => sum + frame.payload.length, 0);
-    if (bytes <= MERGE_BOUNDS.bytesMax && decodeWindow(group[0]!.frame.payload).ok) return [group];
+    // The sums, or the marker alone, can push a window over a bound of the codec, and one unreadable window voids its group.
+    if (bytes <= MERGE_BOUNDS.bytesMax && group.every(({ frame }) => decodeWindow(frame.payload).ok)) return [group];
   }
   const half = Math.ceil(size / 2);
   return [...mergeCandidates(candidates.slice(0, half)), ...mergeCandidates(candidates.slice(half))];

@@ -114,6 +114,13 @@ describe('merged windows', () => {
     expect(mergeWindows([...three, ...odd], MERGE_ALL).slice(0, 3)).toEqual(odd.map((window) => [window]));
   });
 
+  it('stay readable when one of them has no room for the marker', () => {
+    const level = { metric: 'level', tags: {}, data: { kind: 'gauge', last: 0, min: 0, max: 0 } } as const;
+    const full = framed('d', { ...makeWindow({ number: 1, load: [{ active: 1 }] }), series: new Array(50_000).fill(level) });
+    const stored = mergeWindows([...three, full], MERGE_ALL).flat();
+    expect([...completeGroups(stored)].flat().map(({ node }) => node)).toEqual(['a', 'b', 'c', 'd']);
+  });
+
   it('form groups of bounded size', () => {
     const many = Array.from({ length: MERGE_BOUNDS.windowsMax + 2 }, (_, index) => ({ ...three[0]!, node: `n${index}` }));
     expect(sizesOf(many, MERGE_ALL)).toEqual([129, 129]);
