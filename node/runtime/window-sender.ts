@@ -33,10 +33,12 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
   let isStopped = false;
 
   const transmit = async ({ to, header, ranges }: Transmission, fresh: WindowFrame | undefined): Promise<void> => {
-    const frames = header.isFirstOffer && fresh !== undefined ? [fresh] : [];
+    const frames = fresh !== undefined && ranges[0]?.first === fresh.number ? [fresh] : [];
     if (frames.length === 0) for (const { first, last } of ranges) frames.push(...(await init.readSpool(first, last)));
     // An oversized window stays a gap in the report, and does not hold up the others.
     const parts = splitFrames(frames.filter(({ payload }) => payload.byteLength <= DELIVERY_BOUNDS.windowBytesMax));
+    // An empty retransmission would be answered at once with the same request, without end.
+    if (parts.length === 0 && ranges.length > 0 && !header.isFirstOffer) return;
     const final = parts.pop() ?? [];
     // Only the last part carries the serial, because its acknowledgement must cover all of them.
     for (const part of parts) init.send(to, encodeDelivery({ ...header, serial: header.serial - 1, frames: part }));

@@ -1,0 +1,48 @@
+// The sender with its spool and its codec: what it puts on the wire.
+
+import { expect, it } from 'vitest';
+import type { WindowFrame } from '../../node/core/messages.ts';
+import { DELIVERY_BOUNDS, EMPTY_VIEW, type WindowsMessage } from '../../node/delivery/messages.ts';
+import { createWindowSender } from '../../node/runtime/window-sender.ts';
+import { decodeDelivery } from '../../node/wire/delivery-codec.ts';
+import { createHandClock } from '../support/hand-clock.ts';
+
+const VIEW = { ...EMPTY_VIEW, coordinator: 'seed', aggregators: ['voter'], isMerging: true };
+const frameOf = (number: number, bytes = 10): WindowFrame => ({ number, payload: new Uint8Array(bytes) });
+
+function startSender(spool: readonly WindowFrame[], windowLast: number) {
+  const clock = createHandClock();
+  const sent: WindowsMessage[] = [];
+  const sender = createWindowSender({
+    clock,
+    windowLast,
+    readSpool: async (first, last) => spool.filter(({ number }) => first <= number && number <= last),
+    send: (_to, bytes) => sent.push(decodeDelivery(bytes) as WindowsMessage),
+    onConfirmed() {},
+    onFailure: (message) => expect.fail(message),
+  });
+  return { clock, sent, sender };
+}
+
+it('sends the deferred windows with the first offer after the start', async () => {
+  const { clock, sent, sender } = startSender([frameOf(1), frameOf(2), frameOf(3)], 0);
+  sender.view({ ...VIEW, isDeferring: true });
+  for (const number of [1, 2]) sender.closed(frameOf(number));
+  sender.view(VIEW);
+  sender.closed(frameOf(3));
+  await clock.advance(1);
+  expect(sent).toMatchObject([{ isFirstOffer: true, frames: [{ number: 1 }, { number: 2 }, { number: 3 }] }]);
+});
+
+it.each([
+  ['is too large for a message', [frameOf(1, DELIVERY_BOUNDS.windowBytesMax + 1)]],
+  ['is not in the spool', []],
+])('waits for the next poll when a requested window %s', async (_why, spool) => {
+  const { clock, sent, sender } = startSender(spool, 1);
+  sender.view(VIEW);
+  sender.ack('seed', { type: 'ack', serial: 0, upTo: 0, missing: [{ first: 1, last: 1 }], credit: 1 });
+  await clock.advance(500);
+  expect(sent).toEqual([]);
+  await clock.advance(600);
+  expect(sent).toMatchObject([{ frames: [] }]);
+});
