@@ -28,8 +28,20 @@ export function addNumber(set: NumberSet, number: number): boolean {
   return true;
 }
 
-export const hasNumber = (set: NumberSet, number: number): boolean =>
-  set.intervals.some(({ first, last }) => first <= number && number <= last);
+/** A binary search, because a member can scatter its window numbers and then have them looked up at will. */
+export function hasNumber({ intervals }: NumberSet, number: number): boolean {
+  let low = 0;
+  let high = intervals.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const { first, last } = intervals[middle]!;
+    if (number < first) high = middle;
+    else if (number <= last) return true;
+    else low = middle + 1;
+  }
+  return false;
+}
+
 export const highestNumber = (set: NumberSet): number => set.intervals.at(-1)?.last ?? 0;
 
 /** The highest n for which 1 to n are all in the set. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { addNumber, createNumberSet, holesUpTo } from '../../node/base/number-set.ts';
+import { addNumber, createNumberSet, hasNumber, holesUpTo } from '../../node/base/number-set.ts';
 import { type Aggregate, absorb, createAggregate, hasStaleClaims } from '../../node/report/aggregate.ts';
 import { gapsOf, select, taintedShare } from '../../node/report/aggregate-read.ts';
 import { createHistogram, encode, encodedCount, extremesOf, merge, record, valueAtPercentile } from '../../node/report/histogram.ts';
@@ -263,7 +263,21 @@ describe('number sets', () => {
           Array.from({ length: last - first + 1 }, (_, index) => first + index),
         );
         expect(holes).toEqual(missing);
+        for (let number = 0; number <= upTo; number++) expect(hasNumber(set, number)).toBe(seen.has(number));
       }),
     );
+  });
+
+  it('find a number without reading every interval', () => {
+    let reads = 0;
+    const intervals = Array.from({ length: 2048 }, (_, index) => ({
+      get first() {
+        reads += 1;
+        return 2 * index + 1;
+      },
+      last: 2 * index + 1,
+    }));
+    expect([hasNumber({ intervals }, 4095), hasNumber({ intervals }, 2000)]).toEqual([true, false]);
+    expect(reads).toBeLessThan(50);
   });
 });
