@@ -40,9 +40,13 @@ export function createElection(nowMs: number, restored: boolean, leaseMs: number
 
 const termKnown = (state: NodeState): number => Math.max(state.election.termMax, state.coordinator?.term ?? 0, state.election.votedTerm);
 
+/** Batches in flight keep a voter behind for a moment. After this long, it is still copying the run's history. */
+const COPYING_HISTORY_MS = 5000;
+
 /** This node's place among the voters that could succeed the coordinator. */
-function successionRank({ chain, config, coordinator, facts }: NodeState): number {
-  let rank = 0;
+function successionRank({ chain, config, coordinator, facts, nowMs, windows }: NodeState): number {
+  // A voter without the history could not judge the run, so all others go first.
+  let rank = nowMs - windows.behindSinceMs > COPYING_HISTORY_MS ? BOUNDS.votersMax : 0;
   for (const voter of chain.voters) {
     if (voter === config.self) break;
     if (voter !== coordinator?.node && !chain.down.has(voter) && !facts.leaving.has(voter)) rank += 1;

@@ -215,6 +215,8 @@ export interface WindowsState {
   readonly held: Map<NodeId, NumberSet>;
   /** No responding voter has a batch that this node lacks. */
   isCaughtUp: boolean;
+  /** Since when it has not been caught up; Infinity while it is. */
+  behindSinceMs: number;
   /** The coordinator that has every batch of this node. */
   handedOverTo: NodeId | null;
   /** This coordinator has counted this node's own windows up to this number. */

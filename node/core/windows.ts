@@ -14,6 +14,7 @@ const GATHER_HEARTBEATS = 3;
 export const createWindows = (): WindowsState => ({
   held: new Map(),
   isCaughtUp: true,
+  behindSinceMs: Number.POSITIVE_INFINITY,
   handedOverTo: null,
   confirmed: null,
   isRunAgeUnknown: false,
@@ -29,6 +30,7 @@ export function onWindowsHeld(state: NodeState, { held, isCaughtUp, handedOverTo
   const { windows } = state;
   for (const [node, numbers] of held) windows.held.set(node, numbers);
   windows.isCaughtUp = isCaughtUp;
+  windows.behindSinceMs = isCaughtUp ? Number.POSITIVE_INFINITY : Math.min(windows.behindSinceMs, state.nowMs);
   windows.handedOverTo = handedOverTo;
   if (!windows.isRunAgeUnknown) return;
   windows.isRunAgeUnknown = false;

@@ -173,6 +173,12 @@ describe('a candidate', () => {
     expect(untilCampaign(one)).toBe(leaseMs + rank * electionStepMs);
   });
 
+  it('that is still copying the history lets all other voters go first', () => {
+    const { one } = voterB();
+    one.give({ type: 'windows-held', held: new Map(), isCaughtUp: false, handedOverTo: null });
+    expect(untilCampaign(one)).toBe(untilCampaign(voterB().one) + VOTERS.length * electionStepMs);
+  });
+
   it('asks first, votes for itself only when a majority would follow, and leads when their votes are in the log', () => {
     const { scribe, one, committee } = voterB();
     one.learn([scribe.hello('x')]);
