@@ -231,7 +231,7 @@ const sentence = ({ message, hint }: StoreProblem): string => (hint === undefine
  * Of a data folder: databases, the scenario's own files and those on their way to peers are no evidence, and may hold
  * credentials.
  */
-const OTHERS_BELOW_DATA = /^(store|blobs|bundles)\//;
+const OTHERS_BELOW_DATA = /^(store|blobs|bundles|earlier)\//;
 
 /** The data folder with the report in it; or the run folder with, of all that is below it, only this node's own. */
 function sourcesOf({ dataFolder, runFolder }: NodeArtifactsInit): { folder: string; isWanted: (path: string) => boolean } {

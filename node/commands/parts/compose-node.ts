@@ -12,7 +12,7 @@ import { createLogger } from '../../adapters/logger.ts';
 import type { Mesh } from '../../adapters/mesh/types.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
 import { COORDINATOR_TIMEOUT_MS, type NodeConfig, timingFor } from '../../core/config.ts';
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import type { MachinePrice } from '../../report/spending.ts';
@@ -34,7 +34,7 @@ import { createEntryCodec } from '../../wire/entry-codec.ts';
 import { createMessageCodec } from '../../wire/message-codec.ts';
 import { isSignedOrder } from '../../wire/order-codec.ts';
 import { entryPaths } from './entries.ts';
-import { openNodeStore } from './node-store.ts';
+import { openNodeStore, tryInFolder } from './node-store.ts';
 import { summaryText } from './run-report.ts';
 
 /** Of a patient node: a laptop out of its network, a machine that is moved. */
@@ -102,19 +102,6 @@ export interface ComposedNode {
  */
 const BYTES_PER_MB = 1024 * 1024;
 
-function tryInFolder(folder: string, prepare: () => void): Problem | null {
-  try {
-    prepare();
-    return null;
-  } catch (error) {
-    return {
-      code: 'QUILT_DATA_FOLDER',
-      message: `cannot write to the data folder ${folder}: ${(error as Error).message}`,
-      hint: 'give another one with --data, or make room',
-    };
-  }
-}
-
 /** Counts the starts with this folder, so that peers can tell a restarted node's hello from its old one. */
 function nextIncarnation(folder: string): number {
   const path = join(folder, 'incarnation');
@@ -163,7 +150,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   if (!identity.ok) return identity;
   const self = identity.value;
   const entryCodec = createEntryCodec(swarm.swarmId);
-  const store = await openNodeStore(join(dataFolder, 'store'), entryCodec);
+  const store = await openNodeStore(dataFolder, swarm.swarmId, entryCodec);
   if (!store.ok) return store;
   // Only now is the folder ours: another process may hold it, and people look here for its pid.
   const pidProblem = tryInFolder(dataFolder, () => writeFileSync(join(dataFolder, 'pid'), `${process.pid}\n`));
@@ -205,10 +192,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     expectWitnesses: init.witnesses,
     minNodes: init.minNodes,
     isLedBySeed,
-    timing: { ...timingFor(init), formMsMax: init.formMsMax },
-    ...(init.isPatient === true
-      ? { aloneMsMax: ALONE_MS_MAX + timingFor(init).coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default }
-      : {}),
+    ...timesOf(init),
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
     seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),
@@ -245,6 +229,12 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     return exit;
   });
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
+}
+
+function timesOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'aloneMsMax'> {
+  const timing = { ...timingFor(init), formMsMax: init.formMsMax };
+  if (init.isPatient !== true) return { timing };
+  return { timing, aloneMsMax: ALONE_MS_MAX + Math.max(0, timing.coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default) };
 }
 
 function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries'] {

@@ -5,8 +5,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { loadOrMakeIdentity } from '../../../node/adapters/identity.ts';
+import { openStore } from '../../../node/adapters/store.ts';
 import type { Result } from '../../../node/base/errors.ts';
-import { openNodeStore } from '../../../node/commands/parts/node-store.ts';
 import type { Window } from '../../../node/report/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/report/window-codec.ts';
 import { readWindows } from '../../../node/runtime/run-folder.ts';
@@ -51,7 +51,9 @@ export async function makeHistory(kit: SwarmKit, loadNodes: number, windowsPerNo
   const folders = Array.from({ length: loadNodes }, (_, index) => join(kit.folder, `history-${index}`));
   for (const folder of folders) {
     const { nodeId } = valueOrThrow(loadOrMakeIdentity(join(folder, 'node.key')));
-    const store = valueOrThrow(await openNodeStore(join(folder, 'store'), createEntryCodec('history')));
+    const store = valueOrThrow(
+      await openStore({ folder: join(folder, 'store'), codec: createEntryCodec('history'), verifyEntry: () => false }),
+    );
     await store.putWindows(nodeId, frames);
     await store.close();
   }
