@@ -80,7 +80,8 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
   it('names the node that was killed and what of it is missing, and has what it had sent', async () => {
     const store = join(kit.folder, 'killed-store');
     const flags = ['--nodes', '2', '--json', '--artifacts', 'dir:killed-store', '--artifacts-every', '1s'];
-    const ran = kit.start('run', kit.scenario('killed', { holdS: 15 }), ...flags);
+    // Half of the load is missing for about three seconds, which must stay below a tenth of the planned load.
+    const ran = kit.start('run', kit.scenario('killed', { holdS: 30 }), ...flags);
     await until('there is a run folder', () => ran.err().includes('forming'), PATIENCE_MS);
     const folder = kit.runFolder();
     const status = await kit.untilStatus(seedFolder(folder), 'the load is on', ({ board }) => board.endpointsActive === 12, true);
@@ -91,7 +92,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
       return existsSync(join(own, 'files.json')) && readFileSync(join(own, 'files.json'), 'utf8').includes('own-windows.bin');
     });
     process.kill(kit.pidOf(nodeFolder(folder, 2)), 'SIGKILL');
-    expectLoadMissing(await ran.ended, ran.out(), ran.err());
+    expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = summaryOf(ran);
     expect(idOf(summary, 'node-2')).toBe(victim);
     expect(summary.artifacts?.gaps.map(({ name }) => name)).toEqual(expect.arrayContaining(['node-2']));

@@ -64,7 +64,16 @@ beforeAll(async () => {
   writeFileSync(join(folder, '.quilt', 'launches', 'r1.json'), JSON.stringify(record));
   writeFileSync(join(folder, '.quilt', 'launches', `r2${EVIL}.json`), '{');
   mkdirSync(join(folder, 'live'));
-  const node = { node: `id${EVIL}`, name: `n${EVIL}`, role: 'load', load: true, state: 'live', shards: 1 };
+  const node = {
+    node: `id${EVIL}`,
+    name: `n${EVIL}`,
+    role: 'load',
+    load: true,
+    state: 'live',
+    shards: 1,
+    labels: { region: EVIL },
+    health: null,
+  };
   const board = {
     boardVersion: 1,
     scenario: EVIL,

@@ -101,7 +101,7 @@ letOthersGoFirst(2);
 describe('the archive', () => {
   it('holds what runs, its manual, and nothing else', () => {
     const runs =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|bootstrap\/Dockerfile$|([\w-]+\/)*[A-Z-]+\.md$|tools\/console\/scoreboard\.png$)/;
+      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|docs\/[\w-]+\.md$|bootstrap\/Dockerfile$|([\w-]+\/)*[A-Z-]+\.md$|tools\/console\/scoreboard\.png$)/;
     const paths = packed.files.map(({ path }) => path);
     expect(paths.filter((path) => !runs.test(path))).toEqual([]);
     expect(paths).toEqual(

@@ -42,7 +42,9 @@ function npmComplaint(root: string, first: string, rest: readonly string[]): str
   const file = /\btools\/\S+\.ts/.exec(script)?.[0];
   const source = file === undefined ? '' : readFileSync(join(root, file), 'utf8');
   const flags = rest.slice(1).filter((word) => /^--\w/.test(word));
-  return flags.filter((flag) => !new RegExp(`\\b${flag.slice(2)}: \\{ type`).test(source)).map((flag) => `${script} has no ${flag}`);
+  return flags
+    .filter((flag) => !new RegExp(`\\b${flag.slice(2)}'?: (\\{ type|text\\()`).test(source))
+    .map((flag) => `${script} has no ${flag}`);
 }
 
 async function verbComplaint(root: string, words: readonly string[], mode: Mode): Promise<string[]> {

@@ -35,7 +35,7 @@ const signal = (name: (typeof NAMES)[number]): void => {
 
 const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
 const scenario = { name: 'x', targets: {}, groups: [], meetings: null, policies, deadlineMs: 1, setupMsMax: 1 };
-const prepared = { scenario, plan: { hash: 'h' }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
+const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
 
 function bench(made: Partial<MadeNodes>) {
   const exited = Promise.withResolvers<NodeExit>();
