@@ -18,7 +18,6 @@ import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import { identify } from '@libp2p/identify';
 import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
-import { preSharedKey } from '@libp2p/pnet';
 import { tcp } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
@@ -26,6 +25,7 @@ import { privateKeyObject, publicKeyOf } from '../../wire/ed25519.ts';
 import { type GossipService, gossipService } from './gossip.ts';
 import { limitHandshakes } from './handshakes.ts';
 import { streamMuxer } from './muxer.ts';
+import { swarmKeyProtector } from './swarm-key.ts';
 import type { MeshInit, MeshLimits } from './types.ts';
 
 const KIB = 1024;
@@ -66,7 +66,7 @@ export async function createHost(init: MeshInit, limits: MeshLimits, topics: rea
       }),
       circuitRelayTransport({ maxInboundStopStreams: limits.connectionsMax, maxOutboundStopStreams: limits.connectionsMax }),
     ],
-    connectionProtector: inParts(preSharedKey({ psk: swarmKeyFile(init.swarmKey) })),
+    connectionProtector: swarmKeyProtector(init.swarmKey),
     connectionEncrypters: [(components) => limitHandshakes(noise()(components))],
     streamMuxers: [streamMuxer(muxerOptions(init, limits))],
     connectionGater: gater,
@@ -76,24 +76,6 @@ export async function createHost(init: MeshInit, limits: MeshLimits, topics: rea
     nodeInfo: { name: 'quilt-swarm', userAgent: 'quilt-swarm' },
     services,
   }) as unknown as Host;
-}
-
-/** What the swarm key's cipher is given at once. */
-const CIPHER_BYTES_MAX = 256 * KIB;
-
-const inParts =
-  (create: ReturnType<typeof preSharedKey>): ReturnType<typeof preSharedKey> =>
-  () => {
-    const protector = create();
-    return {
-      protect: async (connection, options) =>
-        Object.assign(await protector.protect(connection, options), { maxMessageSize: CIPHER_BYTES_MAX }),
-    };
-  };
-
-/** The text form that libp2p's pnet reads (the "swarm.key" file of IPFS). */
-function swarmKeyFile(key: Uint8Array): Uint8Array {
-  return new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/\n${Buffer.from(key).toString('hex')}`);
 }
 
 /**
