@@ -72,9 +72,10 @@ export function checkNothingLeft(world: World): Checker {
     if (phase === 'forming') lastFormingMs.set(node, nowMs);
     if (phase !== 'sealed') lastOpenMs.set(node, nowMs);
     const aloneSinceMs = Math.max(ghost.contactMs, ghost.rosterMs, lastFormingMs.get(node) ?? 0, lastPausedMs.get(node) ?? 0);
-    // The writer of the verdict may wait alone for an observer, within the bound of a sealed run.
-    const isKeepingReport = phase === 'sealed' && judges.has(node);
-    if (phase !== 'forming' && !isKeepingReport && nowMs - aloneSinceMs > lonelyMsOf(node)) {
+    // The writer of the verdict may wait alone for an observer, which may come back long after the last heartbeat. The bound
+    // of a sealed run holds for both.
+    const isHandingOver = phase === 'sealed' && (judges.has(node) || node.spec === observer);
+    if (phase !== 'forming' && !isHandingOver && nowMs - aloneSinceMs > lonelyMsOf(node)) {
       alarm('P5', `${node.id} is still there ${ago(nowMs - aloneSinceMs)} after it last heard a coordinator`);
     }
     if (phase === 'forming' && nowMs - node.bornMs > bounds.formMs && nowMs - ghost.contactMs > bounds.lonelyMs)
