@@ -47,6 +47,7 @@ describe('the committee', () => {
     expect(committeeFor('aws:us-east-1:c7i.large=50')).toEqual([]);
     expect(committeeFor('aws:us-east-1:c7i.4xlarge=51@spot')).toEqual(['5 us-east-1 c7i.xlarge on-demand']);
     expect(committeeFor('aws:us-east-1:c7i.large=51', { committee: 0 })).toEqual([]);
+    expect(committeeFor('aws:us-east-1:c7i.large=51', { host: 'h' })).toEqual([]);
     expect(committeeFor('aws:us-east-1:c7i.4xlarge=2', { committee: 3 })).toEqual(['3 us-east-1 c7i.large on-demand']);
   });
 
@@ -75,7 +76,8 @@ describe('the committee', () => {
 
   it('is placed by --seed-on, except where --seed-on already works as redundant seeds', () => {
     const seedOn = ['gce:us-east1:e2-medium=3'];
-    expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn, host: 'h' })).toEqual(['3 us-east1 e2-medium on-demand']);
+    expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn })).toEqual(['3 us-east1 e2-medium on-demand']);
+    expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn, host: 'h' })).toEqual([]);
     expect(committeeFor('aws:us-east-1:c7i.large=2', { seedOn })).toHaveLength(1);
     expect(unwrap(layoutOf('aws:us-east-1:c7i.large=2', { seedOn, host: 'h' })).requests[1]).toEqual({
       ...requestsOf(seedOn[0]!)[0],

@@ -40,13 +40,14 @@ function observing(more: Partial<ObserveInit> = {}) {
     ...more,
   });
   const givenUp: NodeExit[] = [];
+  const warnings: string[] = [];
   const resolved: NodeExit[] = [];
   observer.watch(
-    () => {},
+    (text) => warnings.push(text),
     (exit) => givenUp.push(exit),
   );
   const leave = (exit: NodeExit): void => void observer.resolveEnd(exit).then((each) => resolved.push(each));
-  return { clock, world, observer, givenUp, resolved, leave };
+  return { clock, world, observer, givenUp, warnings, resolved, leave };
 }
 
 describe('an observer that hears nobody', () => {
@@ -59,6 +60,12 @@ describe('an observer that hears nobody', () => {
     world.isOnline = true;
     await clock.advance(15_000);
     expect(givenUp).toMatchObject([{ exit: 'quorumLost' }]);
+  });
+
+  it('warns once that instances may be billed for a run that has ended', async () => {
+    const { clock, warnings } = observing();
+    await clock.advance(HOUR_MS);
+    expect(warnings).toEqual([expect.stringContaining('Ctrl-C twice')]);
   });
 
   it("does not end the run when its own node leaves, until the instances' timers have expired", async () => {

@@ -141,7 +141,7 @@ export function uploadToCommittee(
   const hints = [
     `this machine must be able to connect to TCP port ${members[0]?.order.bundlePort} of the instances`,
     'a slow upload needs a longer --join-within',
-    'on a private OpenStack network, add --reserve-addresses',
+    'on a private network, add --reserve-addresses, or use --committee 0 with --host',
     ...consoles.map((command) => `see ${command}`),
   ];
   return forMajority<(typeof created)[number], ReadyMember>(run, created, {

@@ -53,7 +53,7 @@ function committeeArgument(text: string): number {
 export const layoutOptions = (): Option[] => [
   new Option(
     '--committee <0|1|3|5>',
-    `number of extra on-demand instances that coordinate the run, so that this machine needs no open port and may go offline (default: ${COMMITTEE_SIZE_DEFAULT} for more than ${LARGE_LAUNCH} load instances, otherwise 0)`,
+    `number of extra on-demand instances that coordinate the run, so that this machine needs no open port and may go offline (default: ${COMMITTEE_SIZE_DEFAULT} for more than ${LARGE_LAUNCH} load instances without --host, otherwise 0)`,
   ).argParser(committeeArgument),
   new Option(
     '--seed-on <cloud:region:type=count>',
@@ -90,8 +90,9 @@ function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[
   const isLarge = countOf(load) > LARGE_LAUNCH;
   const committee =
     named.length > 0 ? placedByHand(load, named, flags.committee) : placed(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
-  const needsHost = isFar([...load, ...named]) && flags.host === undefined;
-  const isWanted = flags.committee === undefined ? committee.ok && (isLarge || (named.length > 0 && needsHost)) : flags.committee > 0;
+  // With --host, the instances connect to this machine, which may be unable to reach them on a private network.
+  const isDefault = committee.ok && flags.host === undefined && (isLarge || (named.length > 0 && isFar([...load, ...named])));
+  const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
   if (!isWanted) return ok(named.map((request) => ({ ...request, isSeed: true })));
   return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
 }
@@ -166,7 +167,7 @@ export function layoutLines({ requests, minNodes }: Layout): string[] {
   return [
     ...(committee.length === 0 ? [] : [`committee   ${members.join(', ')}; on demand, without load`]),
     ...(warning === null ? [] : [`  ${warning}`]),
-    ...(isMissing ? ['committee   none: this machine votes, and must stay online and reachable for the whole run'] : []),
+    ...(isMissing ? ['committee   none: this machine votes and must stay online and reachable; --committee 5 is advised'] : []),
     ...diskLine(requests),
     ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
   ];

@@ -29,22 +29,27 @@ interface EndWatch {
   /** While the launcher's node has a peer, the run is not over and no provider is asked. */
   readonly isConnected: () => boolean;
   readonly isCancelled: () => boolean;
+  /** Called once for each time that contact is lost while instances may be running. */
+  readonly onContactLost: () => void;
 }
 
 /**
  * Resolves to true when every provider confirms that no instance of the run is left, or when the instances' own timers have
  * expired, and to false when it is cancelled.
  */
-async function awaitRunOver({ fleet, record, isConnected, isCancelled }: EndWatch): Promise<boolean> {
+async function awaitRunOver({ fleet, record, isConnected, isCancelled, onContactLost }: EndWatch): Promise<boolean> {
   const { runId, places, expiresWallMs } = record;
   const pollMs = POLL_MS[places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
+  let silentPolls = 0;
   for (;;) {
     await fleet.sleep(pollMs);
     if (isCancelled()) return false;
-    if (isConnected()) continue;
+    silentPolls = isConnected() ? 0 : silentPolls + 1;
+    if (silentPolls === 0) continue;
     if (fleet.wallNowMs() >= expiresWallMs) return true;
     const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
     if (lists.every((listed) => listed.ok && !listed.value.some(isAlive))) return !isCancelled();
+    if (silentPolls === 2) onContactLost();
   }
 }
 
@@ -60,6 +65,8 @@ export interface Observer extends Required<Pick<MadeNodes, 'watch' | 'resolveEnd
 }
 
 const MISSED = 'the run ended while this machine was out of contact';
+const NO_CONTACT =
+  'no node of the run is reachable; if this machine is online, the run has ended, and its instances may be billed until you press Ctrl-C twice';
 const NO_STORE = `${MISSED}, and its instances are gone; with --artifacts, the report is kept for any later time`;
 
 export function observeRun({ seed, fleet, record, flags, runFolder }: ObserveInit): Observer {
@@ -72,11 +79,17 @@ export function observeRun({ seed, fleet, record, flags, runFolder }: ObserveIni
     cancelled.resolve(false);
   };
   const isConnected = (): boolean => !hasLeft && seed.seedState().connected;
-  const isOver = Promise.race([awaitRunOver({ fleet, record, isConnected, isCancelled: () => isCancelled }), cancelled.promise]);
+  let warn: (text: string) => void = () => {};
+  const onContactLost = (): void => (hasLeft ? undefined : warn(NO_CONTACT));
+  const isOver = Promise.race([
+    awaitRunOver({ fleet, record, isConnected, isCancelled: () => isCancelled, onContactLost }),
+    cancelled.promise,
+  ]);
   let isKnownOver = false;
   return {
     cancel,
-    watch(_say, giveUp) {
+    watch(say, giveUp) {
+      warn = say;
       void isOver.then((isGone) => {
         isKnownOver = isGone;
         if (isGone && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message: MISSED });
