@@ -95,7 +95,7 @@ function describeCosts(runs: readonly SwarmRun[]): void {
     const perLog = [mean(bytes) / 1000, mean(bytes) / logBytes, mean(wireBytes) / logBytes];
     say(table([...columns, ...perLog], [...widths, 7, 11, 16], [0, 1, 0, 0, 2, 0, 2, 2]));
   }
-  say('a second of the formed swarm (heartbeats, statusReports with windows, digests):');
+  say('a second of the formed swarm (heartbeats, status reports, windows, digests):');
   say('  nodes  node: gossip msgs  direct msgs   bytes  wire bytes   coordinator: direct msgs   bytes');
   for (const { nodes, idlePerS } of runs) {
     const mean = (value: (each: MeshCounters) => number): number => ordinary(idlePerS, value);
