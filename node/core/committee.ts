@@ -78,7 +78,7 @@ function isBefore(a: readonly number[], b: readonly number[]): boolean {
 }
 
 /** The voters that the swarm should have, dedicated ones first. A lost voter keeps its seat until another can take it. */
-export function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
+function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   const { voters } = state.chain.committee;
   const candidates = candidatesOf(state, leader);
   // An observer does not hand over to one witness while more are expected: the loss of that one would end the swarm.

@@ -29,7 +29,7 @@ const CONNECTED_GREETING_MAX = PEERS_MAX * 2;
 /** Peers told of news in one round. The others wait for the next, so that the message rate stays bounded. */
 const TOLD_PER_ROUND_MAX = BOUNDS.neighboursMax * 2;
 /**
- * Rounds are one sync period apart for each so many authors, up to ROUND_PERIODS_MAX. In a large swarm every round has
+ * Each group of this many authors adds one sync period between rounds, up to ROUND_PERIODS_MAX. In a large swarm every round has
  * news, and a message costs far more than an entry in it.
  */
 const AUTHORS_PER_PERIOD = 25;

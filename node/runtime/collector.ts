@@ -143,7 +143,7 @@ const WORK_MS_MAX = 300;
 const BREAK_MS = 50;
 /** Beyond this, windows are folded although their node or the scenario is unknown. They then count under no place. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** Folding so many again takes about a minute, and the whole swarm waits for the verdict. A larger run is tainted instead. */
+/** Folding this many windows again takes a minute, and the whole swarm waits for the verdict. A larger run is tainted instead. */
 const REFOLD_WINDOWS_MAX = 500_000;
 
 export class Collector {

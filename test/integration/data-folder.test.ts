@@ -19,7 +19,7 @@ async function closeWindow(folder: string, swarmId: string): Promise<number> {
 }
 
 it.each(['this release', 'an earlier release'])(
-  'a folder that %s used for another swarm starts anew and keeps the old data',
+  'a folder that %s used for another swarm starts empty and keeps the old data',
   async (release) => {
     const folder = mkdtempSync(join(tmpdir(), 'quilt-data-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

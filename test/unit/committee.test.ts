@@ -8,7 +8,7 @@ import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTes
 
 const LONG_PLAN = { ...STORY_PLAN, durationMs: 90_000 };
 
-/** Starts every node anew with its own settings; `seed` is the founder. */
+/** Starts every node with its own settings; `seed` is the founder. */
 function swarmOf(nodes: Record<NodeId, Partial<NodeConfig>>, shared: Partial<NodeConfig> = {}, manifest: Partial<Manifest> = {}): Story {
   const story = createStory(0, LONG_PLAN);
   const roleOf = (node: NodeId) => nodes[node]?.role ?? configOf(node, 0).role;

@@ -93,7 +93,7 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
   });
 
-  it('by a limit that a restart does not begin anew: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
+  it('by a limit that a restart does not reset: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
     const { scribe } = member({ wallMsMax: 30_000 });
     const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 0 });
     one.give({ type: 'plan-loaded', plan: STORY_PLAN });
