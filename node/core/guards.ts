@@ -8,7 +8,7 @@ import { isObserver } from './config.ts';
 import { lostTerm } from './coordinator-loss.ts';
 import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
-import { isActingLeader } from './leader.ts';
+import { hearsCoordinator } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
 import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
@@ -75,10 +75,6 @@ function sealed(state: NodeState, effects: Effects): void {
   if (sealedForMs <= WITNESS_WAIT_MS && missesWitness(state, leader)) return;
   if (sealedForMs <= config.timing.observerWaitMs && chain.t0SwarmMs !== null && missesObserver(state)) return;
   if (!waiting || isLate) leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
-}
-
-function hearsCoordinator(state: NodeState): boolean {
-  return isActingLeader(state) || state.nowMs - state.election.heardMs < state.config.timing.leaseMs;
 }
 
 function localLimits(state: NodeState): void {

@@ -56,6 +56,8 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     grantedMs: new Map(),
     goneCount: 0,
     lostMs: nowMs,
+    doneCount: 0,
+    doneMs: nowMs,
     actsUntilMs: Number.NEGATIVE_INFINITY,
     actsFor: null,
     exits: new Map(),
@@ -97,6 +99,9 @@ export function isActingLeader(state: NodeState): boolean {
   leader.actsUntilMs = actingUntilMs(state, leader);
   return state.nowMs < leader.actsUntilMs;
 }
+
+export const hearsCoordinator = (state: NodeState): boolean =>
+  isActingLeader(state) || state.nowMs - state.election.heardMs < state.config.timing.leaseMs;
 
 /** Leads no longer: heartbeats stop, the others elect a successor when the lease that they promised has run out. */
 export function resign(state: NodeState, effects: Effects, leader: LeaderState, reason: string): void {

@@ -19,7 +19,7 @@ import { type EndReason, GAVE_BACK, type NodeId, type Phase } from './messages.t
 import { decisiveTip } from './owned.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } from './state.ts';
-import { noteGone, windowsMissing } from './windows.ts';
+import { noteDepartures, windowsMissing } from './windows.ts';
 
 /** A review looks at every node, so a large swarm gets fewer of them. Decisions wait for the next review. */
 const REVIEW_MS = { small: 20, large: 200 } as const;
@@ -264,7 +264,7 @@ export function lifecycleTick(state: NodeState, effects: Effects): number {
   if (state.chain.phase !== 'sealed') reviewCommittee(state, effects, leader);
   if (!isActingLeader(state)) return Number.POSITIVE_INFINITY;
   declareDown(state, effects, leader);
-  noteGone(state, leader);
+  noteDepartures(state, leader);
   if (state.leave === 'no') moveOn(state, effects, leader);
   return Math.max(leader.nextReviewMs, plannedEndMs(state));
 }

@@ -19,6 +19,7 @@ export const createOwner = (windowLast: number): OwnerState => ({
   readyFor: '',
   problem: null,
   startedT0SwarmMs: null,
+  heardT0SwarmMs: null,
   scalesKnown: 0,
   windowLast,
   nextReportMs: 0,

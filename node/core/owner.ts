@@ -9,6 +9,7 @@ import { BOUNDS } from './config.ts';
 import { drain, leave, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
+import { hearsCoordinator } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Claim, DecisionRef, MeetingFacts } from './messages.ts';
 import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
@@ -100,7 +101,9 @@ function mayStart(state: NodeState): boolean {
 
 function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const { owner, chain, clock } = state;
-  if (!mayStart(state) || chain.t0SwarmMs === null) return;
+  // A decision to start that arrives while the coordinator is silent may be void under a successor that is being elected.
+  if (hearsCoordinator(state)) owner.heardT0SwarmMs = chain.t0SwarmMs;
+  if (!mayStart(state) || chain.t0SwarmMs === null || owner.heardT0SwarmMs !== chain.t0SwarmMs) return;
   const t0Ms = chain.t0SwarmMs - clock.offsetMs;
   const lateMs = state.nowMs - t0Ms;
   if (lateMs < -HAND_OVER_MS) return;

@@ -137,6 +137,9 @@ export interface LeaderState {
    */
   goneCount: number;
   lostMs: number;
+  /** How many nodes have said `done`, and when the last one did. */
+  doneCount: number;
+  doneMs: number;
   /** By node: the incarnation whose process is known to have exited, and when that became known. */
   readonly exits: Map<NodeId, { readonly incarnation: number; readonly atMs: number }>;
   /** Acts at least until then, under this committee. */
@@ -197,6 +200,8 @@ export interface OwnerState {
   problem: string | null;
   /** T0 by which load was started. */
   startedT0SwarmMs: number | null;
+  /** The T0 that was in force when this node last heard a coordinator. */
+  heardT0SwarmMs: number | null;
   /** Scale orders already handed to the workers. */
   scalesKnown: number;
   /** Window bookkeeping. */

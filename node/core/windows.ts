@@ -46,8 +46,9 @@ export function missingOf({ windows }: NodeState, node: NodeId, last: number | n
   return last === null ? [...holes, { node, from: highestNumber(held) + 1, to: null }] : holes;
 }
 
-/** Notes when the last node went, because other voters may hold windows of it that have not arrived yet. */
-export function noteGone(state: NodeState, leader: LeaderState): void {
+/** Notes when a node last finished or went, because its windows may still be on their way, from itself or from other voters. */
+export function noteDepartures(state: NodeState, leader: LeaderState): void {
+  if (state.facts.done.size !== leader.doneCount) [leader.doneCount, leader.doneMs] = [state.facts.done.size, state.nowMs];
   const count = goneNodes(state).size;
   if (count === leader.goneCount) return;
   leader.goneCount = count;
@@ -58,8 +59,9 @@ export function noteGone(state: NodeState, leader: LeaderState): void {
 export function windowsMissing(state: NodeState, leader: LeaderState): MissingWindows[] | null {
   const { flushMs, stopMs } = state.config.timing;
   const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
-  // The drain's clock runs across terms. A successor still gets half of the flush time to hear from every node.
-  const late = state.nowMs - state.drainingSinceMs > waitMs && state.nowMs - leader.sinceMs > flushMs / 2;
+  // The drain's clock runs across terms. A successor, and a node that finishes late, still get half of the flush time.
+  const deadlineMs = state.drainingSinceMs + waitMs;
+  const late = state.nowMs > Math.max(deadlineMs, Math.max(leader.sinceMs, Math.min(leader.doneMs, deadlineMs)) + flushMs / 2);
   const isGathered = state.windows.isCaughtUp && state.nowMs - leader.lostMs >= state.config.timing.heartbeatMs * GATHER_HEARTBEATS;
   const missing: MissingWindows[] = [];
   for (const { node, role } of state.chain.roster.values()) {

@@ -231,10 +231,16 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
     const latestMs = atMs ?? facts.endSwarmMs;
     if (state === 'lost' && latestMs !== null) lostAtSwarmMs.set(node, latestMs);
   }
-  // Who carries no load measures nothing that could be missed.
-  const witnesses = new Set(facts.nodes.filter(({ role }) => role === 'witness').map(({ node }) => node));
-  return gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(
-    ({ node }) => !witnesses.has(node) && aggregate.nodes.get(node)?.isScout !== true,
+  const roles = new Map(facts.nodes.map(({ node, role }) => [node, role]));
+  const awaited = new Set(facts.missing.map(({ node }) => node));
+  // Only nodes with load measure something. The coordinator does not wait for a joiner that came too late to get any.
+  const hasLoad = (node: NodeId): boolean => {
+    const fold = aggregate.nodes.get(node);
+    if (fold?.isScout === true) return false;
+    return roles.has(node) ? roles.get(node) !== 'witness' : awaited.has(node) || (fold?.loadWindows ?? 0) > 0;
+  };
+  return gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(({ node }) =>
+    hasLoad(node),
   );
 }
 

@@ -145,7 +145,8 @@ function check(world: World, judge: SimNode, start: JudgeStart): void {
   if (start.reason !== 'completed' || account.hasPause || world.counts.downs > 0) return;
   // A node that was cut off or killed in the last seconds may owe a window. Whether it may is for P6 to judge.
   if (start.missing.length > 0 && !world.spec.isHarmless) return;
-  if (!isAllDelivered(world, span.t0Ms)) return;
+  // A node that was killed has delivered nothing of the window that it had open.
+  if (!isAllDelivered(world, span.t0Ms) || account.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
   const words = summary.verdict.reasons.filter(({ code }) => !PLAIN_CODES.has(code));
   if (words.length > 0 || missingTold(summary.verdict).length > 0)
     alarm('P4', `everything was delivered, and the report says: ${summary.verdict.reasons.map(({ message }) => message).join('; ')}`);
