@@ -48,6 +48,8 @@ interface Parts {
   readonly watch: Watch;
   readonly inbound: InboundStreams;
   readonly book: AddressBook;
+  /** Peers that `learn` has named. */
+  readonly members: Set<NodeId>;
   readonly dialling: Map<NodeId, Promise<Result<null>>>;
   readonly recovery: Recovery;
   /** Connected peers that speak this wire version, and what was wrong with the last one that did not. */
@@ -64,17 +66,19 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const limits: MeshLimits = { ...DEFAULT_MESH_LIMITS, ...init.limits };
   const counters = newCounters();
   const watch = createWatch(limits, counters);
+  const members = new Set<NodeId>();
   const host = await createHost(
     init,
     limits,
     GOSSIP_TOPICS.map((topic) => topicName(init.swarmId, topic)),
     watch.gater,
+    (peer) => members.has(peer),
   );
   const inbound = createInboundStreams(limits, counters, init.handlers);
   const book = createAddressBook(limits.bookPeersMax);
   const recovery = new Recovery(host, limits, counters);
   const identified = { peers: new Set<NodeId>(), problem: null };
-  const parts: Parts = { init, limits, counters, host, watch, inbound, book, dialling: new Map(), recovery, identified };
+  const parts: Parts = { init, limits, counters, host, watch, inbound, book, members, dialling: new Map(), recovery, identified };
   const outage = (peer: NodeId): Promise<void> | undefined => recovery.outage(peer);
   const direct = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'direct') });
   const delivery = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'delivery') });
@@ -177,7 +181,10 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
       const opened = await openStream(parts, peer, protocol);
       return opened.stream === null ? fail(opened.problem) : askOnStream(opened.stream, bytes, limits);
     },
-    learn: (peer, addresses) => book.learn(peer, addresses),
+    learn(peer, addresses) {
+      book.learn(peer, addresses);
+      if (addresses.length > 0 && parts.members.size < limits.bookPeersMax) parts.members.add(peer);
+    },
     peers: () => host.getPeers().map(String),
     async disconnect(peer) {
       const id = parsePeer(peer);

@@ -10,7 +10,7 @@ import { createHost } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
 import { createSeedKeeper } from '../../node/adapters/mesh/seeds.ts';
 import { fail, ok } from '../../node/base/errors.ts';
-import { SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
+import { type Recorded, SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
 import { until } from '../support/until.ts';
 
 async function bareHost() {
@@ -131,4 +131,43 @@ it('spreads joiners over the seeds that answer, three for each', async () => {
     expect(connected.size).toBe(3);
   }
   expect(Math.max(...joiners.values())).toBeLessThan(360);
+});
+
+describe('a connection between members', () => {
+  async function members() {
+    const [a, b] = await Promise.all([startMesh(), startMesh()]);
+    a.mesh.learn(b.mesh.self, b.mesh.addresses());
+    b.mesh.learn(a.mesh.self, a.mesh.addresses());
+    return [a, b] as const;
+  }
+
+  async function untilGossipArrives(from: Recorded, to: Recorded, words: string): Promise<void> {
+    await until(`${words} arrived`, () => {
+      void from.mesh.publish('entries', text(words));
+      return to.gossip.some((heard) => heard.text === words);
+    });
+  }
+
+  it('opens with few packets and without identify', async () => {
+    const [a, b] = await members();
+    const write = vi.spyOn(Socket.prototype, 'write');
+    onTestFinished(() => write.mockRestore());
+    await a.mesh.send(b.mesh.self, text('question'));
+    await b.mesh.send(a.mesh.self, text('answer'));
+    await until('both arrived', () => a.messages.length + b.messages.length === 2);
+    // A packet for each frame would make 40, and identify would add 1 kB in each direction.
+    expect(write.mock.calls.length).toBeLessThan(28);
+    expect(b.mesh.counters().wireOutBytes).toBeLessThan(1500);
+  });
+
+  it('carries gossip, also after it was closed and dialed again', async () => {
+    const [a, b] = await members();
+    for (const [downs, words] of ['first', 'second'].entries()) {
+      await a.mesh.dial(b.mesh.self, []);
+      await untilGossipArrives(a, b, words);
+      await untilGossipArrives(b, a, words);
+      await a.mesh.disconnect(b.mesh.self);
+      await until('both saw it close', () => a.downs.length > downs && b.downs.length > downs);
+    }
+  });
 });

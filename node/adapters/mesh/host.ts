@@ -13,10 +13,8 @@
 // - the swarm key's cipher dies for all connections of a process some hundred messages after it was given 640 KB at once
 //   (xsalsa20 1.2: whoever makes its memory grow leaves the others with a view of none).
 
-import { noise } from '@chainsafe/libp2p-noise';
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
-import { identify } from '@libp2p/identify';
 import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger } from '@libp2p/interface';
 import { tcp } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
@@ -24,7 +22,9 @@ import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../wire/ed25519.ts';
 import { type GossipService, gossipService } from './gossip.ts';
 import { limitHandshakes } from './handshakes.ts';
+import { type IdentifyInit, identifyService } from './identify.ts';
 import { streamMuxer } from './muxer.ts';
+import { noiseEncrypter } from './noise.ts';
 import { swarmKeyProtector } from './swarm-key.ts';
 import type { MeshInit, MeshLimits } from './types.ts';
 
@@ -38,14 +38,15 @@ interface Transports {
 export type Host = Libp2p<{ gossip: GossipService; transports: Transports }>;
 
 /** Not started: handlers must be in place before the first connection. */
-export async function createHost(init: MeshInit, limits: MeshLimits, topics: readonly string[], gater: ConnectionGater): Promise<Host> {
+export async function createHost(
+  init: MeshInit,
+  limits: MeshLimits,
+  topics: readonly string[],
+  gater: ConnectionGater,
+  isMember: IdentifyInit['isMember'] = () => false,
+): Promise<Host> {
   const services = {
-    identify: identify({
-      // Under the load of a mass start the default 5 s is not enough, and a peer that was not identified carries no
-      // gossip.
-      timeout: limits.dialMsMax,
-      maxMessageSize: 16 * KIB,
-    }),
+    identify: identifyService({ limits, isRelayed: init.relayed === true, isMember }),
     gossip: gossipService(topics, limits),
     transports: ({ transportManager }: { transportManager: Transports }): Transports => ({
       dial: (address, options) => transportManager.dial(address, options),
@@ -67,7 +68,7 @@ export async function createHost(init: MeshInit, limits: MeshLimits, topics: rea
       circuitRelayTransport({ maxInboundStopStreams: limits.connectionsMax, maxOutboundStopStreams: limits.connectionsMax }),
     ],
     connectionProtector: swarmKeyProtector(init.swarmKey),
-    connectionEncrypters: [(components) => limitHandshakes(noise()(components))],
+    connectionEncrypters: [(components) => limitHandshakes(noiseEncrypter(components))],
     streamMuxers: [streamMuxer(muxerOptions(init, limits))],
     connectionGater: gater,
     connectionManager: connectionManagerOptions(limits),

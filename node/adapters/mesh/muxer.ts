@@ -1,6 +1,7 @@
-// The yamux stream multiplexer, with two changes. Window updates are sent once half of the receive window is used, as in the
+// The yamux stream multiplexer, with three changes. Window updates are sent once half of the receive window is used, as in the
 // reference implementation: the JavaScript package answers every data frame with one, which doubles the packets of a node
 // that exchanges small messages. And bulk data goes in small frames, as the socket has room, so that heartbeats pass it.
+// Finally, the many tiny frames that open streams share packets.
 
 import type { Socket } from 'node:net';
 import { yamux } from '@chainsafe/libp2p-yamux';
@@ -16,12 +17,16 @@ interface YamuxStream {
   readonly recvWindow: number;
   readonly recvWindowCapacity: number;
   readonly state: number;
+  /** Empty until it is negotiated. */
+  readonly protocol: string;
   sendWindowUpdate(): void;
   sendData(data: Bytes): { readonly sentBytes: number; readonly canSendMore: boolean };
   onMuxerNeedsDrain(): void;
   onMuxerDrain(): void;
 }
 interface YamuxMuxer {
+  readonly status: string;
+  send(frame: Uint8Array | (Bytes & { subarray(): Uint8Array })): boolean;
   _newStream(...parameters: unknown[]): YamuxStream;
 }
 
@@ -32,6 +37,9 @@ const OPENING_STATES: readonly number[] = [0, 2];
 const FRAME_BYTES_MAX = 60 * 1024;
 /** Frames up to this size do not wait for a saturated connection to drain. The stream's window still bounds them. */
 const SMALL_FRAME_BYTES = 1024;
+
+/** The frames that share a packet fit into one Noise message. */
+const HELD_FRAMES_MAX = 32;
 
 /** How soon a stream that found no room in the socket looks again. */
 const ROOM_POLL_MS = 10;
@@ -44,12 +52,44 @@ interface Layer {
 }
 const socketUnder = (layer: Layer | undefined): Socket | undefined => layer && (layer.socket ?? socketUnder(layer.stream ?? layer.maConn));
 
-function adjust(stream: YamuxStream, socket: Socket | undefined): YamuxStream {
+/** After a call of the returned function, small frames wait for the end of the current task and then leave in one packet. */
+function createCork(muxer: YamuxMuxer): () => void {
+  const send = muxer.send.bind(muxer);
+  let held: Uint8Array[] | null = null;
+  const uncork = (): void => {
+    const frames = held ?? [];
+    held = null;
+    if (frames.length > 0) send(Buffer.concat(frames));
+  };
+  const uncorkAtEnd = (): void => {
+    try {
+      uncork();
+    } catch {
+      // The connection has closed, and its streams learn that from their own events.
+    }
+  };
+  muxer.send = (frame) => {
+    if (held === null || held.length >= HELD_FRAMES_MAX || frame.byteLength > SMALL_FRAME_BYTES || muxer.status !== 'open') {
+      uncork();
+      return send(frame);
+    }
+    held.push(frame.subarray());
+    return true;
+  };
+  return () => {
+    // A tick that is requested from a microtask runs after all microtasks.
+    if (held === null) queueMicrotask(() => process.nextTick(uncorkAtEnd));
+    held ??= [];
+  };
+}
+
+function adjust(stream: YamuxStream, socket: Socket | undefined, cork: () => void): YamuxStream {
   // The stream keeps what was not sent, and offers it again while the connection takes more.
   const sendData = stream.sendData.bind(stream);
   let poll: NodeJS.Timeout | undefined;
   stream.sendData = (data) => {
     const { byteLength } = data;
+    if (stream.protocol === '') cork();
     if (byteLength <= SMALL_FRAME_BYTES) {
       const { sentBytes } = sendData(data);
       return { sentBytes, canSendMore: sentBytes === byteLength };
@@ -76,7 +116,11 @@ export const streamMuxer = (options: Parameters<typeof yamux>[0]) => (): StreamM
       const muxer = factory.createStreamMuxer(connection);
       const internals = muxer as unknown as YamuxMuxer;
       const newStream = internals._newStream.bind(internals);
-      internals._newStream = (...parameters) => adjust(newStream(...parameters), socketUnder(connection as Layer));
+      const cork = createCork(internals);
+      internals._newStream = (...parameters) => {
+        cork();
+        return adjust(newStream(...parameters), socketUnder(connection as Layer), cork);
+      };
       return muxer;
     },
   };

@@ -147,7 +147,7 @@ export interface Mesh {
   /** Like `send`, on a stream and a queue of its own, so that no heartbeat queues behind windows. */
   sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   request(peer: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
-  /** Remembers where a peer can be reached; replaces what was known. */
+  /** Remembers where a member can be reached, and replaces what was known. It is taken to speak this wire version. */
   learn(peer: NodeId, addresses: readonly string[]): void;
   peers(): NodeId[];
   disconnect(peer: NodeId): Promise<void>;
