@@ -1,9 +1,10 @@
-// How a voter takes windows from their authors: it bounds what each author can cost (P7), merges first offers, closes
-// batches, and acknowledges what is on disk. Only the coordinator takes retransmissions, and only of windows that it
-// lacks, so a retransmission cannot displace a merged group that the coordinator has counted.
+// How a voter takes windows from their authors: it checks their proofs, bounds what each author can cost (P7), merges
+// entrusted windows, closes batches, and acknowledges what is on disk. Only the coordinator takes retransmissions, and only
+// of windows that it lacks, so a retransmission cannot displace a merged group that the coordinator has counted.
 
 import { contiguousUpTo, createNumberSet, hasNumber, holesUpTo } from '../base/number-set.ts';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
+import { CHARGE_BYTES_MIN, charge, chargesOf, storedBytes } from './budget.ts';
 import {
   type Batch,
   DELIVERY_BOUNDS,
@@ -35,8 +36,6 @@ const PENDING_BYTES_MAX = 64 * MIB;
 /** An author may store 100 times the usual rate, and at once six hours of usual windows. */
 const ALLOWANCE_BYTES_PER_MS = MIB / 1000;
 const ALLOWANCE_BYTES_MAX = 256 * MIB;
-/** A tiny window costs as much CPU time as one of this size. */
-const CHARGE_BYTES_MIN = 4096;
 /** Separate ranges of one author. Beyond this, only a window that extends a range is taken. */
 const RANGES_MAX = 256;
 /** Retransmissions in flight, of one author and of all. 4 MiB is about what TCP keeps in flight on one connection. */
@@ -64,6 +63,8 @@ function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): Author {
     windowBytes: USUAL_WINDOW_BYTES,
     allowanceBytes: ALLOWANCE_BYTES_MAX,
     refilledMs: nowMs,
+    spentBytes: 0,
+    hasExceededBudget: false,
   };
   intake.authors.set(node, author);
   author.allowanceBytes = Math.min(ALLOWANCE_BYTES_MAX, author.allowanceBytes + (nowMs - author.refilledMs) * ALLOWANCE_BYTES_PER_MS);
@@ -73,24 +74,46 @@ function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): Author {
 
 const chargeOf = (frame: WindowFrame): number => Math.max(CHARGE_BYTES_MIN, frameBytes(frame));
 
+function budgetLeftBytes(state: ReplicaState, node: NodeId, author: Author): number {
+  // The log also knows what an earlier process took.
+  author.spentBytes = Math.max(author.spentBytes, storedBytes(state, state.config.self, node));
+  return state.config.budgetBytes() - author.spentBytes;
+}
+
+function refuseOverBudget(effects: ReplicaEffects, node: NodeId, author: Author, bytes: number): void {
+  if (effects.refused.length === 0) effects.refused.push('windows-over-budget');
+  if (!author.hasExceededBudget) effects.offenses.push({ kind: 'over-budget', node });
+  author.hasExceededBudget = true;
+  author.windowBytes = bytes;
+}
+
 /** Returns false for a window that is dropped. */
-function admit(state: ReplicaState, effects: ReplicaEffects, node: NodeId, author: Author, frame: WindowFrame): boolean {
+function hasRoom(state: ReplicaState, effects: ReplicaEffects, node: NodeId, author: Author, frame: WindowFrame): boolean {
   const { intake } = state;
   const held = state.held.get(node) ?? createNumberSet();
   if (hasNumber(held, frame.number) || author.pending.has(frame.number)) return false;
   const bytes = chargeOf(frame);
+  if (bytes > budgetLeftBytes(state, node, author)) {
+    refuseOverBudget(effects, node, author, bytes);
+    return false;
+  }
   const isScattered = held.intervals.length >= RANGES_MAX && !hasNumber(held, frame.number - 1) && frame.number > 1;
   const isFull = author.pendingBytes + bytes > AUTHOR_PENDING_BYTES_MAX || intake.pendingBytes + bytes > PENDING_BYTES_MAX;
   if (isScattered || isFull || bytes > author.allowanceBytes) {
     if (effects.refused.length === 0) effects.refused.push('windows-over-limit');
     return false;
   }
+  return true;
+}
+
+function admit({ intake }: ReplicaState, author: Author, frame: WindowFrame): void {
+  const bytes = chargeOf(frame);
   author.pending.add(frame.number);
   author.windowBytes = bytes;
+  author.spentBytes += bytes;
   author.allowanceBytes -= bytes;
   author.pendingBytes += bytes;
   intake.pendingBytes += bytes;
-  return true;
 }
 
 function isMergeable(state: ReplicaState, node: NodeId): boolean {
@@ -105,7 +128,16 @@ export function onWindows(state: ReplicaState, effects: ReplicaEffects, from: No
   const author = authorOf(state, from);
   const isForMerging = message.isFirstOffer && isMergeable(state, from);
   for (const frame of message.frames) {
-    if (admit(state, effects, from, author, frame)) (isForMerging ? intake.mergeable : intake.raw).push({ node: from, frame });
+    if (!hasRoom(state, effects, from, author, frame)) continue;
+    const window = { node: from, frame };
+    // The other replicas would take a batch with an invalid proof for a forgery of this voter.
+    const kind = state.config.proofs.checkWindow(window, state.config.self);
+    if (kind === null) {
+      effects.refused.push('windows-without-proof');
+      break;
+    }
+    admit(state, author, frame);
+    (isForMerging && kind === 'entrusted' ? intake.mergeable : intake.raw).push(window);
   }
   const due = { serial: message.serial, last: message.last };
   if (author.pending.size === 0) return acknowledge(state, effects, from, due);
@@ -115,7 +147,12 @@ export function onWindows(state: ReplicaState, effects: ReplicaEffects, from: No
 
 function mergedGroups(state: ReplicaState, windows: readonly NodeWindow[]): readonly WindowGroup[] {
   if (windows.length <= 1) return windows.map((window) => [window]);
-  const groups = state.config.merge(windows);
+  const proofs = new Map(windows.map(({ node, frame }) => [`${frame.number} ${node}`, frame.proof]));
+  const groups = state.config
+    .merge(windows)
+    .map((group) =>
+      group.map(({ node, frame: { number, payload } }) => ({ node, frame: { number, payload, proof: proofs.get(`${number} ${node}`)! } })),
+    );
   const fits = (group: WindowGroup): boolean =>
     group.length <= DELIVERY_BOUNDS.windowsMax && groupBytes(group) <= DELIVERY_BOUNDS.groupBytesMax;
   if (groups.every(fits)) return groups;
@@ -123,9 +160,17 @@ function mergedGroups(state: ReplicaState, windows: readonly NodeWindow[]): read
   return [...mergedGroups(state, windows.slice(0, half)), ...mergedGroups(state, windows.slice(half))];
 }
 
+function sealBatch(state: ReplicaState, groups: readonly WindowGroup[]): Batch {
+  const { origin, config } = state;
+  const content = { origin, seq: ++logOf(state, origin).received, groups };
+  const batch = { ...content, signature: config.proofs.signBatch(content) };
+  charge(state, config.self, chargesOf(batch));
+  return batch;
+}
+
 /** Turns the waiting windows into batches of this replica's own log. No other write may be under way. */
 export function closeBatches(state: ReplicaState): { batches: Batch[]; acksDue: ReadonlyMap<NodeId, AckDue> } {
-  const { intake, origin } = state;
+  const { intake } = state;
   const { acksDue } = intake;
   // A window that arrived by another path during the wait would spoil its whole group.
   const isNew = ({ node, frame }: NodeWindow): boolean => !hasNumber(state.held.get(node) ?? createNumberSet(), frame.number);
@@ -136,8 +181,7 @@ export function closeBatches(state: ReplicaState): { batches: Batch[]; acksDue: 
   intake.mergeable = [];
   intake.acksDue = new Map();
   intake.closeAtMs = Number.POSITIVE_INFINITY;
-  const batches = splitBySize(groups, groupBytes).map((part): Batch => ({ origin, seq: ++logOf(state, origin).received, groups: part }));
-  return { batches, acksDue };
+  return { batches: splitBySize(groups, groupBytes).map((part) => sealBatch(state, part)), acksDue };
 }
 
 /** The closed batches are on disk and counted. */
@@ -165,9 +209,12 @@ function grantCredit(state: ReplicaState, node: NodeId, missingCount: number): n
     release(holder);
   }
   if (missingCount === 0 || nowMs < state.catchingUpUntilMs) return 0;
-  const { windowBytes, allowanceBytes } = authorOf(state, node);
+  const author = authorOf(state, node);
+  const { windowBytes, allowanceBytes } = author;
   // An author at its limit would otherwise retransmit in a tight loop what is dropped each time.
-  if (allowanceBytes < AUTHOR_CREDIT_BYTES_MAX || intake.pendingBytes > PENDING_BYTES_MAX / 2) return 0;
+  const isAtLimit =
+    allowanceBytes < AUTHOR_CREDIT_BYTES_MAX || (author.hasExceededBudget && windowBytes > budgetLeftBytes(state, node, author));
+  if (isAtLimit || intake.pendingBytes > PENDING_BYTES_MAX / 2) return 0;
   const shareBytes = Math.min(AUTHOR_CREDIT_BYTES_MAX, CREDIT_BYTES_MAX / (intake.grants.size + 1), CREDIT_BYTES_MAX - intake.grantedBytes);
   const credit = Math.min(missingCount, Math.max(1, Math.floor(shareBytes / windowBytes)));
   intake.grants.set(node, { bytes: credit * windowBytes, untilMs: nowMs + GRANT_MS });

@@ -2,9 +2,31 @@
 // Nodes send windows to voters (sender.ts, intake.ts), and voters replicate each other's batch logs (replication.ts).
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
-import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 
-export type { NodeWindow, WindowGroup };
+/** A window with its author's proof (wire/delivery-proofs.ts), which stays with it in every batch log. */
+export interface ProvenFrame extends WindowFrame {
+  readonly proof: Uint8Array;
+}
+
+export interface NodeWindow {
+  readonly node: NodeId;
+  readonly frame: ProvenFrame;
+}
+
+/** Counts completely or not at all (report/merge-windows.ts). */
+export type WindowGroup = readonly NodeWindow[];
+
+/** A signed window is exactly what its author wrote. An entrusted one may have been changed by its aggregator. */
+export type ProofKind = 'signed' | 'entrusted';
+
+/** Every replica must get the same answers, because it distrusts a voter whose batch fails these checks. */
+export interface Proofs {
+  /** Null if the window's author did not allow `voter` to store it. */
+  checkWindow(window: NodeWindow, voter: NodeId): ProofKind | null;
+  signBatch(batch: Omit<Batch, 'signature'>): Uint8Array;
+  /** Whether the voter of its origin signed it. */
+  isBatchSigned(batch: Batch): boolean;
+}
 
 /** Both ends are included. */
 export interface Range {
@@ -15,6 +37,8 @@ export interface Range {
 /** Names one batch log: a voter and its incarnation. A voter that lost the tail of its log never reuses a batch number. */
 export type Origin = string;
 
+export const voterOf = (origin: Origin): NodeId => origin.split('/', 1)[0]!;
+
 /** The number of batches, by origin. Batches are numbered from 1 without gaps. */
 export type BatchVector = Readonly<Record<Origin, number>>;
 
@@ -22,6 +46,7 @@ export interface Batch {
   readonly origin: Origin;
   readonly seq: number;
   readonly groups: readonly WindowGroup[];
+  readonly signature: Uint8Array;
 }
 
 /** A node's own windows. A message without frames only asks for an acknowledgement. */
@@ -33,7 +58,7 @@ export interface WindowsMessage {
   readonly last: number;
   /** True only the first time that a window is sent. Only such a window may be merged. */
   readonly isFirstOffer: boolean;
-  readonly frames: readonly WindowFrame[];
+  readonly frames: readonly ProvenFrame[];
 }
 
 export interface AckMessage {
@@ -107,8 +132,8 @@ export const DELIVERY_BOUNDS = {
   unmergeableMax: 256,
 } as const;
 
-/** An upper bound of what a node id, a number and their framing add to a payload. */
-const WINDOW_OVERHEAD_BYTES = 96;
+/** An upper bound of what a node id, a number, a proof and their framing add to a payload. */
+const WINDOW_OVERHEAD_BYTES = 176;
 
 export const frameBytes = ({ payload }: WindowFrame): number => payload.byteLength + WINDOW_OVERHEAD_BYTES;
 export const groupBytes = (group: readonly NodeWindow[]): number => group.reduce((sum, { frame }) => sum + frameBytes(frame), 0);
@@ -130,5 +155,5 @@ export function splitBySize<T>(items: readonly T[], bytesOf: (item: T) => number
   return parts;
 }
 
-export const splitFrames = (frames: readonly WindowFrame[]): WindowFrame[][] =>
+export const splitFrames = (frames: readonly ProvenFrame[]): ProvenFrame[][] =>
   splitBySize(frames, (frame) => Math.max(frameBytes(frame), DELIVERY_BOUNDS.messageBytes / DELIVERY_BOUNDS.framesPerMessageMax));

@@ -3,13 +3,19 @@
 
 import type { NumberSet } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
-import type { AckMessage, Batch, BatchVector, DeliveryView, NodeWindow, Origin, ProgressMessage, WindowGroup } from './messages.ts';
+import type * as report from '../report/merge-windows.ts';
+import type { AckMessage, Batch, BatchVector, DeliveryView, NodeWindow, Origin, ProgressMessage, Proofs, WindowGroup } from './messages.ts';
 
 export interface ReplicaConfig {
   readonly self: NodeId;
   readonly incarnation: number;
   /** Returns every input exactly once, in groups that count entirely or not at all. */
-  readonly merge: (windows: readonly NodeWindow[]) => readonly WindowGroup[];
+  readonly merge: (windows: readonly report.NodeWindow[]) => readonly report.WindowGroup[];
+  readonly proofs: Proofs;
+  /** Whether the log has the node's hello. */
+  readonly isMember: (node: NodeId) => boolean;
+  /** How much one voter takes from one author in the whole run. */
+  readonly budgetBytes: () => number;
 }
 
 export interface OriginLog {
@@ -29,6 +35,9 @@ export interface Author {
   /** A token bucket in bytes. */
   allowanceBytes: number;
   refilledMs: number;
+  /** Everything that it has stored here, at the size before merging. */
+  spentBytes: number;
+  hasExceededBudget: boolean;
 }
 
 export interface AckDue {
@@ -63,6 +72,8 @@ export interface Peer {
   request: number;
   unacknowledgedBytes: number;
   progressAtMs: number;
+  /** It sent a forged batch, so nothing more is copied from it. */
+  isDistrusted: boolean;
 }
 
 export interface ReplicaState {
@@ -74,6 +85,8 @@ export interface ReplicaState {
   /** The windows that count, by author. */
   readonly held: Map<NodeId, NumberSet>;
   readonly logs: Map<Origin, OriginLog>;
+  /** By voter and author, the bytes in the logs (budget.ts). */
+  readonly accounts: Map<NodeId, Map<NodeId, number>>;
   readonly intake: Intake;
   readonly peers: Map<NodeId, Peer>;
   /** Batches of other origins that wait for the next write, and the size of all that are not on disk. */
@@ -87,6 +100,11 @@ export interface ReplicaState {
   readonly conflicts: Map<NodeId, { readonly count: number; readonly atMs: number }>;
 }
 
+export interface Offense {
+  readonly kind: 'over-budget' | 'forgery';
+  readonly node: NodeId;
+}
+
 export interface ReplicaEffects {
   /** Append these to the log with one sync, then send the event 'written'. */
   write: readonly Batch[];
@@ -97,6 +115,8 @@ export interface ReplicaEffects {
   readonly sendBatches: { readonly to: NodeId; readonly origin: Origin; readonly first: number; readonly last: number }[];
   /** Reasons for which input was dropped. */
   readonly refused: string[];
+  /** What the run's report should say, once for each node. */
+  readonly offenses: Offense[];
 }
 
 export function logOf({ logs }: ReplicaState, origin: Origin): OriginLog {

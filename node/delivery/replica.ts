@@ -4,8 +4,9 @@
 
 import { addNumber, createNumberSet, hasNumber } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
+import { charge, chargesOf } from './budget.ts';
 import { closeBatches, createIntake, finishBatches, onWindows } from './intake.ts';
-import { type Batch, batchBytes, type DeliveryView, EMPTY_VIEW, type ReplicaMessage, type WindowGroup } from './messages.ts';
+import { type Batch, batchBytes, type DeliveryView, EMPTY_VIEW, type ReplicaMessage, voterOf, type WindowGroup } from './messages.ts';
 import { logOf, type ReplicaConfig, type ReplicaEffects, type ReplicaState, storedCount } from './replica-state.ts';
 import { acknowledgeCopies, CATCH_UP_MS, onBatches, onProgress, replicationTick, subscribe } from './replication.ts';
 
@@ -33,6 +34,7 @@ export function createReplica(config: ReplicaConfig, nowMs: number): ReplicaStat
     held: new Map(),
     // Peers subscribe to the empty log, so its first batch is pushed at once.
     logs: new Map([[origin, { endBytes: [0], received: 0 }]]),
+    accounts: new Map(),
     intake: createIntake(),
     peers: new Map(),
     copies: [],
@@ -56,6 +58,8 @@ export function applyBatch(state: ReplicaState, batch: Batch): WindowGroup[] {
   const log = logOf(state, batch.origin);
   if (batch.seq !== storedCount(state, batch.origin) + 1) return [];
   log.endBytes.push((log.endBytes.at(-1) ?? 0) + batchBytes(batch));
+  // Only a replayed batch is new here. It was verified before it was written.
+  if (batch.seq > log.received) charge(state, voterOf(batch.origin), chargesOf(batch));
   log.received = Math.max(log.received, batch.seq);
   const counted: WindowGroup[] = [];
   for (const group of batch.groups) {
@@ -111,7 +115,7 @@ function onMessage(state: ReplicaState, effects: ReplicaEffects, from: NodeId, m
 
 /** Advances the replica by one event. The caller sends a tick at `state.wakeAtMs`. */
 export function stepReplica(state: ReplicaState, event: ReplicaEvent, nowMs: number): ReplicaEffects {
-  const effects: ReplicaEffects = { write: [], count: [], send: [], sendBatches: [], refused: [] };
+  const effects: ReplicaEffects = { write: [], count: [], send: [], sendBatches: [], refused: [], offenses: [] };
   state.nowMs = Math.max(state.nowMs, nowMs);
   if (event.type === 'view') onView(state, event.view);
   else if (event.type === 'message') onMessage(state, effects, event.from, event.message);

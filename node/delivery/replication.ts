@@ -1,9 +1,11 @@
 // Replicas copy each other's batch logs by version vector, so that a successor already has the history. A replica
 // subscribes to each origin at one peer: the origin itself while it responds, otherwise a peer that has more of
 // it. That peer pushes batches within a window of unacknowledged bytes, as a Raft leader does for a follower.
+// A batch is stored only if its voter signed it and the author of each window allowed that voter to store it (P7).
 
 import type { NodeId } from '../core/messages.ts';
-import { type Batch, batchBytes, DELIVERY_BOUNDS, type Origin, type ProgressMessage } from './messages.ts';
+import { charge, priceCopy } from './budget.ts';
+import { type Batch, batchBytes, DELIVERY_BOUNDS, type Origin, type ProgressMessage, voterOf, type WindowGroup } from './messages.ts';
 import {
   isCoordinator,
   isReplica,
@@ -45,13 +47,17 @@ function peerOf(state: ReplicaState, node: NodeId): Peer {
     request: state.config.incarnation * 2 ** 32,
     unacknowledgedBytes: 0,
     progressAtMs: state.nowMs,
+    isDistrusted: false,
   };
   state.peers.set(node, peer);
   return peer;
 }
 
+const isSource = (state: ReplicaState, node: NodeId, peer: Peer): boolean =>
+  isHeard(state, peer) && !peer.isDistrusted && state.view.sources.includes(node);
+
 const heardSources = (state: ReplicaState): Peer[] =>
-  [...state.peers].filter(([node, peer]) => isHeard(state, peer) && state.view.sources.includes(node)).map(([, peer]) => peer);
+  [...state.peers].filter(([node, peer]) => isSource(state, node, peer)).map(([, peer]) => peer);
 
 /** Chooses the peer from which each origin is copied, and tells the peers whose part changed. */
 export function subscribe(state: ReplicaState): void {
@@ -77,6 +83,8 @@ export function subscribe(state: ReplicaState): void {
 export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: NodeId, progress: ProgressMessage): void {
   const { sources, replicas } = state.view;
   if (!sources.includes(from) && !replicas.includes(from)) return void effects.refused.push('progress-of-a-non-voter');
+  // Otherwise a voter could pose as the best source of another voter's log, and withhold it.
+  if (voterOf(progress.origin) !== from) return void effects.refused.push('progress-of-another-origin');
   const peer = peerOf(state, from);
   if (progress.request !== peer.progress?.request) peer.sent.clear();
   for (const origin of peer.sent.keys()) if (!progress.want.includes(origin)) peer.sent.delete(origin);
@@ -93,6 +101,24 @@ export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: N
   subscribe(state);
 }
 
+function isAuthentic({ config: { proofs } }: ReplicaState, batch: Batch): boolean {
+  const voter = voterOf(batch.origin);
+  const isProven = (group: WindowGroup): boolean =>
+    group.every((window) => {
+      const kind = proofs.checkWindow(window, voter);
+      return kind === 'entrusted' || (kind === 'signed' && group.length === 1);
+    });
+  return proofs.isBatchSigned(batch) && batch.groups.every(isProven);
+}
+
+/** An honest voter neither writes nor relays a forged batch. The nodes retransmit what only this peer holds. */
+function distrust(state: ReplicaState, effects: ReplicaEffects, node: NodeId, peer: Peer): void {
+  peer.isDistrusted = true;
+  effects.refused.push('forged-batch');
+  effects.offenses.push({ kind: 'forgery', node });
+  subscribe(state);
+}
+
 export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: NodeId, batches: readonly Batch[]): void {
   if (!state.view.sources.includes(from)) return void effects.refused.push('batches-of-a-non-voter');
   const peer = peerOf(state, from);
@@ -102,6 +128,10 @@ export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: No
     if (!peer.want.includes(origin) || seq !== (state.logs.get(origin)?.received ?? 0) + 1) continue;
     const isFull = state.copyBytes > COPY_BYTES_MAX || (!state.logs.has(origin) && state.logs.size >= DELIVERY_BOUNDS.originsMax);
     if (isFull) return void effects.refused.push('batches-over-limit');
+    const price = priceCopy(state, batch);
+    if (price === null) return void effects.refused.push('batches-over-budget');
+    if (!isAuthentic(state, batch)) return distrust(state, effects, from, peer);
+    charge(state, price.voter, price.charges);
     logOf(state, origin).received = seq;
     state.copies.push(batch);
     const bytes = batchBytes(batch);
@@ -156,7 +186,7 @@ function progressFor(state: ReplicaState, peer: Peer): ProgressMessage {
 export function isCaughtUp(state: ReplicaState): boolean {
   // This runs after every window, so it allocates nothing.
   for (const [node, peer] of state.peers) {
-    if (peer.progress === null || !isHeard(state, peer) || !state.view.sources.includes(node)) continue;
+    if (peer.progress === null || !isSource(state, node, peer)) continue;
     for (const origin in peer.progress.have) if (countAt(peer, origin) > storedCount(state, origin)) return false;
   }
   return true;

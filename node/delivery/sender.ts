@@ -29,6 +29,8 @@ export interface Transmission {
   readonly to: NodeId;
   readonly header: Omit<WindowsMessage, 'frames'>;
   readonly ranges: readonly Range[];
+  /** Whether `to` may merge the windows. All other windows are signed, so that no voter can change them (P7). */
+  readonly isEntrusted: boolean;
 }
 
 interface Offer {
@@ -79,7 +81,8 @@ export const createSender = (last: number, nowMs: number): SenderState => ({
 
 function transmit(state: SenderState, to: NodeId, ranges: readonly Range[], isFirstOffer: boolean): Transmission {
   state.serial += 1;
-  return { to, header: { type: 'windows', serial: state.serial, last: state.last, isFirstOffer }, ranges };
+  const isEntrusted = isFirstOffer && state.view.isMerging;
+  return { to, header: { type: 'windows', serial: state.serial, last: state.last, isFirstOffer }, ranges, isEntrusted };
 }
 
 function expireOffers(state: SenderState, nowMs: number): void {

@@ -2,6 +2,8 @@
 // The sizes were measured with a mixed SIP, WebRTC and HTTP scenario. They grow with the
 // number of distinct series, which is known only when the run goes on, so the estimate includes a margin.
 
+import type { Manifest } from '../core/messages.ts';
+
 export interface DiskPlan {
   /** Load nodes. */
   readonly nodes: number;
@@ -22,7 +24,8 @@ export interface DiskEstimate {
 /** Larger swarms merge their windows. */
 const UNMERGED_NODES_MAX = 50;
 const RAW_BYTES_PER_GROUP = 4000;
-const REMAINDER_BYTES = 350;
+/** Includes the proof of the author, which only the log of batches holds. */
+const REMAINDER_BYTES = 400;
 const REMAINDER_BYTES_PER_GROUP = 200;
 const CARRIER_BYTES_PER_GROUP = 20_000;
 /** Carriers in a second: each aggregator makes up to two for each place whose nodes it serves. */
@@ -35,6 +38,16 @@ const LOG_BYTES_PER_NODE = 20_000;
 /** The scenario's files, text logs, the report and its checkpoints. */
 const FIXED_BYTES = { loadNode: 200e6, voter: 1e9 } as const;
 const MARGIN = 1.5;
+/** Even if one node uses this up at each of five voters, it fits in the fixed part of a voter's disk. */
+const BUDGET_FIXED_BYTES = 64e6;
+/** About 1,000 series with samples in every second, and eight times the usual size for each group. */
+const BUDGET_BYTES_PER_S = { node: 128_000, group: 8 * RAW_BYTES_PER_GROUP } as const;
+
+/** How much one voter takes from one node in the whole run (P7). It follows from the manifest alone, so all voters agree. */
+export function windowBudgetBytes(manifest: Pick<Manifest, 'wallMsMax' | 'stripes'> | null): number {
+  const bytesPerS = BUDGET_BYTES_PER_S.node + BUDGET_BYTES_PER_S.group * (manifest?.stripes?.length ?? 1);
+  return BUDGET_FIXED_BYTES + (bytesPerS * (manifest?.wallMsMax ?? 0)) / 1000;
+}
 
 export function estimateDiskBytes({ nodes, durationMs, groups, hasArtifactStore }: DiskPlan): DiskEstimate {
   const seconds = durationMs / 1000;

@@ -25,6 +25,8 @@ export interface NodeExit {
 
 export interface NodeProcessInit {
   readonly swarmId: string;
+  /** The 32-byte seed of the node's identity, which signs its windows and batches. Never log it. */
+  readonly privateKey: Uint8Array;
   readonly config: NodeConfig;
   readonly restored: Restored;
   readonly clock: RuntimeClock;

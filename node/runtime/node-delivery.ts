@@ -7,6 +7,7 @@ import { checkArrival, type Gate, shouldThrottle } from '../delivery/gate.ts';
 import { type DeliveryView, EMPTY_VIEW } from '../delivery/messages.ts';
 import { keepsLog, watchDeliveryView } from '../delivery/view.ts';
 import { decodeDelivery, deliveryTypeOf } from '../wire/delivery-codec.ts';
+import type { Prover } from '../wire/delivery-proofs.ts';
 import type { RuntimeClock, RuntimeMesh, RuntimeStore } from './components.ts';
 import type { EventDraft } from './loop.ts';
 import { type FromReplica, queueBytes, type ToReplica } from './replica.ts';
@@ -20,6 +21,7 @@ export interface NodeDeliveryInit {
   readonly clock: RuntimeClock;
   readonly mesh: Pick<RuntimeMesh, 'sendDelivery'>;
   readonly store: Pick<RuntimeStore, 'windows'>;
+  readonly prove: Prover;
   /** The first message starts the statistics thread. */
   readonly toReplica: (message: ToReplica) => void;
   readonly emit: (event: EventDraft) => void;
@@ -38,11 +40,12 @@ export class NodeDelivery {
   #isStopped = false;
 
   constructor(init: NodeDeliveryInit) {
-    const { state, clock, store, emit } = init;
+    const { state, clock, store, prove, emit } = init;
     this.#init = init;
     this.#nextView = watchDeliveryView(state);
     this.#sender = createWindowSender({
       clock,
+      prove,
       windowLast: state.owner.windowLast,
       readSpool: (first, last) => store.windows(state.config.self, first, last),
       send: (to, bytes) => this.#send(to, bytes),

@@ -16,6 +16,7 @@ import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts
 import type { WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import type { Series } from '../report/stats-types.ts';
+import { createProver, ed25519Keys } from '../wire/delivery-proofs.ts';
 import { blobsFolderOf, createBlobs } from './blobs.ts';
 import { createCallerHands } from './caller-hands.ts';
 import type { RunReport } from './collector.ts';
@@ -267,12 +268,13 @@ class Running {
   }
 
   #createDelivery(): NodeDelivery {
-    const { clock, mesh, store } = this.#init;
+    const { clock, mesh, store, swarmId, privateKey } = this.#init;
     return new NodeDelivery({
       state: this.#state,
       clock,
       mesh,
       store,
+      prove: createProver(swarmId, ed25519Keys(privateKey)),
       toReplica: (message) => {
         if (message.type === 'view') this.#statistics.start();
         this.#statistics.send({ type: 'replica', message });

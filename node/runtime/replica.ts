@@ -5,10 +5,14 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HeldWindows } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { nodeName } from '../core/view.ts';
 import type { DeliveryView, WindowGroup } from '../delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../delivery/replica.ts';
-import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../delivery/replica-state.ts';
+import type { Offense, ReplicaConfig, ReplicaEffects, ReplicaState } from '../delivery/replica-state.ts';
 import { createStatusTracker, takeStatus } from '../delivery/status.ts';
+import { windowBudgetBytes } from '../report/disk-estimate.ts';
+import type { Note } from '../report/notes.ts';
 import { decodeDelivery, encodeBatches, encodeDelivery } from '../wire/delivery-codec.ts';
 import { type BatchLog, openBatchLog } from './batch-log.ts';
 import type { RuntimeClock } from './components.ts';
@@ -37,6 +41,16 @@ export type FromReplica =
 /** The memory that a message takes in the queue between the threads. */
 export const queueBytes = (bytes: Uint8Array): number => bytes.byteLength + 512;
 
+export function offenseNote({ kind, node }: Offense, state: NodeState): Note {
+  const name = nodeName(state, node);
+  const budget = `${Math.round(windowBudgetBytes(state.chain.manifest) / 1e6)} MB`;
+  const text =
+    kind === 'forgery'
+      ? `voter ${name} sent forged statistics, which were refused`
+      : `${name} used up its budget of ${budget} for statistics, so its further windows count as missing; use fewer distinct tags, or raise --max-wall`;
+  return { kind: 'trouble', level: 'error', text };
+}
+
 export interface ReplicaInit extends ReplicaConfig {
   /** The node's data folder. */
   readonly folder: string;
@@ -45,6 +59,7 @@ export interface ReplicaInit extends ReplicaConfig {
   readonly count: (groups: readonly WindowGroup[]) => void;
   /** Whether `count` can take the whole log of an earlier process without keeping it in memory. */
   readonly isReady: () => boolean;
+  readonly onOffense: (offense: Offense) => void;
   readonly post: (message: FromReplica) => void;
 }
 
@@ -143,6 +158,7 @@ export class Replica {
       return this.#fail(error);
     }
     for (const reason of effects.refused) post({ type: 'refused', reason });
+    for (const offense of effects.offenses) this.#init.onOffense(offense);
     const status = takeStatus(this.#state, this.#tracker);
     if (status !== null) post({ type: 'held', status });
     this.#schedule();

@@ -5,14 +5,16 @@
 import { unreachable } from '../base/assert.ts';
 import { createNode } from '../core/node.ts';
 import { type NodeState, swarmNow } from '../core/state.ts';
+import { windowBudgetBytes } from '../report/disk-estimate.ts';
 import { mergeWindows, type NodeWindow } from '../report/merge-windows.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { DecodedWindow } from '../report/window-groups.ts';
+import { createProofs, ed25519Keys } from '../wire/delivery-proofs.ts';
 import { Collector, type CollectorInit } from './collector.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
 import { mergeRulesOf } from './merge-rules.ts';
-import { Replica } from './replica.ts';
+import { offenseNote, Replica } from './replica.ts';
 import type { RunFolder } from './run-folder.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
@@ -75,6 +77,10 @@ export class StatisticsHost {
       folder: setup.dataFolder,
       clock,
       merge: (windows) => mergeWindows(windows, mergeRulesOf(this.state)),
+      proofs: createProofs(setup.swarmId, ed25519Keys(setup.privateKey)),
+      isMember: (node) => this.state.facts.hellos.has(node),
+      budgetBytes: () => windowBudgetBytes(this.state.chain.manifest),
+      onOffense: (offense) => post({ type: 'note', note: offenseNote(offense, this.state) }),
       count: (groups) => this.collector.add(groups),
       isReady: () => this.collector.isReady(),
       post: (message) => post({ type: 'replica', message }),

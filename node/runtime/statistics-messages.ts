@@ -14,6 +14,9 @@ import type { LoadedRun } from './load-run.ts';
 import type { FromReplica, ToReplica } from './replica.ts';
 
 export interface HostSetup {
+  readonly swarmId: string;
+  /** Signs the voter's batches. */
+  readonly privateKey: Uint8Array;
   readonly config: Omit<NodeConfig, 'seal' | 'verifyOrder'>;
   readonly bootedMs: number;
   readonly dataFolder: string;

@@ -27,7 +27,10 @@ import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
 
 export interface StatisticsInit
-  extends Pick<NodeProcessInit, 'clock' | 'log' | 'runFolder' | 'dataFolder' | 'renderSummary' | 'statisticsPath'> {
+  extends Pick<
+    NodeProcessInit,
+    'swarmId' | 'privateKey' | 'clock' | 'log' | 'runFolder' | 'dataFolder' | 'renderSummary' | 'statisticsPath'
+  > {
   readonly state: NodeState;
   readonly notes: NoteList;
   /** When this node learned that others were lost, which limits the gaps that they left. */
@@ -102,9 +105,9 @@ export class Statistics {
   }
 
   #connect(threadPath: string | undefined): StatisticsLink {
-    const { clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
+    const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
     const { seal: _seal, verifyOrder: _verifyOrder, ...config } = state.config;
-    const setup = { config, bootedMs: state.bootedMs, dataFolder, runFolder: runFolder.path, uploadMsMax };
+    const setup = { swarmId, privateKey, config, bootedMs: state.bootedMs, dataFolder, runFolder: runFolder.path, uploadMsMax };
     this.#link = new StatisticsLink({
       setup,
       clock,

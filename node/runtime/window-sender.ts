@@ -4,6 +4,7 @@ import type { NodeId, WindowFrame } from '../core/messages.ts';
 import { type AckMessage, DELIVERY_BOUNDS, type DeliveryView, splitFrames } from '../delivery/messages.ts';
 import { createSender, type SenderEvent, stepSender, type Transmission } from '../delivery/sender.ts';
 import { encodeDelivery } from '../wire/delivery-codec.ts';
+import type { Prover } from '../wire/delivery-proofs.ts';
 import type { RuntimeClock } from './components.ts';
 
 export interface WindowSenderInit {
@@ -11,6 +12,7 @@ export interface WindowSenderInit {
   /** The highest number in the spool. */
   readonly windowLast: number;
   readonly readSpool: (first: number, last: number) => Promise<readonly WindowFrame[]>;
+  readonly prove: Prover;
   readonly send: (to: NodeId, bytes: Uint8Array) => void;
   /** `coordinator` has counted this node's windows up to `upTo`. */
   readonly onConfirmed: (coordinator: NodeId, upTo: number) => void;
@@ -32,11 +34,12 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
   let cancelTimer: () => void = () => {};
   let isStopped = false;
 
-  const transmit = async ({ to, header, ranges }: Transmission, fresh: WindowFrame | undefined): Promise<void> => {
+  const transmit = async ({ to, header, ranges, isEntrusted }: Transmission, fresh: WindowFrame | undefined): Promise<void> => {
     const frames = fresh !== undefined && ranges[0]?.first === fresh.number ? [fresh] : [];
     if (frames.length === 0) for (const { first, last } of ranges) frames.push(...(await init.readSpool(first, last)));
     // An oversized window stays a gap in the report, and does not hold up the others.
-    const parts = splitFrames(frames.filter(({ payload }) => payload.byteLength <= DELIVERY_BOUNDS.windowBytesMax));
+    const fitting = frames.filter(({ payload }) => payload.byteLength <= DELIVERY_BOUNDS.windowBytesMax);
+    const parts = splitFrames(fitting.map((frame) => ({ ...frame, proof: init.prove(frame, isEntrusted ? to : null) })));
     // An empty retransmission would be answered at once with the same request, without end.
     if (parts.length === 0 && ranges.length > 0 && !header.isFirstOffer) return;
     const final = parts.pop() ?? [];

@@ -3,7 +3,6 @@
 // member may send them; the other types are dag-cbor. Decoding is strict and never throws. Payloads are views of the input.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
-import type { WindowFrame } from '../core/messages.ts';
 import {
   type AckMessage,
   type Batch,
@@ -12,18 +11,21 @@ import {
   groupBytes,
   type NodeWindow,
   type ProgressMessage,
+  type ProvenFrame,
   type Range,
   type WindowsMessage,
 } from '../delivery/messages.ts';
 import { decodeCbor } from '../report/plain-cbor.ts';
+import { ENTRUSTED_PROOF_BYTES } from './delivery-proofs.ts';
+import { SIGNATURE_BYTES } from './ed25519.ts';
 import { countShape, nodeShape } from './entry-shapes.ts';
 import { bytesOf, fields, integerOf, listOf, oneOf, recordOf, type Shape, textOf } from './shape-check.ts';
 
 const TYPES = ['windows', 'ack', 'progress', 'batches'] as const;
 /** Type, first-offer flag, serial and last number. */
 const HEADER_BYTES = 1 + 1 + 8 + 8;
-/** Number and payload length. */
-const FRAME_HEADER_BYTES = 8 + 4;
+/** Number, payload length and proof length. */
+const FRAME_HEADER_BYTES = 8 + 4 + 1;
 /** Bounds what decoding an acknowledgement or a progress message can cost. */
 const BYTES_MAX = { ack: 2048, progress: 512 * 1024 } as const;
 
@@ -54,11 +56,13 @@ const progressShape = fields<ProgressMessage>({
   sent: vectorShape,
   unmergeable: listOf(nodeShape, DELIVERY_BOUNDS.unmergeableMax),
 });
-const groupShape = listOf(tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_BOUNDS.groupBytesMax)), DELIVERY_BOUNDS.windowsMax);
-const batchShape = tupleOf(originShape, positiveShape, listOf(groupShape, DELIVERY_BOUNDS.windowsMax));
+const windowShape = tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_BOUNDS.groupBytesMax), bytesOf(0, ENTRUSTED_PROOF_BYTES));
+const groupShape = listOf(windowShape, DELIVERY_BOUNDS.windowsMax);
+const batchShape = tupleOf(originShape, positiveShape, listOf(groupShape, DELIVERY_BOUNDS.windowsMax), bytesOf(0, SIGNATURE_BYTES));
 const batchListShape = listOf(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_BOUNDS.windowsMax);
 
-type BatchRow = [origin: string, seq: number, groups: [node: string, number: number, payload: Uint8Array][][]];
+type WindowRow = [node: string, number: number, payload: Uint8Array, proof: Uint8Array];
+type BatchRow = [origin: string, seq: number, groups: WindowRow[][], signature: Uint8Array];
 
 export const deliveryTypeOf = (bytes: Uint8Array): DeliveryMessage['type'] | undefined => TYPES[bytes[0] ?? -1];
 
@@ -79,36 +83,47 @@ function tagged(type: DeliveryMessage['type'], value: unknown): Uint8Array {
   return bytes;
 }
 
-export const encodeBatch = ({ origin, seq, groups }: Batch): Uint8Array =>
-  encodeCbor([origin, seq, groups.map((group) => group.map(({ node, frame }) => [node, frame.number, frame.payload]))]);
+export const encodeBatch = ({ origin, seq, groups, signature }: Batch): Uint8Array =>
+  encodeCbor([
+    origin,
+    seq,
+    groups.map((group) => group.map(({ node, frame }) => [node, frame.number, frame.payload, frame.proof])),
+    signature,
+  ]);
 
 export function decodeBatch(bytes: Uint8Array): Batch | null {
   const row = decodeAs<BatchRow>(bytes, batchShape);
   if (row === null) return null;
-  const groups = row[2].map((group) => group.map(([node, number, payload]): NodeWindow => ({ node, frame: { number, payload } })));
+  const groups = row[2].map((group) =>
+    group.map(([node, number, payload, proof]): NodeWindow => ({ node, frame: { number, payload, proof } })),
+  );
   const isDistinct = (group: readonly NodeWindow[]): boolean =>
     group.length === 1 || new Set(group.map(({ node, frame }) => `${frame.number} ${node}`)).size === group.length;
   const isValid = (group: readonly NodeWindow[]): boolean =>
     group.length > 0 && groupBytes(group) <= DELIVERY_BOUNDS.groupBytesMax && isDistinct(group);
-  return groups.length > 0 && groups.every(isValid) ? { origin: row[0], seq: row[1], groups } : null;
+  return groups.length > 0 && groups.every(isValid) ? { origin: row[0], seq: row[1], groups, signature: row[3] } : null;
 }
 
 /** A `batches` message of batches that are already encoded, as they are in the log. */
 export const encodeBatches = (batches: readonly Uint8Array[]): Uint8Array => tagged('batches', batches);
 
 function encodeWindows({ serial, last, isFirstOffer, frames }: WindowsMessage): Uint8Array {
-  const bytes = new Uint8Array(frames.reduce((sum, { payload }) => sum + FRAME_HEADER_BYTES + payload.byteLength, HEADER_BYTES));
+  const bytes = new Uint8Array(
+    frames.reduce((sum, { payload, proof }) => sum + FRAME_HEADER_BYTES + payload.byteLength + proof.byteLength, HEADER_BYTES),
+  );
   const view = new DataView(bytes.buffer);
   view.setUint8(0, TYPES.indexOf('windows'));
   view.setUint8(1, Number(isFirstOffer));
   view.setFloat64(2, serial);
   view.setFloat64(10, last);
   let at = HEADER_BYTES;
-  for (const { number, payload } of frames) {
+  for (const { number, payload, proof } of frames) {
     view.setFloat64(at, number);
     view.setUint32(at + 8, payload.byteLength);
+    view.setUint8(at + 12, proof.byteLength);
     bytes.set(payload, at + FRAME_HEADER_BYTES);
-    at += FRAME_HEADER_BYTES + payload.byteLength;
+    bytes.set(proof, at + FRAME_HEADER_BYTES + payload.byteLength);
+    at += FRAME_HEADER_BYTES + payload.byteLength + proof.byteLength;
   }
   return bytes;
 }
@@ -118,15 +133,15 @@ function decodeWindows(bytes: Uint8Array): WindowsMessage | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const [flag, serial, last] = [view.getUint8(1), view.getFloat64(2), view.getFloat64(10)];
   if (flag > 1 || !countShape(serial) || !countShape(last)) return null;
-  const frames: WindowFrame[] = [];
+  const frames: ProvenFrame[] = [];
   for (let at = HEADER_BYTES; at < bytes.byteLength; ) {
     const start = at + FRAME_HEADER_BYTES;
     if (start > bytes.byteLength || frames.length === DELIVERY_BOUNDS.framesPerMessageMax) return null;
     const number = view.getFloat64(at);
     const length = view.getUint32(at + 8);
-    at = start + length;
+    at = start + length + view.getUint8(at + 12);
     if (!positiveShape(number) || number > last || at > bytes.byteLength || length > DELIVERY_BOUNDS.windowBytesMax) return null;
-    frames.push({ number, payload: bytes.subarray(start, at) });
+    frames.push({ number, payload: bytes.subarray(start, start + length), proof: bytes.subarray(start + length, at) });
   }
   return { type: 'windows', serial, last, isFirstOffer: flag === 1, frames };
 }

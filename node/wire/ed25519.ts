@@ -30,6 +30,17 @@ export function publicKeyObject(publicKey: Uint8Array): KeyObject | null {
   }
 }
 
+const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
+/** A libp2p PeerId of an Ed25519 key: in base 58, a zero byte, the rest of a fixed header, and the key. */
+const PEER_ID = /^1[1-9A-HJ-NP-Za-km-z]{51}$/;
+const PEER_ID_HEADER = '2408011220';
+
+/** The key that a node's name contains. Empty for any other name. */
+export function publicKeyOfNode(node: string): Uint8Array {
+  const hex = PEER_ID.test(node) ? [...node].reduce((value, digit) => value * 58n + BigInt(BASE58.indexOf(digit)), 0n).toString(16) : '';
+  return Buffer.from(hex.startsWith(PEER_ID_HEADER) ? hex.slice(PEER_ID_HEADER.length) : '', 'hex');
+}
+
 export function isSignedWith(key: KeyObject | null, bytes: Uint8Array, signature: Uint8Array): boolean {
   if (key === null || signature.byteLength !== SIGNATURE_BYTES) return false;
   return verify(null, bytes, key, signature);

@@ -15,14 +15,15 @@ import { wallNowMs } from '../../node/adapters/clock.ts';
 import { type Identity, makeIdentity } from '../../node/adapters/identity.ts';
 import { createHost, type Host } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
-import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, Order, WindowFrame } from '../../node/core/messages.ts';
-import type { DeliveryMessage } from '../../node/delivery/messages.ts';
+import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, Order } from '../../node/core/messages.ts';
+import type { DeliveryMessage, ProvenFrame } from '../../node/delivery/messages.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { socketPathOf } from '../../node/runtime/control.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { readWindowFile } from '../../node/runtime/window-file.ts';
 import { encodeDelivery } from '../../node/wire/delivery-codec.ts';
+import { createProver, ed25519Keys } from '../../node/wire/delivery-proofs.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../node/wire/message-codec.ts';
 import { signOrder } from '../../node/wire/order-codec.ts';
@@ -203,9 +204,11 @@ async function attackDelivery(
   await isKnown();
 
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
-  const frame = (number: number, metric: string): WindowFrame => {
+  const prove = createProver(swarmId, ed25519Keys(me.seed));
+  const frame = (number: number, metric: string): ProvenFrame => {
     const series = [{ metric, tags: {}, data: { kind: 'counter' as const, sum: 1 } }];
-    return { number, payload: encodeWindow({ number, startMs: 0, durationMs: 1000, series, errors: [], health, load: [] }) };
+    const payload = encodeWindow({ number, startMs: 0, durationMs: 1000, series, errors: [], health, load: [] });
+    return { number, payload, proof: prove({ number, payload }, null) };
   };
   const victim = status.nodes.find(({ load }) => load)?.node ?? '';
   const groups = Array.from({ length: 30 }, (_, index) => [{ node: victim, frame: frame(index + 1, 'forged') }]);
@@ -213,9 +216,10 @@ async function attackDelivery(
   const own: DeliveryMessage = { type: 'windows', serial: 1, last: 1, isFirstOffer: true, frames: [frame(1, 'repeated')] };
   const messages: DeliveryMessage[] = [
     { type: 'progress', origin, have: { [origin]: 1 }, want: [], request: 1, serving: 0, sent: {}, unmergeable: [] },
-    { type: 'batches', batches: [{ origin, seq: 1, groups }] },
+    { type: 'batches', batches: [{ origin, seq: 1, groups, signature: new Uint8Array(64) }] },
     { type: 'ack', serial: 2 ** 40, upTo: 2 ** 40, missing: [], credit: 0 },
     { ...own, isFirstOffer: false },
+    { ...own, last: 2, frames: [{ ...frame(1, 'forged'), number: 2 }] },
   ];
   const flood = Buffer.concat(new Array<Uint8Array>(FLOOD_MESSAGES).fill(framed(encodeDelivery(own))));
   await say(host, `/quilt/2/${swarmId}/delivery`, [...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed), flood]);
@@ -264,7 +268,13 @@ it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2
     .join('\n');
   for (const what of ['malformed-message', 'malformed-gossip', 'bad-signature', 'malformed\n', 'refusedRequests', 'log broken-chain'])
     expect(counted).toContain(what);
-  for (const what of ['batches-of-a-non-voter', 'progress-of-a-non-voter', 'ack-of-a-non-voter', 'malformed-delivery'])
+  for (const what of [
+    'batches-of-a-non-voter',
+    'progress-of-a-non-voter',
+    'ack-of-a-non-voter',
+    'windows-without-proof',
+    'malformed-delivery',
+  ])
     expect(counted).toContain(what);
 
   expectPassed(await ran.ended, ran.out(), ran.err());

@@ -3,7 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { hasNumber } from '../../node/base/number-set.ts';
 import type { NodeId } from '../../node/core/messages.ts';
-import type { DeliveryView } from '../../node/delivery/messages.ts';
+import { batchBytes, type DeliveryView, type NodeWindow, type WindowGroup } from '../../node/delivery/messages.ts';
+import { SIGNATURE_BYTES } from '../../node/wire/ed25519.ts';
 import { DeliveryWorld, type Member, windowKey } from '../support/delivery-world.ts';
 
 const names = (prefix: string, count: number): NodeId[] => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
@@ -53,16 +54,19 @@ function expectExactlyOnce({ samples, replica }: Member): void {
 /** A member that repeats its own windows to every voter as first offers, and forges everything else. */
 function attack(world: DeliveryWorld, voters: readonly NodeId[]): void {
   const number = ++world.member('hostile').spooled;
-  const forged = { node: 'n0', frame: { number: world.member('n0').spooled + 1, payload: new TextEncoder().encode('forged') } };
+  const forged = { node: 'n0', frame: world.frameOf('hostile', world.member('n0').spooled + 1) };
   for (const voter of voters) {
     world.send('hostile', voter, {
       type: 'windows',
       serial: 1,
       last: number,
       isFirstOffer: true,
-      frames: [world.frameOf('hostile', number)],
+      frames: [world.frameOf('hostile', number, voter)],
     });
-    world.send('hostile', voter, { type: 'batches', batches: [{ origin: 'hostile/1', seq: 1, groups: [[forged]] }] });
+    world.send('hostile', voter, {
+      type: 'batches',
+      batches: [{ origin: 'hostile/1', seq: 1, groups: [[forged]], signature: new Uint8Array(64) }],
+    });
   }
   world.send('hostile', 'n0', { type: 'ack', serial: 2 ** 40, upTo: 2 ** 40, missing: [], credit: 0 });
 }
@@ -118,6 +122,7 @@ describe('under faults', () => {
 
     const survivors = [...world.members.values()].filter(({ isUp }) => isUp);
     const judge = world.member(committee.coordinator);
+    expect(world.offenses).toEqual([]);
     for (const member of survivors) expectExactlyOnce(member);
     const senders = nodes.filter((id) => !lost.has(id));
     expectComplete(world, judge.id, senders);
@@ -213,6 +218,92 @@ it('bounds what a flood of windows stores', () => {
   expect(world.member('v0').samples.size).toBeLessThan(400);
 });
 
+describe('with a hostile voter', () => {
+  const voters = ['v0', 'v1', 'hostile'];
+  const nodes = names('n', 2);
+
+  /** The hostile voter's own process is stopped, so that only the test speaks for it. */
+  function started(isMerging: boolean): DeliveryWorld {
+    const world = new DeliveryWorld(1, [...voters, ...nodes]);
+    world.member('hostile').isUp = false;
+    announce(world, { coordinator: 'v0', voters, isMerging });
+    return world;
+  }
+
+  /** Offers the coordinator a log with one batch for each group. */
+  function offerLog(world: DeliveryWorld, origin: string, groups: readonly WindowGroup[]): void {
+    const { proofs } = world.member('hostile').replica.config;
+    const quiet = { want: [], request: 1, serving: 0, sent: {}, unmergeable: [] };
+    world.send('hostile', 'v0', { type: 'progress', origin: 'hostile/1', have: { [origin]: groups.length }, ...quiet });
+    for (const [index, group] of groups.entries()) {
+      const content = { origin, seq: index + 1, groups: [group] };
+      world.send('hostile', 'v0', { type: 'batches', batches: [{ ...content, signature: proofs.signBatch(content) }] });
+    }
+    world.runFor(500);
+  }
+
+  const windowOf = (world: DeliveryWorld, node: NodeId, aggregator: NodeId | null): NodeWindow => ({
+    node,
+    frame: world.frameOf(node, 1, aggregator),
+  });
+  const falsified = ({ node, frame }: NodeWindow): NodeWindow => ({
+    node,
+    frame: { ...frame, payload: new TextEncoder().encode('forged') },
+  });
+
+  it.each<[string, string, (world: DeliveryWorld) => WindowGroup]>([
+    ['an invented window', 'hostile/1', (world) => [{ ...windowOf(world, 'hostile', null), node: 'n0' }]],
+    ['a changed window', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', null))]],
+    ['a window that was entrusted to another voter', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
+    ['a signed window in a merged group', 'hostile/1', (world) => [windowOf(world, 'hostile', 'hostile'), windowOf(world, 'n0', null)]],
+    ["a batch in another voter's name", 'v1/9', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
+  ])('%s is refused, and the real windows count', (_name, origin, forge) => {
+    for (const isMerging of [false, true]) {
+      const world = started(isMerging);
+      offerLog(world, origin, [forge(world)]);
+      expect(world.member('v0').log).toEqual([]);
+      runLoad(world, nodes, 3);
+      world.runFor(8000);
+      expectComplete(world, 'v0', nodes);
+      expectExactlyOnce(world.member('v0'));
+      expect(world.offenses).toEqual([{ kind: 'forgery', node: 'hostile', at: 'v0' }]);
+    }
+  });
+
+  it.each([
+    ['its own windows', (world: DeliveryWorld, number: number) => ({ node: 'hostile', frame: world.frameOf('hostile', number) })],
+    ["copies of another node's window", (world: DeliveryWorld) => windowOf(world, 'n0', null)],
+  ])('a flood of batches with %s ends at twice the budget, and takes nothing from other nodes', (_name, make) => {
+    const world = started(false);
+    Object.assign(world, { windowBytes: 10_000, budgetBytes: 100_000 });
+    const groups = Array.from({ length: 100 }, (_, index) => [make(world, index + 1)]);
+    offerLog(world, 'hostile/1', groups);
+    const storedBytes = (): number => world.member('v0').log.reduce((sum, batch) => sum + batchBytes(batch), 0);
+    expect(storedBytes()).toBeGreaterThan(world.budgetBytes);
+    world.start('v0');
+    offerLog(world, 'hostile/2', groups);
+    expect(storedBytes()).toBeLessThanOrEqual(2 * world.budgetBytes);
+    runLoad(world, nodes, 5);
+    expectComplete(world, 'v0', nodes);
+  });
+});
+
+it("refuses a node's windows beyond its budget, also after a restart, and stops asking for them", () => {
+  const world = new DeliveryWorld(1, ['v0', 'v1', 'n0', 'large']);
+  Object.assign(world, { windowBytes: 10_000, budgetBytes: 105_000 });
+  announce(world, { coordinator: 'v0', voters: ['v0', 'v1'], isMerging: false });
+  runLoad(world, ['large'], 15);
+  expect(world.offenses).toEqual([{ kind: 'over-budget', node: 'large', at: 'v0' }]);
+  world.start('v0');
+  runLoad(world, ['n0', 'large'], 5);
+  world.runFor(20_000);
+  for (const voter of ['v0', 'v1']) {
+    expectComplete(world, voter, ['n0']);
+    expect(missingAt(world.member(voter), world.member('large'))).toEqual([11, 12, 13, 14, 15, 16, 17, 18, 19, 20]);
+  }
+  expect(world.totals.retransmitted).toBeLessThanOrEqual(10);
+});
+
 it('catches up on three hours at the speed of the link, from a spool and from a voter', () => {
   const [windows, windowBytes, bytesPerMs] = [10_800, 2000, 2500];
   const transferMs = (windows * windowBytes) / bytesPerMs;
@@ -230,5 +321,5 @@ it('catches up on three hours at the speed of the link, from a spool and from a 
   world.runFor(transferMs + 2000);
   expectComplete(world, 'v1', ['n0']);
   expect(world.totals.retransmitted).toBe(windows);
-  expect(world.totals.batchBytes).toBeLessThan(1.02 * windows * windowBytes);
+  expect(world.totals.batchBytes).toBeLessThan(1.02 * windows * (windowBytes + SIGNATURE_BYTES));
 });

@@ -2,6 +2,7 @@
 // time. Every message passes through the real codec and gate. A payload is a list of the windows whose samples it
 // carries, and merging moves all samples of a group into its first window, as the real merge does.
 
+import { hash } from 'node:crypto';
 import type { NodeId, WindowFrame } from '../../node/core/messages.ts';
 import { checkArrival, type Gate } from '../../node/delivery/gate.ts';
 import {
@@ -9,14 +10,16 @@ import {
   type DeliveryMessage,
   type DeliveryView,
   EMPTY_VIEW,
-  type NodeWindow,
+  type ProvenFrame,
   splitFrames,
   type WindowGroup,
 } from '../../node/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/delivery/replica.ts';
-import type { ReplicaState } from '../../node/delivery/replica-state.ts';
+import type { Offense, ReplicaState } from '../../node/delivery/replica-state.ts';
 import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/delivery/sender.ts';
+import type { NodeWindow } from '../../node/report/merge-windows.ts';
 import { decodeDelivery, deliveryTypeOf, encodeDelivery } from '../../node/wire/delivery-codec.ts';
+import { createProofs, createProver, type NodeKeys, type Prover } from '../../node/wire/delivery-proofs.ts';
 import { createAgenda } from '../../tools/sim/agenda.ts';
 import { type Chance, createChance } from '../../tools/sim/chance.ts';
 
@@ -26,6 +29,16 @@ const samplesOf = ({ payload }: WindowFrame): string[] => new TextDecoder().deco
 function merge(windows: readonly NodeWindow[]): NodeWindow[][] {
   const carried = new TextEncoder().encode(windows.flatMap(({ frame }) => samplesOf(frame)).join(' '));
   return [windows.map(({ node, frame }, index) => ({ node, frame: { ...frame, payload: index === 0 ? carried : new Uint8Array(0) } }))];
+}
+
+/** Much faster than Ed25519, and as good where no test signs with another member's name. */
+function keysOf(self: NodeId): NodeKeys {
+  const signatureOf = (node: NodeId, bytes: Uint8Array): Buffer => hash('sha512', Buffer.concat([Buffer.from(node), bytes]), 'buffer');
+  return {
+    secret: Buffer.from(self),
+    sign: (bytes) => signatureOf(self, bytes),
+    verify: (node, bytes, signature) => signatureOf(node, bytes).equals(signature),
+  };
 }
 
 export interface Member {
@@ -40,6 +53,7 @@ export interface Member {
   view: DeliveryView;
   gate: Gate;
   sender: SenderState;
+  prove: Prover;
   replica: ReplicaState;
   timerAtMs: number;
   /** How often the samples of each window were counted here. */
@@ -55,7 +69,9 @@ export class DeliveryWorld {
   readonly totals = { retransmitted: 0, syncs: 0, batchBytes: 0 };
   /** Pairs `from>to` between which nothing passes. */
   readonly cut = new Set<string>();
+  readonly offenses: (Offense & { readonly at: NodeId })[] = [];
   windowBytes = 0;
+  budgetBytes = Number.POSITIVE_INFINITY;
   readonly #freeAtMs = new Map<string, number>();
 
   constructor(seed: number, ids: readonly NodeId[]) {
@@ -83,7 +99,10 @@ export class DeliveryWorld {
     member.backlog.length = 0;
     Object.assign(member, { isUp: true, stalledUntilMs: 0, gate: new Map(), samples: new Map(), timerAtMs: Number.POSITIVE_INFINITY });
     member.sender = createSender(member.spooled, nowMs);
-    member.replica = createReplica({ self: id, incarnation: member.incarnation, merge }, nowMs);
+    member.prove = createProver('swarm', keysOf(id));
+    const limits = { isMember: (node: NodeId) => this.members.has(node), budgetBytes: () => this.budgetBytes };
+    const proofs = createProofs('swarm', keysOf(id));
+    member.replica = createReplica({ self: id, incarnation: member.incarnation, merge, proofs, ...limits }, nowMs);
     for (const batch of member.log) this.#count(member, applyBatch(member.replica, batch));
     this.setView(id, member.view);
   }
@@ -110,8 +129,9 @@ export class DeliveryWorld {
     this.#stepSender(member, { type: 'window-closed', number: member.spooled });
   }
 
-  frameOf(id: NodeId, number: number): WindowFrame {
-    return { number, payload: new TextEncoder().encode(windowKey(id, number).padEnd(this.windowBytes)) };
+  frameOf(id: NodeId, number: number, aggregator: NodeId | null = null): ProvenFrame {
+    const frame = { number, payload: new TextEncoder().encode(windowKey(id, number).padEnd(this.windowBytes)) };
+    return { ...frame, proof: this.member(id).prove(frame, aggregator) };
   }
 
   send(from: NodeId, to: NodeId, message: DeliveryMessage): void {
@@ -162,10 +182,10 @@ export class DeliveryWorld {
   }
 
   #stepSender(member: Member, event: SenderEvent): void {
-    for (const { to, header, ranges } of stepSender(member.sender, event, this.agenda.nowMs)) {
+    for (const { to, header, ranges, isEntrusted } of stepSender(member.sender, event, this.agenda.nowMs)) {
       const numbers = ranges.flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, index) => first + index));
       if (!header.isFirstOffer) this.totals.retransmitted += numbers.length;
-      const parts = splitFrames(numbers.map((number) => this.frameOf(member.id, number)));
+      const parts = splitFrames(numbers.map((number) => this.frameOf(member.id, number, isEntrusted ? to : null)));
       const final = parts.pop() ?? [];
       for (const frames of parts) this.send(member.id, to, { ...header, serial: header.serial - 1, frames });
       this.send(member.id, to, { ...header, frames: final });
@@ -191,6 +211,7 @@ export class DeliveryWorld {
     }
     for (const { to, message } of effects.send) this.send(member.id, to, message);
     for (const reason of effects.refused) this.#refuse(reason);
+    for (const offense of effects.offenses) this.offenses.push({ ...offense, at: member.id });
     this.#count(member, effects.count);
     this.#schedule(member);
   }

@@ -9,8 +9,9 @@ import { type Batch, DELIVERY_BOUNDS, type DeliveryMessage, type WindowsMessage 
 import { openBatchLog } from '../../node/runtime/batch-log.ts';
 import { decodeBatch, decodeDelivery, encodeDelivery } from '../../node/wire/delivery-codec.ts';
 
-const frame = (number: number) => ({ number, payload: new Uint8Array(40).fill(number) });
-const batch = (origin: string, seq: number): Batch => ({ origin, seq, groups: [[{ node: 'a', frame: frame(seq) }]] });
+const frame = (number: number) => ({ number, payload: new Uint8Array(40).fill(number), proof: new Uint8Array(64).fill(7) });
+const signature = new Uint8Array(64).fill(9);
+const batch = (origin: string, seq: number): Batch => ({ origin, seq, groups: [[{ node: 'a', frame: frame(seq) }]], signature });
 const windows: WindowsMessage = { type: 'windows', serial: 7, last: 3, isFirstOffer: true, frames: [frame(2), frame(3)] };
 const messages: DeliveryMessage[] = [
   windows,
@@ -42,7 +43,7 @@ describe('the delivery codec', () => {
       'a window twice in a group',
       { type: 'batches', batches: [{ ...batch('v/1', 1), groups: [batch('v/1', 1).groups.flatMap((group) => [...group, ...group])] }] },
     ],
-    ['an empty batch', { type: 'batches', batches: [{ origin: 'v/1', seq: 1, groups: [] }] }],
+    ['an empty batch', { type: 'batches', batches: [{ origin: 'v/1', seq: 1, groups: [], signature }] }],
   ])('refuses %s', (_name, message) => {
     expect(decodeDelivery(encodeDelivery(message))).toBeNull();
   });

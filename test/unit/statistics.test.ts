@@ -142,6 +142,8 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const config = { ...simulated.state.config, expectWitnesses: 2, version: programVersion() };
     const [judged, onFault, onWindow] = [Promise.withResolvers<EventDraft>(), vi.fn(), vi.fn()];
     const statistics = new Statistics({
+      swarmId: 'swarm',
+      privateKey: new Uint8Array(32),
       clock: createRuntimeClock(monotonicNowMs, wallNowMs),
       log,
       runFolder,

@@ -17,6 +17,7 @@ function startSender(spool: readonly WindowFrame[], windowLast: number) {
     clock,
     windowLast,
     readSpool: async (first, last) => spool.filter(({ number }) => first <= number && number <= last),
+    prove: (_frame, aggregator) => new TextEncoder().encode(aggregator ?? 'signed'),
     send: (_to, bytes) => sent.push(decodeDelivery(bytes) as WindowsMessage),
     onConfirmed() {},
     onFailure: (message) => expect.fail(message),
@@ -32,6 +33,18 @@ it('sends the deferred windows with the first offer after the start', async () =
   sender.closed(frameOf(3));
   await clock.advance(1);
   expect(sent).toMatchObject([{ isFirstOffer: true, frames: [{ number: 1 }, { number: 2 }, { number: 3 }] }]);
+});
+
+it('entrusts only first offers in a swarm that merges, and signs all other windows', async () => {
+  const { clock, sent, sender } = startSender([frameOf(1)], 1);
+  sender.view(VIEW);
+  sender.closed(frameOf(2));
+  sender.ack('seed', { type: 'ack', serial: 0, upTo: 0, missing: [{ first: 1, last: 1 }], credit: 1 });
+  sender.view({ ...VIEW, isMerging: false });
+  sender.closed(frameOf(3));
+  await clock.advance(1);
+  const proofs = sent.flatMap(({ frames }) => frames.map(({ number, proof }) => `${number} ${new TextDecoder().decode(proof)}`));
+  expect(proofs).toEqual(['2 voter', '1 signed', '3 signed']);
 });
 
 it.each([

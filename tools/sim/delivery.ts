@@ -4,22 +4,25 @@
 
 import { addNumber } from '../../node/base/number-set.ts';
 import { isLargeSwarm } from '../../node/core/config.ts';
-import type { NodeId, WindowFrame } from '../../node/core/messages.ts';
+import type { NodeId } from '../../node/core/messages.ts';
 import { checkArrival, type Gate } from '../../node/delivery/gate.ts';
 import {
   batchBytes,
   type DeliveryMessage,
   type DeliveryView,
   frameBytes,
-  type NodeWindow,
+  type Proofs,
+  type ProvenFrame,
   splitFrames,
   type WindowGroup,
 } from '../../node/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/delivery/replica.ts';
-import type { ReplicaEffects, ReplicaState } from '../../node/delivery/replica-state.ts';
+import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../../node/delivery/replica-state.ts';
 import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/delivery/sender.ts';
 import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/delivery/status.ts';
 import { keepsLog, watchDeliveryView } from '../../node/delivery/view.ts';
+import { windowBudgetBytes } from '../../node/report/disk-estimate.ts';
+import type { NodeWindow } from '../../node/report/merge-windows.ts';
 import { alarm } from './checkers/checker.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { CARRIER_BYTES, COST_MS, IDLE_WINDOW_BYTES, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
@@ -39,6 +42,15 @@ const PAYLOADS = {
   raw: new Uint8Array(WINDOW_BYTES),
   carrier: new Uint8Array(CARRIER_BYTES),
   remainder: new Uint8Array(REMAINDER_BYTES),
+};
+
+/** No simulated node forges windows, so a proof only says which kind it is, and takes no time to check. */
+export const SIGNED = new Uint8Array(0);
+const ENTRUSTED = new Uint8Array(0);
+const PROOFS: Proofs = {
+  checkWindow: ({ frame }) => (frame.proof === ENTRUSTED ? 'entrusted' : 'signed'),
+  signBatch: () => SIGNED,
+  isBatchSigned: () => true,
 };
 
 /** Of one process. */
@@ -67,7 +79,7 @@ function inLoop(world: World, node: SimNode, delayMs: number, run: () => void): 
 }
 
 /** One group for each region. */
-function merge(world: World, windows: readonly NodeWindow[]): WindowGroup[] {
+function merge(world: World, windows: readonly NodeWindow[]): (readonly NodeWindow[])[] {
   const { costs } = world.spec;
   if (costs === undefined) return [windows];
   const byRegion = Map.groupBy(windows, ({ node }) => costs.regions[world.nodeById.get(node)!.index]);
@@ -96,7 +108,17 @@ export function startDelivery(world: World, node: SimNode): void {
 
 function openReplica(world: World, node: SimNode): void {
   const delivery = node.delivery!;
-  const replica = createReplica({ self: node.id, incarnation: node.life, merge: (windows) => merge(world, windows) }, nowOf(world, node));
+  const state = node.state!;
+  const config: ReplicaConfig = {
+    self: node.id,
+    incarnation: node.life,
+    merge: (windows) => merge(world, windows),
+    proofs: PROOFS,
+    isMember: (author) => state.facts.hellos.has(author),
+    // One author stands for all nodes in a pretended past, which is also longer than the manifest allows.
+    budgetBytes: () => (world.history ? Number.POSITIVE_INFINITY : windowBudgetBytes(state.chain.manifest)),
+  };
+  const replica = createReplica(config, nowOf(world, node));
   delivery.replica = replica;
   for (const batch of node.disk.batches) countGroups(world, node, applyBatch(replica, batch));
 }
@@ -155,10 +177,11 @@ export function runSender(world: World, node: SimNode, event: SenderEvent): void
   const { sender } = node.delivery!;
   const payloadOf = (number: number): Uint8Array =>
     world.spec.costs === undefined ? EMPTY : number <= node.ghost.idleWindowLast ? PAYLOADS.idle : PAYLOADS.raw;
-  for (const { to, header, ranges } of stepSender(sender, event, nowOf(world, node))) {
-    const frames: WindowFrame[] = [];
+  for (const { to, header, ranges, isEntrusted } of stepSender(sender, event, nowOf(world, node))) {
+    const frames: ProvenFrame[] = [];
+    const proof = isEntrusted ? ENTRUSTED : SIGNED;
     for (const { first, last } of ranges)
-      for (let number = first; number <= last; number++) frames.push({ number, payload: payloadOf(number) });
+      for (let number = first; number <= last; number++) frames.push({ number, payload: payloadOf(number), proof });
     if (!header.isFirstOffer) world.counts.retransmissions += frames.length;
     const parts = splitFrames(frames);
     const final = parts.pop() ?? [];
@@ -223,6 +246,7 @@ function runReplica(world: World, node: SimNode, event: ReplicaEvent, costMs: nu
     if (!isUp(node)) return;
     const stepped = stepReplica(replica, event, nowOf(world, node));
     const effects = world.sabotage.replica?.(stepped, world) ?? stepped;
+    for (const offense of effects.offenses) alarm('P7', `${node.id} accuses the honest ${offense.node} of ${offense.kind}`);
     if (effects.write.length > 0) write(world, node, effects.write);
     countGroups(world, node, effects.count);
     for (const { to, origin, first, last } of effects.sendBatches) {

@@ -6,7 +6,7 @@ import type { NodeId } from '../../node/core/messages.ts';
 import type { Batch } from '../../node/delivery/messages.ts';
 import { applyBatch } from '../../node/delivery/replica.ts';
 import { CARRIER_BYTES, REGIONS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
-import { countGroups, HISTORY_AUTHOR, isMerging, runSender } from './delivery.ts';
+import { countGroups, HISTORY_AUTHOR, isMerging, runSender, SIGNED } from './delivery.ts';
 import { storeBatch } from './disk.ts';
 import type { World } from './world.ts';
 
@@ -30,8 +30,8 @@ export function addHistory(world: World, windows: number): void {
   const bytes = isMerging(world.spec) ? ranges.size * REMAINDER_BYTES + CARRIERS_PER_SECOND * CARRIER_BYTES : ranges.size * WINDOW_BYTES;
   const payload = new Uint8Array(bytes);
   const batches = Array.from({ length: windows }, (_, index): Batch => {
-    const frame = { number: index + 1, payload };
-    return { origin: HISTORY_AUTHOR, seq: index + 1, groups: [[{ node: HISTORY_AUTHOR, frame }]] };
+    const frame = { number: index + 1, payload, proof: SIGNED };
+    return { origin: HISTORY_AUTHOR, seq: index + 1, groups: [[{ node: HISTORY_AUTHOR, frame }]], signature: SIGNED };
   });
   for (const node of world.nodes) {
     const replica = node.state === null ? null : node.delivery?.replica;

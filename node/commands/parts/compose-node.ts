@@ -200,6 +200,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   };
   const node = startNode({
     swarmId: swarm.swarmId,
+    privateKey: self.seed,
     config,
     restored: await store.value.restore(self.nodeId),
     clock: createRuntimeClock(monotonicNowMs, wallNowMs),

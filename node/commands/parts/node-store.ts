@@ -1,5 +1,5 @@
 // Opens the store in a node's data folder. Entries that come back from the disk are checked against their authors'
-// signatures. Windows carry no signature, so what another swarm left in the folder is moved aside, or it would be counted.
+// signatures. Stored windows are not checked again, so what another swarm left in the folder is moved aside, or it would be counted.
 
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,10 +7,11 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import { verifyByNode } from '../../adapters/identity.ts';
 import { openStore, type Store } from '../../adapters/store.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
+import { BATCH_LOG_FILE } from '../../runtime/replica.ts';
 import type { EntryCodec } from '../../wire/entry-codec.ts';
 
 /** The parts of a data folder that belong to one swarm. */
-const SWARM_PARTS = ['store', 'batch-log', 'report'];
+const SWARM_PARTS = ['store', BATCH_LOG_FILE, 'report'];
 
 export function tryInFolder(folder: string, prepare: () => void): Problem | null {
   try {

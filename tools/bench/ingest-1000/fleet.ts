@@ -126,6 +126,7 @@ export class Fleet {
         this.totals.retransmitted += last - first + 1;
         return Array.from({ length: last - first + 1 }, (_, offset) => this.#replay(member, first + offset).frame);
       },
+      prove: sender.prove,
       send: sender.sendDelivery,
       onConfirmed: () => {},
       onFailure: (message) => {

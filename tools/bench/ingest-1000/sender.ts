@@ -20,6 +20,7 @@ import {
 } from '../../../node/core/messages.ts';
 import type { AckMessage } from '../../../node/delivery/messages.ts';
 import { decodeDelivery } from '../../../node/wire/delivery-codec.ts';
+import { createProver, ed25519Keys, type Prover } from '../../../node/wire/delivery-proofs.ts';
 import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../../node/wire/message-codec.ts';
 
@@ -33,6 +34,7 @@ export interface SenderHandlers {
 
 export interface Sender {
   readonly id: NodeId;
+  readonly prove: Prover;
   connect(address: string): Promise<void>;
   send(to: NodeId, message: Message): void;
   sendDelivery(to: NodeId, bytes: Uint8Array): void;
@@ -79,6 +81,7 @@ export async function createSender({ swarmId, swarmKey }: Ticket, heard: SenderH
   let last: Entry | undefined;
   return {
     id: self.nodeId,
+    prove: createProver(swarmId, ed25519Keys(self.seed)),
     connect: async (address) => void (await host.dial(parseAddresses(peerOf(address) ?? '', [address]))),
     send,
     sendDelivery: (to, bytes) => void delivery.send(to, bytes),

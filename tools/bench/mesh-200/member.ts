@@ -114,6 +114,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
   mkdirSync(dataFolder, { recursive: true });
   const node = startNode({
     swarmId: swarm.swarmId,
+    privateKey: self.seed,
     config,
     restored: { entries: [], windowLast: 0 },
     clock: createRuntimeClock(monotonicNowMs, wallNowMs),

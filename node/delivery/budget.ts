@@ -1,0 +1,55 @@
+// How much of each author's windows the log of each voter holds (P7). The accounts are kept by voter, so a voter that
+// floods the others can use up only its own, and an author that floods the voters cannot block their logs for others.
+
+import type { NodeId } from '../core/messages.ts';
+import { type Batch, groupBytes, type Origin, voterOf } from './messages.ts';
+import type { ReplicaState } from './replica-state.ts';
+
+/** A tiny window costs as much CPU time as one of this size. */
+export const CHARGE_BYTES_MIN = 4096;
+/** A voter learns the charge for a merged window only after it has taken the window, so its log may exceed the budget. */
+const COPY_TOLERANCE = 2;
+/** Restarts of one voter. Without this limit, one voter could use up the origins of all. */
+const VOTER_ORIGINS_MAX = 128;
+/** Keys cost nothing to make, so all names without a hello share one account. */
+const STRANGERS = '';
+
+/** Bytes by author. */
+export type Charges = Map<NodeId, number>;
+
+const accountOf = ({ config }: ReplicaState, node: NodeId): NodeId => (config.isMember(node) ? node : STRANGERS);
+
+export const storedBytes = ({ accounts }: ReplicaState, voter: NodeId, author: NodeId): number => accounts.get(voter)?.get(author) ?? 0;
+
+/** The windows of a group share its size equally, because one of them carries the sums of all. */
+export function chargesOf({ groups }: Batch, nameOf = (node: NodeId): NodeId => node): Charges {
+  const charges: Charges = new Map();
+  for (const group of groups) {
+    const shareBytes = Math.max(CHARGE_BYTES_MIN, groupBytes(group) / group.length);
+    for (const { node } of group) {
+      const name = nameOf(node);
+      charges.set(name, (charges.get(name) ?? 0) + shareBytes);
+    }
+  }
+  return charges;
+}
+
+export function charge({ accounts }: ReplicaState, voter: NodeId, charges: Charges): void {
+  const account = accounts.get(voter) ?? new Map<NodeId, number>();
+  accounts.set(voter, account);
+  for (const [author, bytes] of charges) account.set(author, (account.get(author) ?? 0) + bytes);
+}
+
+function hasRoomFor(state: ReplicaState, voter: NodeId, origin: Origin): boolean {
+  if (state.logs.has(origin)) return true;
+  return [...state.logs.keys()].filter((known) => accountOf(state, voterOf(known)) === voter).length < VOTER_ORIGINS_MAX;
+}
+
+/** What a batch of another voter would add to the accounts. Null if it does not fit in them. */
+export function priceCopy(state: ReplicaState, batch: Batch): { readonly voter: NodeId; readonly charges: Charges } | null {
+  const voter = accountOf(state, voterOf(batch.origin));
+  const charges = chargesOf(batch, (node) => accountOf(state, node));
+  const limitBytes = COPY_TOLERANCE * state.config.budgetBytes();
+  for (const [author, bytes] of charges) if (storedBytes(state, voter, author) + bytes > limitBytes) return null;
+  return hasRoomFor(state, voter, batch.origin) ? { voter, charges } : null;
+}
