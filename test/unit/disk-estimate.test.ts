@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { estimateDiskBytes } from '../../node/report/disk-estimate.ts';
+import { estimateDiskBytes, windowBudgetBytes } from '../../node/report/disk-estimate.ts';
 
 const SECONDS = 3 * 3600;
 const plan = { durationMs: SECONDS * 1000, groups: 3, hasArtifactStore: true };
@@ -9,6 +9,12 @@ it('has room for both copies of the measured windows of a mixed scenario', () =>
   expect(estimateDiskBytes({ ...plan, nodes: 1000 }).loadNodeBytes).toBeGreaterThan(2 * rawBytes * SECONDS);
   expect(estimateDiskBytes({ ...plan, nodes: 50 }).voterBytes).toBeGreaterThan(2 * 50 * rawBytes * SECONDS);
   expect(estimateDiskBytes({ ...plan, nodes: 1000 }).voterBytes).toBeGreaterThan(2 * mergedBytesPerS * SECONDS);
+});
+
+it('gives a node a budget of 20 to 25 times its usual windows', () => {
+  const budgetBytes = windowBudgetBytes({ wallMsMax: plan.durationMs, stripes: [1, 1, 1] });
+  expect(budgetBytes / (11_200 * SECONDS)).toBeGreaterThan(20);
+  expect(budgetBytes / (11_200 * SECONDS)).toBeLessThan(25);
 });
 
 it('asks much less of a large swarm than its raw windows would take', () => {

@@ -10,6 +10,8 @@ import { programVersion } from '../../node/commands/parts/program-version.ts';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
 import { reportHtmlOf } from '../../node/commands/parts/report-html.ts';
 import type { NodeState } from '../../node/core/state.ts';
+import { nodeName } from '../../node/core/view.ts';
+import { EMPTY_VIEW } from '../../node/delivery/messages.ts';
 import { mergeWindows, type NodeWindow } from '../../node/report/merge-windows.ts';
 import { parseExpression, parseSelector } from '../../node/report/threshold-syntax.ts';
 import { Collector, type CollectorInit } from '../../node/runtime/collector.ts';
@@ -20,6 +22,7 @@ import { createNoteList } from '../../node/runtime/note-list.ts';
 import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../node/runtime/runtime-clock.ts';
 import { Statistics } from '../../node/runtime/statistics.ts';
+import { encodeDelivery } from '../../node/wire/delivery-codec.ts';
 import { simulate } from '../../tools/bench/report-long/simulated.ts';
 import { scenarioOf } from '../../tools/sim/final-report.ts';
 import { createHandClock } from '../support/hand-clock.ts';
@@ -138,7 +141,7 @@ it('merges only the windows of load nodes in the roster, under claims that nobod
 });
 
 describe('the statistics thread', { timeout: 60_000 }, () => {
-  function startStatistics(statisticsPath: string, runFolder = createFolder()) {
+  function startStatistics(statisticsPath: string | undefined, runFolder = createFolder(), chain = simulated.state.chain) {
     const config = { ...simulated.state.config, expectWitnesses: 2, version: programVersion() };
     const [judged, onFault, onWindow] = [Promise.withResolvers<EventDraft>(), vi.fn(), vi.fn()];
     const statistics = new Statistics({
@@ -150,7 +153,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
       dataFolder: runFolder.path,
       statisticsPath,
       renderSummary: () => '',
-      state: { ...simulated.state, config },
+      state: { ...simulated.state, config, chain },
       notes: createNoteList(() => 0),
       lostAtMs,
       uploadMsMax: 0,
@@ -185,6 +188,24 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(whole.ok).toBe(true);
     expect(await reportHtmlOf(runFolder.path)).toEqual(whole);
     expect(await rebuildReport(runFolder.path)).toMatchObject({ problems: [{ code: 'QUILT_NO_WINDOWS' }] });
+  });
+
+  it('names in the report a node that has used up its budget', async () => {
+    // This time limit leaves a budget of nothing.
+    const chain = { ...simulated.state.chain, manifest: { ...manifest, wallMsMax: -3_600_000 } };
+    const { statistics, judged } = startStatistics(undefined, createFolder(), chain);
+    const [self, { node, frame }] = [simulated.state.config.self, raw[0]!];
+    const frames = [{ ...frame, proof: new Uint8Array(64) }];
+    const bytes = encodeDelivery({ type: 'windows', serial: 1, last: frame.number, isFirstOffer: false, frames });
+    statistics.send({ type: 'replica', message: { type: 'view', view: { ...EMPTY_VIEW, coordinator: self, replicas: [self] } } });
+    statistics.send({ type: 'replica', message: { type: 'message', from: node, bytes } });
+    statistics.judge(end);
+    await judged;
+    const { events, verdict } = statistics.report()!.summary;
+    expect(events).toMatchObject([
+      { level: 'error', text: expect.stringContaining(`${nodeName(simulated.state, node)} used up its budget`) },
+    ]);
+    expect(verdict.reasons.map(({ code }) => code)).toContain('windows-missing');
   });
 
   it.each(['throw new Error("broken")', 'process.exit(0)'])('is an internal fault when it ends by %s', async (program) => {
