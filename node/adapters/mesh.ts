@@ -24,6 +24,7 @@ import { createHost, type Host } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
 import { Recovery } from './mesh/recovery.ts';
+import { type Relays, watchRelays } from './mesh/relays.ts';
 import { askOnStream } from './mesh/request.ts';
 import { createSeedKeeper } from './mesh/seeds.ts';
 import {
@@ -52,6 +53,7 @@ interface Parts {
   readonly members: Set<NodeId>;
   readonly dialling: Map<NodeId, Promise<Result<null>>>;
   readonly recovery: Recovery;
+  readonly relays: Relays;
   /** Connected peers that speak this wire version, and what was wrong with the last one that did not. */
   readonly identified: { readonly peers: Set<NodeId>; problem: Problem | null };
 }
@@ -78,7 +80,8 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const book = createAddressBook(limits.bookPeersMax);
   const recovery = new Recovery(host, limits, counters);
   const identified = { peers: new Set<NodeId>(), problem: null };
-  const parts: Parts = { init, limits, counters, host, watch, inbound, book, members, dialling: new Map(), recovery, identified };
+  const relays = watchRelays(host, (peer, addresses) => void dialAddresses(parts, peer, dialableAddresses(addresses)));
+  const parts: Parts = { init, limits, counters, host, watch, inbound, book, members, dialling: new Map(), recovery, relays, identified };
   const outage = (peer: NodeId): Promise<void> | undefined => recovery.outage(peer);
   const direct = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'direct') });
   const delivery = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'delivery') });
@@ -237,11 +240,16 @@ function dial(parts: Parts, peer: NodeId, addresses: readonly string[]): Promise
   return dialled;
 }
 
-async function dialPeer({ limits, counters, host, watch, book }: Parts, peer: NodeId): Promise<Result<null>> {
+async function dialPeer(parts: Parts, peer: NodeId): Promise<Result<null>> {
+  const { host, book, relays } = parts;
   const id = parsePeer(peer);
   if (id === null || id.equals(host.peerId)) return fail(NO_ADDRESS);
   if (host.getConnections(id).length > 0) return ok(null);
-  const targets = parseAddresses(peer, book.lookUp(peer));
+  return dialAddresses(parts, peer, relays.routesTo(book.lookUp(peer)));
+}
+
+async function dialAddresses({ limits, counters, host, watch }: Parts, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
+  const targets = parseAddresses(peer, addresses);
   if (targets.length === 0) return fail(NO_ADDRESS);
   counters.dials += 1;
   try {

@@ -198,4 +198,33 @@ describe('a node that only dials out', () => {
       return hidden.gossip.some((item) => item.from === other.mesh.self);
     });
   });
+
+  it('is reached through another relay when the one that it announced is gone', async () => {
+    const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
+    const hidden = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
+    await until('it has a relay slot', () => hidden.mesh.addresses().length > 0);
+    const announced = hidden.mesh.addresses();
+    await hidden.mesh.dial(second.mesh.self, second.mesh.addresses());
+    await until('it has a second slot', () => hidden.mesh.addresses().some((address) => address.includes(second.mesh.self)));
+    await stopMesh(first);
+    const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
+    await until('the other node knows its seed', () => other.mesh.seedState().connected);
+    expect(codeOf(await other.mesh.dial(hidden.mesh.self, announced))).toBe('ok');
+  });
+
+  it('dials back a peer that came through a relay, and stays connected when the relay is gone', async () => {
+    const seed = await startMesh({ relay: true });
+    const hidden = await startMesh({ listen: [], relayed: true, seeds: seed.mesh.addresses() });
+    await until('it has a relay slot', () => hidden.mesh.addresses().length > 0);
+    const other = await startMesh();
+    await other.mesh.dial(hidden.mesh.self, hidden.mesh.addresses());
+    await until('it is connected to the seed, through the seed, and directly', () => hidden.mesh.counters().connections === 3);
+    await stopMesh(seed);
+    await until('only the direct connection is left', () => other.mesh.counters().connections === 1);
+    await until('messages and gossip arrive', async () => {
+      await Promise.all([other.mesh.send(hidden.mesh.self, text('direct')), other.mesh.publish('entries', text('news'))]);
+      return hidden.messages.length > 0 && hidden.gossip.length > 0;
+    });
+    expect(hidden.downs).toEqual([seed.mesh.self]);
+  });
 });

@@ -159,7 +159,9 @@ export async function createSwarmKit({ hasOwnProgram = false } = {}): Promise<Sw
           return last !== null && holds(last);
         },
         PATIENCE_MS,
-      );
+      ).catch((error) => {
+        throw new Error(`${error.message}; the last status was ${JSON.stringify(last)}`);
+      });
       return last as unknown as StatusView;
     },
     pidOf: (dataFolder) => Number(readFileSync(join(dataFolder, 'pid'), 'utf8')),
