@@ -4,10 +4,11 @@
 import { knowsSwarmTime, observe } from './clock.ts';
 import type { Effects } from './events.ts';
 import type { Message, NodeId } from './messages.ts';
+import { votesAlone } from './quorum.ts';
 import { type NodeState, swarmNow } from './state.ts';
 
 const needsTimeFrom = ({ chain, clock, config }: NodeState, node: NodeId): boolean =>
-  !knowsSwarmTime(clock) && chain.voters.size === 1 && chain.voters.has(config.self) && chain.roster.has(node);
+  !knowsSwarmTime(clock) && votesAlone(chain.committee, config.self) && chain.roster.has(node);
 
 export function requestTimeIfLost(state: NodeState, effects: Effects, from: NodeId): void {
   if (needsTimeFrom(state, from)) effects.send.push({ to: from, message: { type: 'time-request', sentMs: state.nowMs } });

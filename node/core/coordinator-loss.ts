@@ -5,6 +5,7 @@
 import { append } from './append.ts';
 import type { Effects } from './events.ts';
 import { type EndReason, GAVE_BACK, type NodeId } from './messages.ts';
+import { votesAlone } from './quorum.ts';
 import type { NodeState } from './state.ts';
 
 /** A coordinator that is back still has to learn of its successor, and its entry has to travel. */
@@ -61,7 +62,7 @@ export const lossEnding = (term: number): { reason: EndReason; message: string }
  * machine and have stood still with it.
  */
 export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
-  if (leader === null || config.isLedBySeed === true || chain.voters.size > 1 || chain.phase !== 'running') return;
+  if (leader === null || config.isLedBySeed === true || !votesAlone(chain.committee, config.self) || chain.phase !== 'running') return;
   if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > config.timing.coordinatorTimeoutMs + RETURN_MS)
     leader.abort ??= lossEnding(leader.term);
 }

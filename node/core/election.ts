@@ -12,7 +12,7 @@ import { actsForMs, becomeLeader, isLeading } from './leader.ts';
 import { hasVotes } from './leadership.ts';
 import { entryAt, heldSeq } from './log.ts';
 import type { ChainPosition, Entry, Message, NodeId, VoteRequest } from './messages.ts';
-import { hasQuorum } from './quorum.ts';
+import { hasQuorum, votesAlone } from './quorum.ts';
 import type { ElectionState, NodeState } from './state.ts';
 
 /** Candidates that keep colliding wait up to this many times longer. */
@@ -96,8 +96,6 @@ function requestVotes({ chain, config }: NodeState, effects: Effects, term: numb
   for (const voter of chain.voters) if (voter !== config.self) effects.send.push({ to: voter, message });
 }
 
-const votesAlone = ({ chain, config }: NodeState): boolean => hasQuorum(chain.committee, (voter) => voter === config.self);
-
 function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
   const term = termKnown(state) + 1;
   if (term > BOUNDS.termMax) return;
@@ -113,7 +111,7 @@ function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
   }
   requestVotes(state, effects, term, pre);
   // Who votes alone need not wait for an answer.
-  if (pre && votesAlone(state)) startCampaign(state, effects, false);
+  if (pre && votesAlone(state.chain.committee, state.config.self)) startCampaign(state, effects, false);
 }
 
 /** Writes the vote; at most one a term, because votedTerm is restored from the own log. */
@@ -194,7 +192,8 @@ function maybeWin(state: NodeState, effects: Effects): void {
   state.election.campaign = null;
   if (state.chain.term >= campaign.term) return;
   // Promises that are over when the last of them comes let nobody act: it asks again.
-  if (!votesAlone(state) && state.nowMs >= campaign.sentMs + actsForMs(state)) return resetElectionTimer(state, 0);
+  if (!votesAlone(state.chain.committee, state.config.self) && state.nowMs >= campaign.sentMs + actsForMs(state))
+    return resetElectionTimer(state, 0);
   const proof: Entry[] = [];
   for (const [voter, { candidate, seq }] of state.facts.votes.get(campaign.term) ?? []) {
     const entry = candidate === self ? entryAt(state.log, voter, seq) : undefined;

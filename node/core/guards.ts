@@ -31,7 +31,7 @@ export function forgive(state: NodeState, sleptMs: number): void {
 
 /** Witnesses heard this shortly before the end are waited for: they are where people look for the verdict. */
 const MISSED_SINCE_MS = 60_000;
-const WITNESS_WAIT_MS = 24_000;
+export const WITNESS_WAIT_MS = 24_000;
 
 /** Whether a witness is away that may come back for the verdict, which only who is still there can tell it. */
 function missesWitness({ chain, config, facts, nowMs }: NodeState, leader: LeaderState): boolean {

@@ -21,5 +21,8 @@ export function quorumValue(committee: Committee, valueOfVoter: (voter: NodeId) 
   return isJoint(committee) ? Math.min(value, reachedBy(committee.outgoing)) : value;
 }
 
+/** Whether `node` is a quorum by itself. */
+export const votesAlone = (committee: Committee, node: NodeId): boolean => hasQuorum(committee, (voter) => voter === node);
+
 export const hasQuorum = (committee: Committee, agrees: (voter: NodeId) => boolean): boolean =>
   quorumValue(committee, (voter) => (agrees(voter) ? 1 : 0)) === 1;

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
+import { WITNESS_WAIT_MS } from '../../node/core/guards.ts';
 import type { NodeId } from '../../node/core/messages.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
@@ -22,7 +23,8 @@ const NODES = 3;
 const KILL_AT_MS = 1_500;
 const POLL_MS = 20;
 const GONE_MS_MAX = 60_000;
-const REACH_S = { terminate: 15, reelect: 5 } as const;
+/** Under `terminate`, the successor first waits for the coordinator to return, and last keeps the verdict for the seed. */
+const REACH_S = { terminate: 15 + (DEFAULT_TIMING.coordinatorTimeoutMs + WITNESS_WAIT_MS) / 1000, reelect: 5 } as const;
 
 type Policy = keyof typeof REACH_S;
 
