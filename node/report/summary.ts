@@ -232,12 +232,12 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
     if (state === 'lost' && latestMs !== null) lostAtSwarmMs.set(node, latestMs);
   }
   const roles = new Map(facts.nodes.map(({ node, role }) => [node, role]));
-  const awaited = new Set(facts.missing.map(({ node }) => node));
+  const reported = new Set(facts.missing.map(({ node }) => node));
   // Only nodes with load measure something. The coordinator does not wait for a joiner that came too late to get any.
   const hasLoad = (node: NodeId): boolean => {
     const fold = aggregate.nodes.get(node);
     if (fold?.isScout === true) return false;
-    return roles.has(node) ? roles.get(node) !== 'witness' : awaited.has(node) || (fold?.loadWindows ?? 0) > 0;
+    return roles.has(node) ? roles.get(node) !== 'witness' : reported.has(node) || (fold?.loadWindows ?? 0) > 0;
   };
   return gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(({ node }) =>
     hasLoad(node),
