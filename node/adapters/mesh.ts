@@ -24,7 +24,7 @@ import { createHost, type Host } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
 import { Recovery } from './mesh/recovery.ts';
-import { type Relays, watchRelays } from './mesh/relays.ts';
+import { createRelays, type Relays } from './mesh/relays.ts';
 import { askOnStream } from './mesh/request.ts';
 import { createSeedKeeper } from './mesh/seeds.ts';
 import {
@@ -80,7 +80,7 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const book = createAddressBook(limits.bookPeersMax);
   const recovery = new Recovery(host, limits, counters);
   const identified = { peers: new Set<NodeId>(), problem: null };
-  const relays = watchRelays(host, (peer, addresses) => void dialAddresses(parts, peer, dialableAddresses(addresses)));
+  const relays = createRelays(host, (peer, addresses) => void dialAddresses(parts, peer, dialableAddresses(addresses)));
   const parts: Parts = { init, limits, counters, host, watch, inbound, book, members, dialling: new Map(), recovery, relays, identified };
   const outage = (peer: NodeId): Promise<void> | undefined => recovery.outage(peer);
   const direct = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'direct') });
@@ -184,7 +184,8 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
       const opened = await openStream(parts, peer, protocol);
       return opened.stream === null ? fail(opened.problem) : askOnStream(opened.stream, bytes, limits);
     },
-    learn(peer, addresses) {
+    learn(peer, addresses, isRelay = false) {
+      if (isRelay) parts.relays.add(peer);
       book.learn(peer, addresses);
       if (addresses.length > 0 && parts.members.size < limits.bookPeersMax) parts.members.add(peer);
     },

@@ -97,7 +97,7 @@ export function receive(state: NodeState, effects: Effects, entries: readonly En
     absorb(state.facts, entry, state.config.verifyOrder);
     effects.keep.push(entry);
     if (entry.kind === 'hello') {
-      effects.dial.push({ peer: entry.author, addresses: entry.body.addresses, connect: false });
+      effects.dial.push({ peer: entry.author, addresses: entry.body.addresses, connect: false, isRelay: entry.body.role === 'witness' });
       effects.report.push({ event: 'joined', node: entry.author });
     }
     if (entry.kind === 'release')

@@ -189,7 +189,7 @@ export interface Effects {
   /** 2. */
   publish: Gossip[];
   /** 3. `dial` first: address book entries and neighbours to keep connected. */
-  dial: { peer: NodeId; addresses: readonly string[]; connect: boolean }[];
+  dial: { peer: NodeId; addresses: readonly string[]; connect: boolean; isRelay?: boolean }[];
   send: { to: NodeId; message: Message }[];
   /** 4. */
   start: Start[];

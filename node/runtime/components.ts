@@ -49,7 +49,7 @@ export interface RuntimeMesh {
   send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   request(peer: NodeId, protocol: MeshProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
-  learn(peer: NodeId, addresses: readonly string[]): void;
+  learn(peer: NodeId, addresses: readonly string[], isRelay?: boolean): void;
   peers(): readonly NodeId[];
   counters(): Readonly<Record<string, number>>;
   stop(): Promise<void>;

@@ -51,8 +51,8 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
     }
   };
 
-  const dial = ({ peer, addresses, connect }: Effects['dial'][number]): void => {
-    mesh.learn(peer, addresses);
+  const dial = ({ peer, addresses, connect, isRelay }: Effects['dial'][number]): void => {
+    mesh.learn(peer, addresses, isRelay);
     if (!connect) return;
     mesh.dial(peer, addresses).then(
       (result) => result.ok || init.count('dial-failed'),

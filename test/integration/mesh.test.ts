@@ -208,6 +208,7 @@ describe('a node that only dials out', () => {
     await until('it has a second slot', () => hidden.mesh.addresses().some((address) => address.includes(second.mesh.self)));
     await stopMesh(first);
     const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
+    other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
     await until('the other node knows its seed', () => other.mesh.seedState().connected);
     expect(codeOf(await other.mesh.dial(hidden.mesh.self, announced))).toBe('ok');
   });

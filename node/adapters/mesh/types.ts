@@ -148,7 +148,7 @@ export interface Mesh {
   sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   request(peer: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
   /** Remembers where a member can be reached, and replaces what was known. It is taken to speak this wire version. */
-  learn(peer: NodeId, addresses: readonly string[]): void;
+  learn(peer: NodeId, addresses: readonly string[], isRelay?: boolean): void;
   peers(): NodeId[];
   disconnect(peer: NodeId): Promise<void>;
   /** Whether a peer of this wire version is connected, and else why no seed could be reached; null while that is being tried. */
