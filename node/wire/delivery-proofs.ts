@@ -78,10 +78,15 @@ function earlierToken(token: Buffer, steps: number): Buffer {
 export function createProver(swarmId: string, keys: NodeKeys): Prover {
   let chain: { readonly aggregator: NodeId; readonly first: number; readonly signature: Uint8Array; readonly tokens: Buffer[] } | undefined;
   let next = 0;
+  const derive = (...parts: readonly (string | number)[]): Buffer =>
+    createHmac('sha256', keys.secret)
+      .update(statement(swarmId, ...parts))
+      .digest();
+  // Nodes renew their chains in different seconds, so that a voter does not verify all their signatures at once.
+  const phase = derive('phase')[0]! % CHAIN_LENGTH;
 
   const startChain = (aggregator: NodeId, first: number): NonNullable<typeof chain> => {
-    const seed = createHmac('sha256', keys.secret).update(statement(swarmId, 'seed', aggregator, first));
-    const tokens: Buffer[] = [seed.digest().subarray(0, TOKEN_BYTES)];
+    const tokens: Buffer[] = [derive('seed', aggregator, first).subarray(0, TOKEN_BYTES)];
     while (tokens.length < CHAIN_LENGTH) tokens.unshift(earlierToken(tokens[0]!, 1));
     return { aggregator, first, tokens, signature: keys.sign(chainStatement(swarmId, aggregator, first, earlierToken(tokens[0]!, 1))) };
   };
@@ -90,7 +95,7 @@ export function createProver(swarmId: string, keys: NodeKeys): Prover {
     if (aggregator === null) return keys.sign(windowStatement(swarmId, frame));
     const { number } = frame;
     // A token reveals all earlier ones, so a chain must not skip a window that went elsewhere.
-    if (chain?.aggregator !== aggregator || number !== next || number - chain.first >= CHAIN_LENGTH) chain = startChain(aggregator, number);
+    if (chain?.aggregator !== aggregator || number !== next || number % CHAIN_LENGTH === phase) chain = startChain(aggregator, number);
     next = number + 1;
     const position = number - chain.first;
     return Buffer.concat([chain.signature, Uint8Array.of(position), chain.tokens[position]!]);

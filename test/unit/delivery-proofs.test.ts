@@ -78,7 +78,8 @@ it('verifies one signature for 64 entrusted windows, and accepts them in any ord
   const proofs = createProofs('swarm', { ...keys, verify: (...input) => ++verified > 0 && keys.verify(...input) });
   const kindsOf = (list: readonly NodeWindow[]) => [...new Set(list.map((window) => proofs.checkWindow(window, voter.nodeId)))];
   expect(kindsOf(windows)).toEqual(['entrusted']);
-  expect(verified).toBe(2);
+  // The first chain is shorter, by an amount that differs between nodes.
+  expect(verified).toBe(3);
   expect(kindsOf(windows.toReversed())).toEqual(['entrusted']);
 });
 
