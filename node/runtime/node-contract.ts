@@ -21,6 +21,8 @@ import type { RunFolder } from './run-folder.ts';
 export interface NodeExit {
   readonly exit: ExitName;
   readonly message: string;
+  /** The run was never sealed, and this observer has the report of a surviving voter. */
+  readonly hasSurvivingReport?: true;
 }
 
 export interface NodeProcessInit {

@@ -41,6 +41,7 @@ import { createPerformer } from './perform.ts';
 import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
 import { readWindows } from './run-folder.ts';
 import { Statistics } from './statistics.ts';
+import { findSurvivingReport, observerServedBy } from './surviving-report.ts';
 import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
@@ -94,6 +95,7 @@ class Running {
   #adopting: Promise<void> = Promise.resolve();
   readonly #lender: Lender;
   #isEnding = false;
+  #isSignaled = false;
   #isWallGuarded = false;
   #done: () => void = () => {};
 
@@ -171,6 +173,7 @@ class Running {
     this.#artifacts = createNodeArtifacts(init, note);
     this.#goblin = this.#createGoblin();
     init.runFolder.appendEntries(init.restored.entries);
+    if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onFault(error));
   }
 
   #createGoblin(): NodeGoblin {
@@ -420,13 +423,33 @@ class Running {
 
   /** People look for the report on witnesses, so they copy it from the coordinator before it leaves. */
   async #adoptReport(): Promise<void> {
-    const { runFolder, clock, mesh, artifacts } = this.#init;
     const coordinator = this.#state.coordinator?.node;
     if (this.#statistics.report() !== null || coordinator === undefined) return;
     let answer = await this.#onControl({ ask: 'report' });
     for (let attempt = 1; !answer.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) answer = await this.#onControl({ ask: 'report' });
-    if (!answer.ok) return;
-    const report = answer.value as RunReport;
+    if (answer.ok) await this.#copyReport(coordinator, answer.value as RunReport);
+  }
+
+  async #endWithSurvivingReport(): Promise<void> {
+    const { clock, mesh } = this.#init;
+    const request = new TextEncoder().encode(JSON.stringify({ ask: 'report', direct: true } satisfies ControlRequest));
+    const found = await findSurvivingReport({
+      state: this.#state,
+      clock,
+      isCancelled: () => this.#isEnding,
+      ask: async (voter) => {
+        const answer = await mesh.request(voter, 'control', request);
+        return answer.ok ? (JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer) : null;
+      },
+    });
+    if (found === null) return;
+    const { voter, report } = found;
+    this.#adopting = this.#copyReport(voter, report);
+    this.#end({ exit: report.summary.verdict.exit, message: 'a majority of the committee was lost', hasSurvivingReport: true });
+  }
+
+  async #copyReport(from: NodeId, report: RunReport): Promise<void> {
+    const { runFolder, clock, mesh, artifacts } = this.#init;
     this.#statistics.adopt(report);
     const hasWindows = await fetchReportFiles({
       folder: runFolder.path,
@@ -434,7 +457,7 @@ class Running {
       hasWindows: await this.#statistics.hasWindowsOf(report.summary),
       hasArtifactStore: artifacts !== undefined,
       ask: async (request) => {
-        const part = await mesh.request(coordinator, 'control', new TextEncoder().encode(JSON.stringify(request)));
+        const part = await mesh.request(from, 'control', new TextEncoder().encode(JSON.stringify(request)));
         return part.ok ? part.value : null;
       },
     });
@@ -442,10 +465,10 @@ class Running {
     else this.#statistics.noteWindowsAbsent();
   }
 
-  /** Those that fetch the report of a sealed run, also if they were away when it ended. */
+  /** Those that fetch the report, also if they were away when the run ended. Of a run that is not sealed, only an observer does. */
   #fetchingWitnesses(): NodeId[] {
-    const { coordinator, chain, facts } = this.#state;
-    if (chain.phase !== 'sealed') return [];
+    const { coordinator, chain, facts, config } = this.#state;
+    if (chain.phase !== 'sealed') return isObserver(config) ? [config.self] : [observerServedBy(this.#state) ?? []].flat();
     return [...facts.hellos.values()].flatMap(({ author, body }) =>
       body.role === 'witness' && author !== coordinator?.node ? author : [],
     );
@@ -509,6 +532,7 @@ class Running {
 
   #onSignal(mode: SignalMode, why?: Departure): void {
     this.#push({ type: 'signal', mode, ...(why === undefined ? {} : { why }) });
+    this.#isSignaled = true;
     if (mode === 'leave') return;
     this.#artifacts?.hurry();
     this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, why)));
@@ -525,7 +549,7 @@ class Running {
   #end(exit: NodeExit): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
-    const { clock, log, mesh, store, runFolder } = this.#init;
+    const { clock, config, log, mesh, store, runFolder } = this.#init;
     log.info({ exit: exit.exit, reason: exit.message }, 'leaving');
     this.#windows.stop();
     this.#pool?.close();
@@ -538,10 +562,15 @@ class Running {
     };
     const sendMsMax = (this.#artifacts?.msMax() ?? 0) + (this.#outputs === null ? 0 : OUTPUTS_MS_MAX);
     const witnesses = this.#fetchingWitnesses();
-    const isLending = witnesses.length > 0 && this.#state.coordinator?.node === this.#init.config.self;
-    const areFilesMoving = isLending || witnesses.includes(this.#init.config.self);
+    const isSealed = this.#state.chain.phase === 'sealed';
+    // A voter that fails or is told to leave knows nothing of the run's end.
+    const hasGivenUp = !isSealed && this.#state.exited && this.#state.leave === 'no' && exit.exit !== 'internalFault';
+    const observer = hasGivenUp && this.#run !== null ? observerServedBy(this.#state) : null;
+    const observerWaitMs = observer === null ? 0 : config.timing.observerWaitMs;
+    const isLending = observer !== null || (isSealed && witnesses.length > 0 && this.#state.coordinator?.node === config.self);
+    const areFilesMoving = isLending || witnesses.includes(config.self);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
-    clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + (areFilesMoving ? LEND_MS_MAX + COMPLETE_MS_MAX : 0), this.#done);
+    clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + observerWaitMs + (areFilesMoving ? LEND_MS_MAX + COMPLETE_MS_MAX : 0), this.#done);
     const reported = [
       () => this.#adopting,
       () => this.#reportAlone(exit),
@@ -553,6 +582,7 @@ class Running {
     const uploaded = [
       () => this.#artifacts?.finish(),
       () => this.#surveyArtifacts(),
+      () => (observer === null ? undefined : this.#lender.untilAsked(observer, observerWaitMs, () => this.#isSignaled)),
       () => (isLending ? this.#lender.untilNobodyAsks(witnesses, () => mesh.peers()) : undefined),
     ];
     void inTurn(log, [() => this.#goblin.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(this.#done);

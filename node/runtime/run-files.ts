@@ -94,6 +94,13 @@ export class Lender {
     this.#askedMs.set(witness, this.#clock.nowMs());
   }
 
+  /** Waits for the first request of a witness that may be away. */
+  async untilAsked(witness: NodeId, waitMs: number, isCancelled: () => boolean): Promise<void> {
+    const clock = this.#clock;
+    const untilMs = clock.nowMs() + waitMs;
+    while (clock.nowMs() < untilMs && !this.#askedMs.has(witness) && !isCancelled()) await wait(clock, LOOK_MS);
+  }
+
   /** A witness that has everything leaves, which closes its connection. */
   async untilNobodyAsks(witnesses: readonly NodeId[], peers: () => readonly NodeId[]): Promise<void> {
     const clock = this.#clock;

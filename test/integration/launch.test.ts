@@ -13,6 +13,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import type { Cloud } from '../../bootstrap/cloud.ts';
 import { bootScript } from '../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../bootstrap/clouds/local/index.ts';
+import { endMachine, readMachines } from '../../bootstrap/clouds/local/machine.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { long, needs } from '../support/parts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
@@ -212,6 +213,38 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'pass' }, load: summary.load, integrity: summary.integrity });
     expect(await alive(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
+  });
+
+  /** Kills `lost` of the three members once the load has run for some seconds. */
+  async function loseMembers(lost: number): Promise<Ended> {
+    writeFileSync(join(folder, 'long.yaml'), scenario(600));
+    const { child, said, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
+    await until('the run', () => /running 00:(0[4-9]|[1-5])/.test(said()) || child.exitCode !== null, 90_000);
+    const members = readMachines(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
+    for (const member of members.slice(0, lost)) endMachine(member, 'SIGKILL');
+    const result = await ended;
+    expect(result.code, result.stderr).toBe(112);
+    expect(result.stderr).toContain('all 4 machines have ended');
+    expect(await alive(await openLocal())).toBe(0);
+    expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
+    return result;
+  }
+
+  it.skipIf(long.isMissing)(
+    long.title("gets a surviving voter's report when a majority of the committee is lost"),
+    { timeout: 240_000 },
+    async () => {
+      const { stdout, stderr } = await loseMembers(2);
+      expect(stderr).toContain('a majority of the committee was lost; the report is from a surviving voter');
+      const summary = JSON.parse(stdout) as Summary;
+      expect(summary).toMatchObject({ verdict: { exit: 'quorumLost' }, load: { total: { started: 6 } } });
+      const rebuilt = await start('report', 'runs/latest', '--json').ended;
+      expect(JSON.parse(rebuilt.stdout)).toMatchObject({ verdict: { exit: 'quorumLost' }, load: summary.load });
+    },
+  );
+
+  it.skipIf(long.isMissing)(long.title('says why there is no report when the whole committee is lost'), async () => {
+    expect((await loseMembers(3)).stderr).toContain('with --artifacts, the measurements outlast the instances');
   });
 
   it('has the evidence of its machines in a folder here', async () => {

@@ -19,13 +19,16 @@ import { memoryCloud } from '../support/clouds/memory.ts';
 import { createHandClock } from '../support/hand-clock.ts';
 
 const HOUR_MS = 3_600_000;
+const MEMBERS = ['c0', 'c1', 'c2'];
 const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of the run was reached' };
 
 function observing(more: Partial<ObserveInit> = {}) {
   const clock = createHandClock();
-  const world = { isOnline: true, state: 'running', phase: 'running' };
+  const world = { isOnline: true, state: 'running', phase: 'running', members: MEMBERS };
   const list: Cloud['list'] = async () =>
-    world.isOnline ? ok([{ state: world.state } as Instance]) : fail({ code: 'QUILT_CLOUD_BROKE', message: 'no route' });
+    world.isOnline
+      ? ok([{ id: 'load', state: world.state } as Instance, ...world.members.map((id) => ({ id, state: world.state }) as Instance)])
+      : fail({ code: 'QUILT_CLOUD_BROKE', message: 'no route' });
   const node = { status: () => ({ phase: world.phase, sinceT0Ms: 1 }), report: () => (world.phase === 'sealed' ? {} : null) };
   const observer = observeRun({
     seed: { node, seedState: () => ({ connected: false }) } as unknown as ObserveInit['seed'],
@@ -35,6 +38,7 @@ function observing(more: Partial<ObserveInit> = {}) {
       wallNowMs: clock.wallMs,
     },
     record: { runId: 'r1', expiresWallMs: clock.wallMs() + 2 * HOUR_MS, places: [{ cloud: 'aws', region: 'us-east-1' }] },
+    committee: MEMBERS.map((id) => ({ cloud: 'aws', region: 'us-east-1', id })),
     flags: {},
     runFolder: 'no-such-folder',
     ...more,
@@ -51,25 +55,44 @@ function observing(more: Partial<ObserveInit> = {}) {
 }
 
 describe('an observer that hears nobody', () => {
-  it('waits while instances run or the providers cannot be asked, and gives up when all are gone', async () => {
+  it('waits while the providers cannot be asked, and gives up when all are gone', async () => {
     const { clock, world, givenUp } = observing();
-    await clock.advance(HOUR_MS / 2);
+    await clock.advance(10 * 60_000);
     Object.assign(world, { isOnline: false, state: 'gone' });
-    await clock.advance(HOUR_MS / 2);
+    await clock.advance(HOUR_MS);
     expect(givenUp).toEqual([]);
     world.isOnline = true;
     await clock.advance(15_000);
     expect(givenUp).toMatchObject([{ exit: 'quorumLost' }]);
   });
 
-  it('warns once that instances may be billed for a run that has ended', async () => {
-    const { clock, warnings } = observing();
-    await clock.advance(HOUR_MS);
-    expect(warnings).toEqual([expect.stringContaining('Ctrl-C twice')]);
+  it('warns once, and gives up after 15 minutes in which the providers answered without a break', async () => {
+    const { clock, world, warnings, givenUp } = observing();
+    await clock.advance(14 * 60_000);
+    expect(warnings).toEqual([expect.stringContaining('terminated within 15 min')]);
+    world.isOnline = false;
+    await clock.advance(60_000);
+    world.isOnline = true;
+    await clock.advance(14 * 60_000);
+    expect(givenUp).toEqual([]);
+    await clock.advance(60_000);
+    expect(givenUp).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('no node of the run was reachable for 15 min') }]);
   });
 
-  it("does not end the run when its own node leaves, until the instances' timers have expired", async () => {
-    const { clock, resolved, leave } = observing();
+  it('gives up after 2 minutes if a majority of the committee is gone while load instances stay on', async () => {
+    const { clock, world, givenUp } = observing();
+    world.members = ['c0', 'c1'];
+    await clock.advance(60_000);
+    world.members = ['c0'];
+    await clock.advance(45_000);
+    expect(givenUp).toEqual([]);
+    await clock.advance(15_000);
+    expect(givenUp).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('2 of the 3 committee instances are gone') }]);
+  });
+
+  it("does not end the run when its own node leaves while offline, until the instances' timers have expired", async () => {
+    const { clock, world, resolved, leave } = observing();
+    world.isOnline = false;
     leave(TIMED_OUT);
     await clock.advance(HOUR_MS);
     expect(resolved).toEqual([]);

@@ -95,7 +95,8 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
   const { node } = seed;
   const isRemote = server === null || host !== undefined;
   const missing = isRemote ? watchArrivals({ node, server, parts, instances, host: host?.inUrl ?? '', meshPort }) : null;
-  const observer = earlier === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, flags, runFolder });
+  const committee = earlier?.launched?.machines;
+  const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
   const machines = createMachinesEnd(clouds.fleet, record);
   let left: readonly Problem[] = [];
   let isInVain = false;
@@ -135,8 +136,8 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
     async end({ phase, interrupts }) {
       isWaiting = false;
       missing?.end(phase, interrupts);
-      // A swarm that never formed has nobody who tells its nodes to leave: they are ended at once.
-      left = await machines.end(phase !== 'forming');
+      // Nobody tells the nodes to leave if the swarm never formed or its committee was lost, so they are terminated at once.
+      left = await machines.end(observer === null ? phase !== 'forming' : phase === 'sealed');
       if (left.length === 0) err(`all ${record.launched?.machines.length} machines have ended`);
     },
   };

@@ -1,9 +1,18 @@
 // What a launcher may conclude about a run that its committee conducts. Its own node may have slept or lost the network, so
-// silence proves nothing: only the coordinator can say that the run has not started, and only the providers that it is over.
+// silence alone proves nothing: only the coordinator can say that the run has not started, and time without contact counts
+// only while the committee's providers answer.
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { cloudOf, type FleetComponents, type FleetRecord, isAlive } from '../../../bootstrap/fleet-record.ts';
+import { majorityOf } from '../../../bootstrap/committee-placement.ts';
+import {
+  cloudOf,
+  type FleetComponents,
+  type FleetMachine,
+  type FleetPlace,
+  type FleetRecord,
+  isAlive,
+} from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
 import { words } from '../../base/shell-words.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
@@ -15,6 +24,11 @@ import { type OpenFlags, openRun } from './open-run.ts';
 import { summaryText } from './run-report.ts';
 
 const POLL_MS = { local: 1000, remote: 15_000 };
+/**
+ * Consecutive polls without contact after which the launcher warns or gives up: 2 minutes at remote providers if a majority of
+ * the committee's instances is gone, otherwise 15. Load instances may have replaced those members, and need time to be found.
+ */
+const SILENT_POLLS = { warning: 2, majorityGone: 8, unreachable: 60 };
 
 /** Whether the coordinator confirms at this moment that the swarm is still forming. */
 export async function isConfirmedForming(node: Pick<NodeProcess, 'control'>): Promise<boolean> {
@@ -26,34 +40,59 @@ export async function isConfirmedForming(node: Pick<NodeProcess, 'control'>): Pr
 interface EndWatch {
   readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs'>;
   readonly record: FleetRecord;
+  readonly committee: readonly FleetMachine[];
   /** While the launcher's node has a peer, the run is not over and no provider is asked. */
   readonly isConnected: () => boolean;
   readonly isCancelled: () => boolean;
-  /** Called once for each time that contact is lost while instances may be running. */
-  readonly onContactLost: () => void;
+  /** Called once for each time that contact is lost while this machine is online. */
+  readonly warn: (text: string) => void;
 }
 
-/**
- * Resolves to true when every provider confirms that no instance of the run is left, or when the instances' own timers have
- * expired, and to false when it is cancelled.
- */
-async function awaitRunOver({ fleet, record, isConnected, isCancelled, onContactLost }: EndWatch): Promise<boolean> {
-  const { runId, places, expiresWallMs } = record;
-  const pollMs = POLL_MS[places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
+const MISSED = 'the run ended while this machine was out of contact';
+
+const isIn = (place: FleetPlace, { cloud, region }: FleetMachine): boolean => place.cloud === cloud && place.region === region;
+
+/** What the providers say of the run. `isOnline`: at least one region of the committee answered. */
+async function askProviders({ fleet, record: { runId, places }, committee }: EndWatch) {
+  const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
+  const answered = places.flatMap((place, index) => {
+    const listed = lists[index];
+    return listed?.ok ? { place, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
+  });
+  return {
+    isOnline: answered.some(({ place }) => committee.some((member) => isIn(place, member))),
+    areAllGone: answered.length === places.length && answered.every(({ alive }) => alive.size === 0),
+    membersGone: committee.filter((member) => answered.some(({ place, alive }) => isIn(place, member) && !alive.has(member.id))).length,
+  };
+}
+
+/** Resolves to the reason why the run counts as over, or to null when it is cancelled. */
+async function awaitRunOver(watch: EndWatch): Promise<string | null> {
+  const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
+  const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
+  const limit = `${(SILENT_POLLS.unreachable * pollMs) / 60_000} min`;
   let silentPolls = 0;
   for (;;) {
     await fleet.sleep(pollMs);
-    if (isCancelled()) return false;
-    silentPolls = isConnected() ? 0 : silentPolls + 1;
-    if (silentPolls === 0) continue;
-    if (fleet.wallNowMs() >= expiresWallMs) return true;
-    const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
-    if (lists.every((listed) => listed.ok && !listed.value.some(isAlive))) return !isCancelled();
-    if (silentPolls === 2) onContactLost();
+    if (isCancelled()) return null;
+    if (isConnected()) {
+      silentPolls = 0;
+      continue;
+    }
+    if (fleet.wallNowMs() >= record.expiresWallMs) return MISSED;
+    const { isOnline, areAllGone, membersGone } = await askProviders(watch);
+    if (isCancelled()) return null;
+    if (areAllGone) return 'all instances ended before a report reached this machine';
+    silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
+    if (silentPolls >= SILENT_POLLS.majorityGone && committee.length - membersGone < majorityOf(committee.length))
+      return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;
+    if (silentPolls >= SILENT_POLLS.unreachable) return `no node of the run was reachable for ${limit}, although the providers were`;
+    if (silentPolls === SILENT_POLLS.warning)
+      warn(`no node of the run is reachable, although the providers are; if this lasts, all instances are terminated within ${limit}`);
   }
 }
 
-export interface ObserveInit extends Pick<EndWatch, 'fleet' | 'record'> {
+export interface ObserveInit extends Pick<EndWatch, 'fleet' | 'record' | 'committee'> {
   readonly seed: Pick<Seed, 'node' | 'seedState'>;
   readonly flags: OpenFlags & { readonly artifacts?: string };
   readonly runFolder: string;
@@ -64,25 +103,19 @@ export interface Observer extends Required<Pick<MadeNodes, 'watch' | 'resolveEnd
   cancel(): void;
 }
 
-const MISSED = 'the run ended while this machine was out of contact';
-const NO_CONTACT =
-  'no node of the run is reachable; if this machine is online, the run has ended, and its instances may be billed until you press Ctrl-C twice';
-const NO_STORE = `${MISSED}, and its instances are gone; with --artifacts, the report is kept for any later time`;
-
-export function observeRun({ seed, fleet, record, flags, runFolder }: ObserveInit): Observer {
+export function observeRun({ seed, fleet, record, committee, flags, runFolder }: ObserveInit): Observer {
   const { node } = seed;
-  const cancelled = Promise.withResolvers<boolean>();
+  const cancelled = Promise.withResolvers<null>();
   let isCancelled = false;
   let hasLeft = false;
   const cancel = (): void => {
     isCancelled = true;
-    cancelled.resolve(false);
+    cancelled.resolve(null);
   };
   const isConnected = (): boolean => !hasLeft && seed.seedState().connected;
   let warn: (text: string) => void = () => {};
-  const onContactLost = (): void => (hasLeft ? undefined : warn(NO_CONTACT));
-  const isOver = Promise.race([
-    awaitRunOver({ fleet, record, isConnected, isCancelled: () => isCancelled, onContactLost }),
+  const over = Promise.race([
+    awaitRunOver({ fleet, record, committee, isConnected, isCancelled: () => isCancelled, warn: (text) => warn(text) }),
     cancelled.promise,
   ]);
   let isKnownOver = false;
@@ -90,38 +123,42 @@ export function observeRun({ seed, fleet, record, flags, runFolder }: ObserveIni
     cancel,
     watch(say, giveUp) {
       warn = say;
-      void isOver.then((isGone) => {
-        isKnownOver = isGone;
-        if (isGone && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message: MISSED });
+      void over.then((message) => {
+        isKnownOver = message !== null;
+        if (message !== null && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message });
       });
     },
     async resolveEnd(left) {
       hasLeft = true;
+      warn = err;
       const { phase, sinceT0Ms } = node.status();
       const hasReport = node.report() !== null || existsSync(join(runFolder, RUN_FILES.facts));
-      if (isCancelled || (phase === 'sealed' && (hasReport || sinceT0Ms === null))) {
+      const isOfSurvivor = left.hasSurvivingReport === true;
+      if (isOfSurvivor) err(`${left.message}; the report is from a surviving voter`);
+      if (isCancelled || isOfSurvivor || (phase === 'sealed' && (hasReport || sinceT0Ms === null))) {
         cancel();
         return left;
       }
       if (!isKnownOver) err('this machine has lost contact with the run and waits for its instances to end; Ctrl-C terminates them');
-      if (!(await isOver)) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
+      const reason = await over;
+      if (reason === null) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
       const exit = phase === 'sealed' ? left.exit : 'quorumLost';
       // The node's own summary, which has no measurements, is shown in place of the message.
       const withoutReport = (message: string): NodeExit => {
         if (node.report() !== null) err(message);
         return { exit, message };
       };
-      if (flags.artifacts === undefined) return withoutReport(NO_STORE);
+      if (flags.artifacts === undefined) return withoutReport(`${reason}; with --artifacts, the measurements outlast the instances`);
       const again = words('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
       const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
-      if (!stored.ok) return withoutReport(`${MISSED}, and ${stored.problems[0]?.message}; try again with ${again}`);
-      err(`${MISSED}; the report is from the artifact store: ${again}`);
+      if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${again}`);
+      err(`${reason}; the report is from the artifact store: ${again}`);
       const { summary } = stored.value;
       // This node wrote them without any measurements, so a report made from them would contradict the stored one.
       for (const name of [RUN_FILES.facts, RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat])
         rmSync(join(runFolder, name), { force: true });
       writeSummaryTo(runFolder, summary, summaryText(summary));
-      return { exit: summary.verdict.exit, message: MISSED, summary };
+      return { exit: summary.verdict.exit, message: reason, summary };
     },
   };
 }

@@ -1,0 +1,55 @@
+// How the report reaches an observer when a majority of the committee is lost and nobody can seal the run. Each surviving
+// voter gives up, writes a report of what it has counted, and keeps it for the observer. An observer that hears no
+// coordinator asks the voters for these reports.
+
+import { isObserver } from '../core/config.ts';
+import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { sum } from '../report/numbers.ts';
+import type { RunReport } from './collector.ts';
+import type { RuntimeClock } from './components.ts';
+import type { ControlAnswer } from './control.ts';
+import { wait } from './runtime-clock.ts';
+
+const POLL_MS = 2000;
+
+/** The observer that this node keeps its report for if the run is not sealed; null unless this node is a voter. */
+export function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
+  const hasObserver = facts.hellos.get(config.founder)?.body.voter === false;
+  return hasObserver && !isObserver(config) && chain.voters.has(config.self) ? config.founder : null;
+}
+
+export interface SurvivingReport {
+  readonly voter: NodeId;
+  readonly report: RunReport;
+}
+
+export interface SurvivorSearch {
+  readonly state: Pick<NodeState, 'chain' | 'config' | 'nowMs' | 'orphanSinceMs'>;
+  readonly clock: RuntimeClock;
+  /** Asks a voter for its own report. Null if the voter cannot be reached. */
+  readonly ask: (voter: NodeId) => Promise<ControlAnswer | null>;
+  readonly isCancelled: () => boolean;
+}
+
+const windowsOf = ({ report }: SurvivingReport): number => sum(report.summary.nodes.map(({ windows }) => windows));
+
+/**
+ * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or the
+ * search is cancelled. A voter without a report may still have a coordinator, so the run may be going on.
+ */
+export async function findSurvivingReport({ state, clock, ask, isCancelled }: SurvivorSearch): Promise<SurvivingReport | null> {
+  const isOver = (): boolean => isCancelled() || state.chain.phase === 'sealed';
+  const isOrphaned = (): boolean => !isOver() && state.nowMs - state.orphanSinceMs > state.config.timing.graceMs;
+  while (!isOver()) {
+    await wait(clock, POLL_MS);
+    if (!isOrphaned()) continue;
+    const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self);
+    const answers = await Promise.all(voters.map(async (voter) => ({ voter, answer: await ask(voter) })));
+    if (!isOrphaned() || answers.some(({ answer }) => answer?.ok === false)) continue;
+    const found = answers.flatMap(({ voter, answer }) => (answer?.ok ? { voter, report: answer.value as RunReport } : []));
+    const [best] = found.sort((one, other) => windowsOf(other) - windowsOf(one));
+    if (best !== undefined) return best;
+  }
+  return null;
+}

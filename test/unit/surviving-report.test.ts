@@ -1,0 +1,42 @@
+// Tests when an observer takes the report of a surviving voter for the end of the run.
+
+import { expect, it } from 'vitest';
+import type { ControlAnswer } from '../../node/runtime/control.ts';
+import { findSurvivingReport, type SurvivorSearch } from '../../node/runtime/surviving-report.ts';
+import { createHandClock } from '../support/hand-clock.ts';
+
+const reportOf = (windows: number): ControlAnswer => ({ ok: true, value: { summary: { nodes: [{ windows }] } } });
+const NO_REPORT: ControlAnswer = { ok: false, code: 'QUILT_NO_REPORT', message: 'there is no report yet' };
+
+/** Of the voters a, b and c, those without an answer are unreachable. */
+function searching(answers: Record<string, ControlAnswer>, orphanMs: number) {
+  const clock = createHandClock();
+  const chain = { phase: 'running', voters: new Set(['a', 'b', 'c']) };
+  const state = { chain, config: { self: 'observer', timing: { graceMs: 16_000 } }, nowMs: orphanMs, orphanSinceMs: 0 };
+  const results: (string | null)[] = [];
+  void findSurvivingReport({
+    state: state as unknown as SurvivorSearch['state'],
+    clock,
+    ask: async (voter) => answers[voter] ?? null,
+    isCancelled: () => false,
+  }).then((found) => results.push(found?.voter ?? null));
+  return { clock, chain, results };
+}
+
+it('takes the most complete report once every reachable voter has one', async () => {
+  const answers: Record<string, ControlAnswer> = { a: reportOf(5), b: NO_REPORT };
+  const { clock, results } = searching(answers, 20_000);
+  await clock.advance(60_000);
+  expect(results).toEqual([]);
+  answers.b = reportOf(7);
+  await clock.advance(2000);
+  expect(results).toEqual(['b']);
+});
+
+it('ignores a voter that gave up while the run has a coordinator', async () => {
+  const { clock, chain, results } = searching({ a: reportOf(5) }, 1000);
+  await clock.advance(60_000);
+  chain.phase = 'sealed';
+  await clock.advance(2000);
+  expect(results).toEqual([null]);
+});
