@@ -10,7 +10,7 @@ import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { COORDINATOR_TIMEOUT_MS } from '../node/core/config.ts';
 import { isSignedWith, PUBLIC_KEY_BYTES, publicKeyObject, SIGNATURE_BYTES } from '../node/wire/ed25519.ts';
-import { bytesOf, fields, flagShape, integerOf, listOf, optional, type Shape, textOf } from '../node/wire/shape-check.ts';
+import { bytesOf, fields, flagShape, integerOf, listOf, optional, type Shape, textOf, tupleOf } from '../node/wire/shape-check.ts';
 
 export interface Ticket {
   /** Names the swarm in topics, protocols and hashes: 1 to 40 of a-z, 0-9 and '-'. */
@@ -59,12 +59,6 @@ const VERSION_WITH_OPTIONS = 3;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
 
-const absentOr =
-  (shape: Shape): Shape =>
-  (value) =>
-    value === undefined || shape(value);
-
-/** The last two may be left out. */
 const contentShapes: readonly Shape[] = [
   (value) => typeof value === 'string' && /^[a-z0-9-]{1,40}$/.test(value),
   bytesOf(32, 32),
@@ -76,8 +70,8 @@ const contentShapes: readonly Shape[] = [
   // The last moment that Date can write.
   integerOf(0, 8.64e15),
   (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
-  absentOr(flagShape),
-  absentOr(
+  optional(flagShape),
+  optional(
     fields<TicketOptions>({
       minNodes: optional(integerOf(1, 4096)),
       coordinatorTimeoutMs: optional(integerOf(COORDINATOR_TIMEOUT_MS.min, COORDINATOR_TIMEOUT_MS.max)),
@@ -85,6 +79,7 @@ const contentShapes: readonly Shape[] = [
     }),
   ),
 ];
+const isContent = tupleOf(contentShapes);
 
 /**
  * `sign` is the operator's. Problem: QUILT_TICKET_CONTENT when a value is out of bounds. About 330 characters with one
@@ -103,7 +98,7 @@ export function encodeTicket(ticket: Ticket, sign: (bytes: Uint8Array) => Uint8A
     ticket.program,
     ...optionalContent(ticket),
   ];
-  if (!contentShapes.every((shape, index) => shape(content[index]))) return fail(CONTENT);
+  if (!isContent(content)) return fail(CONTENT);
   const signed = encodeCbor(content);
   const body = Buffer.concat([sign(signedBytes(signed)), signed]);
   const version = content.length === contentShapes.length ? VERSION_WITH_OPTIONS : VERSION;
@@ -170,8 +165,7 @@ function checkedBody(compact: string): Buffer | null {
 function readContent(bytes: Uint8Array): Ticket | null {
   try {
     const content: unknown = decodeCbor(bytes);
-    if (!Array.isArray(content) || content.length > contentShapes.length) return null;
-    if (!contentShapes.every((shape, index) => shape(content[index]))) return null;
+    if (!Array.isArray(content) || !isContent(content)) return null;
     const [swarmId, swarmKey, operatorKey, seeds, expectNodes, witnesses, joinWithinMs, expiresWallMs, program, isLedBySeed] = content;
     return {
       swarmId,

@@ -67,6 +67,14 @@ export function optional(shape: Shape): Shape {
   return own;
 }
 
+/** An array with these elements, of which `optional` ones may be absent. */
+export const tupleOf =
+  (shapes: readonly Shape[]): Shape =>
+  (value) =>
+    Array.isArray(value) &&
+    value.length <= shapes.length &&
+    shapes.every((shape, index) => (value[index] === undefined && optionals.has(shape)) || shape(value[index]));
+
 /** An object with exactly these keys. */
 export function fields<T>(shapes: { readonly [K in keyof T]-?: Shape }): Shape {
   const expected = Object.entries<Shape>(shapes);

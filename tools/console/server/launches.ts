@@ -114,7 +114,7 @@ export function costView(cost: LaunchCost): CostView {
   return { vendors, totalUsd, worstUsd, usdPerHour, runMs, missing, notes, lines: costLines(cost) };
 }
 
-export interface RentedPlan {
+export interface InstancePlan {
   readonly placed: PlacedPlan | null;
   readonly machines: MachinesPlan;
 }
@@ -122,7 +122,7 @@ export interface RentedPlan {
 /**
  * Where the load would be on these machines, and everything that `launch` would refuse them for before it asks anybody.
  */
-export async function planOnMachines(planned: LaunchedPlan, machines: MachinesRequest, beyond = NOTHING_BEYOND): Promise<RentedPlan> {
+export async function planOnMachines(planned: LaunchedPlan, machines: MachinesRequest, beyond = NOTHING_BEYOND): Promise<InstancePlan> {
   const placed = await placeOnMachines(planned, flagsOf(machines, beyond));
   if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
   const all = placed.value.layout?.requests ?? [];

@@ -12,7 +12,7 @@ import { curve } from '../../../node/plan/planned.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
 import { endOf, peakOf as levelOf } from '../../../node/plan/shape.ts';
 import type { MachinesRequest, PlanView } from '../protocol.ts';
-import { planOnMachines, type RentedPlan } from './launches.ts';
+import { type InstancePlan, planOnMachines } from './launches.ts';
 
 const CURVE_SAMPLES = 121;
 
@@ -29,8 +29,8 @@ export interface PlanOfInit {
 
 export async function planOf({ scenario, text, nodes, machines, command, start }: PlanOfInit): Promise<GoodPlan> {
   const uncut = { scenario, plan: makePlan(scenario) };
-  const rented: RentedPlan | null = machines === undefined ? null : await planOnMachines(uncut, machines);
-  const placed: PlacedPlan | null = rented === null ? placeOnNodes(uncut, { nodes }) : rented.placed;
+  const onInstances: InstancePlan | null = machines === undefined ? null : await planOnMachines(uncut, machines);
+  const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(uncut, { nodes }) : onInstances.placed;
   const { plan } = placed ?? uncut;
   const { stepMs, total } = curve(scenario, plan.durationMs, CURVE_SAMPLES);
   const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${timetableText(fault)}; on ${whereText(fault)}`);
@@ -66,7 +66,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
     ...(faults.length === 0 ? {} : { faults }),
     targets: targetsOf(scenario),
     unplaceable: (placed?.unplaceable ?? []).map(({ reason }) => reason),
-    machines: rented?.machines ?? null,
+    machines: onInstances?.machines ?? null,
   };
 }
 
