@@ -46,14 +46,14 @@ export function createAwsCloud({ sendTo, accountIn, extras = {}, subnetIds = [],
     return known;
   };
   return {
-    async validate(order) {
+    async validate(order, earlier = []) {
       const wrong = wrongIn(order);
       if (wrong.length > 0) return wrong;
       const call = callsOf(order.region);
       const template = await templateRefusals(call, extras);
       if (template.length > 0) return template;
       const network = await findNetwork(call, order.region, subnetIds);
-      const refusals = network.ok ? await validateOrder(call, order, network.value) : [network.refusal];
+      const refusals = network.ok ? await validateOrder(call, order, network.value, earlier) : [network.refusal];
       if (refusals.length > 0) return refusals;
       const volume = await rootVolumeFor(call, order, extras);
       return volume.ok ? [] : [volume.refusal];

@@ -43,7 +43,12 @@ export function wrongIn(order: LaunchOrder): readonly Refusal[] {
 }
 
 /** Of an order in which nothing is wrong by itself (`wrongIn`). */
-export async function validateOrder(call: CallEc2, order: LaunchOrder, network: Network): Promise<readonly Refusal[]> {
+export async function validateOrder(
+  call: CallEc2,
+  order: LaunchOrder,
+  network: Network,
+  earlier: readonly LaunchOrder[],
+): Promise<readonly Refusal[]> {
   const zones = await call('DescribeAvailabilityZones', {});
   // Without an answer to the first question the others have none either.
   if (!zones.ok) return [zones.refusal];
@@ -54,7 +59,7 @@ export async function validateOrder(call: CallEc2, order: LaunchOrder, network: 
   if (noZones.length > 0) return noZones;
   const noSubnets = zonesWithoutSubnet(order, network);
   if (noSubnets.length > 0) return noSubnets;
-  const checks = await Promise.all([wrongTypes(call, order, network), wrongImage(call, order), wrongAddresses(call, order)]);
+  const checks = await Promise.all([wrongTypes(call, order, network), wrongImage(call, order), wrongAddresses(call, order, earlier)]);
   const refusals = checks.flat();
   return refusals.length > 0 ? refusals : dryRun(call, order, network);
 }
@@ -101,13 +106,16 @@ async function wrongImage(call: CallEc2, { image, region }: LaunchOrder): Promis
   return [absent(`aws ${region} has no image ${image}`, 'an image belongs to one region: give one of this one, or leave --image away')];
 }
 
-async function wrongAddresses(call: CallEc2, { address, count, region }: LaunchOrder): Promise<readonly Refusal[]> {
+async function wrongAddresses(call: CallEc2, order: LaunchOrder, earlier: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
+  const { address, region } = order;
   if (address !== 'reserved') return [];
+  const sharing = earlier.filter((other) => other.region === region && other.address === 'reserved');
+  const count = sharing.reduce((sum, other) => sum + other.count, order.count);
   const room = await addressRoom(call);
   if (!room.ok) return [room.refusal];
   if (room.value.free >= count) return [];
   const { free, max } = room.value;
-  const message = `${count} elastic addresses, and ${free} of the ${max} that the account may have in ${region} are free`;
+  const message = `${count} elastic addresses${sharing.length === 0 ? '' : ' for this launch together'}, and ${free} of the ${max} that the account may have in ${region} are free`;
   const hint = 'order less, release addresses, or ask for a higher limit in the Service Quotas console';
   return [{ code: 'QUILT_AWS_QUOTA', message, hint, cause: 'quota' }];
 }

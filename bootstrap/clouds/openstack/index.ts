@@ -32,11 +32,11 @@ type OpenPlace = (
 
 function createCloud(vendor: string, openPlace: OpenPlace): Cloud {
   return {
-    async validate(order) {
+    async validate(order, earlier = []) {
       const place = openPlace(order.region);
       if (!place.ok) return place.refusals;
       const wrong = wrongForm(vendor, place.value.settings.isClassic, order);
-      return wrong.length > 0 ? wrong : wrongForVendor(place.value, order);
+      return wrong.length > 0 ? wrong : wrongForVendor(place.value, order, earlier);
     },
     plan(order) {
       const place = openPlace(order.region);

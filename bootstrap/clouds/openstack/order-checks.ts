@@ -37,7 +37,7 @@ export function wrongForm(vendor: string, isClassic: boolean, order: LaunchOrder
   return found;
 }
 
-export async function wrongForVendor(place: Place, order: LaunchOrder): Promise<readonly Refusal[]> {
+export async function wrongForVendor(place: Place, order: LaunchOrder, earlier: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
   const [flavors, facts, zones] = await Promise.all([
     findFlavors(place, order.machineTypes),
     findFacts(place, order),
@@ -46,7 +46,7 @@ export async function wrongForVendor(place: Place, order: LaunchOrder): Promise<
   if (!flavors.ok) return [flavors.refusal];
   const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [noType(place, type)] : []));
   const first = flavors.value.get(order.machineTypes[0] ?? '') ?? null;
-  const quotas = first === null ? [] : await overQuota(place, order, first);
+  const quotas = first === null ? [] : await overQuota(place, [...earlier.filter(({ region }) => region === order.region), order]);
   const sent = await userDataFor(place, order);
   const tooLong = sent.ok && Buffer.byteLength(sent.value) > SENT_BYTES_MAX ? [longUserData(place, order)] : [];
   const small = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : smallDisk(place, order, type, flavor)));
@@ -105,14 +105,21 @@ export const QUOTA_KEYS = [
 export const quotasOf = ({ limits }: Limits): readonly Quota[] =>
   QUOTA_KEYS.map(([what, used, limit]) => ({ what, used: limits?.absolute?.[used] ?? 0, limit: limits?.absolute?.[limit] ?? -1 }));
 
-async function overQuota({ api, vendor, region, settings }: Place, order: LaunchOrder, flavor: Flavor): Promise<readonly Refusal[]> {
+/** `orders`: those of the launch in this region, which share its quotas. An unknown flavor is refused with its own order. */
+async function overQuota(place: Place, orders: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
+  const { api, vendor, region, settings } = place;
   const answer = await api.call<Limits>({ service: 'compute', path: '/limits', doing: `look at the quotas of ${region}` });
   if (!answer.ok) return [answer.refusal];
-  const needs = [order.count, order.count * flavor.vcpus, order.count * flavor.ramMb];
+  const flavors = await findFlavors(place, [...new Set(orders.flatMap(({ machineTypes }) => machineTypes.slice(0, 1)))]);
+  if (!flavors.ok) return [flavors.refusal];
+  const total = (each: (flavor: Flavor | null | undefined, order: LaunchOrder) => number): number =>
+    orders.reduce((sum, order) => sum + order.count * each(flavors.value.get(order.machineTypes[0] ?? ''), order), 0);
+  const needs = [total(() => 1), total((flavor) => flavor?.vcpus ?? 0), total((flavor) => flavor?.ramMb ?? 0)];
   const quotas = quotasOf(answer.value).map((quota, index) => ({ ...quota, needed: needs[index] ?? 0 }));
-  if (order.address === 'reserved' && !settings.isClassic) {
+  const reserved = total((_flavor, { address }) => Number(address === 'reserved'));
+  if (reserved > 0 && !settings.isClassic) {
     const addresses = await addressQuota({ api });
-    if (addresses !== null) quotas.push({ ...addresses, needed: order.count });
+    if (addresses !== null) quotas.push({ ...addresses, needed: reserved });
   }
   const hint = 'ask the provider for more, or for fewer machines';
   return quotas

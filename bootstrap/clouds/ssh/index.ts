@@ -35,11 +35,14 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
     return { candidates, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
   };
   return {
-    async validate(order) {
+    async validate(order, earlier = []) {
       const refusals = wrongIn(order, inventory);
       if (refusals.length > 0) return refusals;
       const { candidates, mismatches } = await usableFor(order);
-      return candidates.size < order.count ? mismatches : [];
+      if (candidates.size < order.count) return mismatches;
+      const sharing = earlier.filter((other) => other.region === order.region && wrongIn(other, inventory).length === 0);
+      const others = await Promise.all(sharing.map(async (other) => ({ count: other.count, ...(await usableFor(other)) })));
+      return tooFewTogether(order.region, [...others, { count: order.count, candidates }]);
     },
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
@@ -68,6 +71,24 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
     },
     check: (region) => check(hostsOf(region), region, call, checkPlatform),
   };
+}
+
+/** A host carries one machine, so the orders of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
+function tooFewTogether(region: string, orders: readonly { count: number; candidates: ReadonlyMap<Host, string> }[]): Refusal[] {
+  type Order = (typeof orders)[number];
+  const owners = new Map<Host, Order>();
+  const place = (order: Order, tried: Set<Order>): boolean => {
+    if (tried.has(order)) return false;
+    tried.add(order);
+    const hosts = [...order.candidates.keys()];
+    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => place(owners.get(each) as Order, tried));
+    if (host !== undefined) owners.set(host, order);
+    return host !== undefined;
+  };
+  const machines = orders.flatMap((order) => Array<Order>(order.count).fill(order));
+  const placed = machines.filter((order) => place(order, new Set())).length;
+  if (placed === machines.length) return [];
+  return [wrong(`this launch needs ${machines.length} hosts of ${region} together, and ${placed} fit`, 'ask for fewer, or add hosts')];
 }
 
 const isMark = (mark: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(mark);
