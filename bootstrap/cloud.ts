@@ -224,6 +224,8 @@ export interface CloudType {
   readonly architectureOf?: (machineType: string) => 'amd64' | 'arm64';
   /** Whether its spot machines are told before they are taken back, and `join --watch-notice NAME` hears it. */
   readonly hasNotice?: boolean;
+  /** An instance has its reserved address from its first packet on. Otherwise it gets it only as its order completes. */
+  readonly bootsWithReservedAddress?: boolean;
   /** Words for `join` on a machine of this type; where machines are shared, how much of one is this node's. */
   joinFlags(machineType: string): readonly string[];
   /**

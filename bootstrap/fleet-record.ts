@@ -56,8 +56,6 @@ export interface FleetComponents {
   readonly wallNowMs: () => number;
   /** Hears a sentence for people now and then, while something takes long. */
   readonly say?: (sentence: string) => void;
-  /** For the record. */
-  readonly outlivesLauncher?: boolean;
 }
 
 export function recordOf(parts: readonly FleetPart[]): FleetRecord {

@@ -16,7 +16,18 @@ export interface Fleet {
   readonly instances: readonly Instance[];
   /** Why there are fewer than ordered; empty when there are not. */
   readonly refusals: readonly Refusal[];
+  /** Set if the launch went on before all providers had answered. The other fields are then incomplete. */
+  readonly open?: OpenOrders;
 }
+
+export interface OpenOrders {
+  /** The complete fleet, once it is in the journal. It may be too small: nothing is rolled back. */
+  readonly answered: Promise<Fleet>;
+  /** Stops ordering and waiting. Instances that were created by then are in `answered`. */
+  cancel(): void;
+}
+
+const PROCEED_POLL_MS = 1000;
 
 export interface FleetOptions {
   /** The record of an earlier stage of the same run. The result includes its instances, and a rollback ends them too. */
@@ -25,6 +36,8 @@ export interface FleetOptions {
   readonly misfit?: (instances: readonly Instance[]) => string | null;
   /** Added to the hint when too few instances came. */
   readonly hint?: string;
+  /** Asked every second while orders are open: whether to return without waiting for them. */
+  readonly mayProceed?: (open: readonly FleetPart[], instances: readonly Instance[]) => boolean;
 }
 
 /**
@@ -36,19 +49,23 @@ export async function launchFleet(
   parts: readonly FleetPart[],
   instancesMin: number,
   signal: AbortSignal,
-  { earlier, misfit, hint }: FleetOptions = {},
+  { earlier, misfit, hint, mayProceed }: FleetOptions = {},
 ): Promise<Result<Fleet>> {
   const endEarlier = async (): Promise<readonly Problem[]> => (earlier === undefined ? [] : endFleet(components, earlier));
+  const rethrow = async (error: unknown): Promise<never> => {
+    await endEarlier();
+    throw error;
+  };
   const plain = recordOf(parts);
-  const wrong = await validateParts((name) => cloudOf(components, name), parts);
+  const wrong = await validateParts((name) => cloudOf(components, name), parts).catch(rethrow);
   const taken = earlier === undefined ? await alreadyThere(components, plain) : [];
   const clocks = plain.places.flatMap((place) => wrongClock(place, cloudOf(components, place.cloud)) ?? []);
   if (wrong.length + taken.length + clocks.length > 0) return fail(...wrong, ...taken, ...clocks, ...(await endEarlier()));
   const known = earlier?.places ?? [];
   const added = plain.places.filter(({ cloud, region }) => !known.some((each) => each.cloud === cloud && each.region === region));
-  const places = [...known, ...(await withAccounts(components, added))];
+  const places = [...known, ...(await withAccounts(components, added).catch(rethrow))];
   const expiresWallMs = Math.max(plain.expiresWallMs, earlier?.expiresWallMs ?? 0);
-  const record = { ...plain, expiresWallMs, places, ...(components.outlivesLauncher === true ? { outlivesLauncher: true } : {}) };
+  const record = { ...plain, expiresWallMs, places };
   if (signal.aborted) {
     const left = await endEarlier();
     return fail(interrupted(record.runId, left.length === 0), ...left);
@@ -56,14 +73,15 @@ export async function launchFleet(
   try {
     components.journal.write(record);
   } catch (error) {
-    await endEarlier();
-    throw error;
+    return rethrow(error);
   }
-  const outcomes = await Promise.all(parts.map((part) => launchPart(components, part, signal)));
-  const launched = { ...record, launched: launchedOf(parts, outcomes, components.wallNowMs(), earlier?.launched) };
-  writeAgain(components, launched);
-  const instances = outcomes.flatMap((outcome) => outcome.instances);
-  const refusals = outcomes.flatMap((outcome) => outcome.refusals);
+  const orders = placeOrders(components, parts, { record, earlier, signal });
+  while (mayProceed !== undefined && orders.open.size > 0 && !signal.aborted) {
+    if (mayProceed([...orders.open], orders.instances))
+      return ok({ record, instances: [...orders.instances], refusals: [], open: { answered: orders.answered, cancel: orders.cancel } });
+    await Promise.race([orders.answered, components.sleep(PROCEED_POLL_MS)]);
+  }
+  const { record: launched, instances, refusals } = await orders.answered;
   const shortfall = instances.length < instancesMin ? `needs ${instancesMin}` : (misfit?.(instances) ?? null);
   if (!signal.aborted && shortfall === null) return ok({ record: launched, instances, refusals });
   const left = await endFleet(components, launched);
@@ -72,6 +90,32 @@ export async function launchFleet(
     ? interrupted(record.runId, isEnded)
     : tooFew(`run ${record.runId} got ${instances.length} machines and ${shortfall}; ${ending(isEnded)}`, refusals, hint);
   return fail(why, ...refusals, ...left);
+}
+
+interface OrdersInit {
+  readonly record: FleetRecord;
+  readonly earlier: FleetRecord | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** `open` and `instances` change as the providers answer. */
+function placeOrders(components: FleetComponents, parts: readonly FleetPart[], { record, earlier, signal }: OrdersInit) {
+  const cancelled = new AbortController();
+  const stopped = AbortSignal.any([signal, cancelled.signal]);
+  const open = new Set(parts);
+  const instances: Instance[] = [];
+  const place = async (part: FleetPart): Promise<LaunchOutcome> => {
+    const outcome = await launchPart(components, part, stopped);
+    open.delete(part);
+    instances.push(...outcome.instances);
+    return outcome;
+  };
+  const answered = Promise.all(parts.map(place)).then((outcomes): Fleet => {
+    const launched = { ...record, launched: launchedOf(parts, outcomes, components.wallNowMs(), earlier?.launched) };
+    writeAgain(components, launched);
+    return { record: launched, instances: outcomes.flatMap((each) => each.instances), refusals: outcomes.flatMap((each) => each.refusals) };
+  });
+  return { open, instances, answered, cancel: () => cancelled.abort() };
 }
 
 /** Validates all orders at once. Each provider also sees its earlier orders, because they share its quotas. */
@@ -93,7 +137,7 @@ function launchedOf(parts: readonly FleetPart[], outcomes: readonly LaunchOutcom
 }
 
 /** Without it somebody else has to look for longer; the machines are there, and not to be lost for a full disk. */
-function writeAgain({ journal, say }: FleetComponents, record: FleetRecord): void {
+export function writeAgain({ journal, say }: Pick<FleetComponents, 'journal' | 'say'>, record: FleetRecord): void {
   try {
     journal.write(record);
   } catch (error) {

@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
 import { bundlePaths } from '../../bootstrap/bundle-server.ts';
-import { majorityOf } from '../../bootstrap/committee-placement.ts';
 import { validateParts } from '../../bootstrap/fleet.ts';
+import type { FleetPart } from '../../bootstrap/fleet-record.ts';
 import { INSTANCES_MAX, type MachineRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import { type ProgramBundle, packProgram } from '../../bootstrap/program-bundle.ts';
 import { err } from '../adapters/terminal.ts';
@@ -30,14 +30,14 @@ import { gateOptions } from './parts/gate-flags.ts';
 import { holdLaunch } from './parts/hold-launch.ts';
 import { committeeOrders, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from './parts/launch-committee.ts';
 import { agreeToCost, costOfLaunch } from './parts/launch-cost.ts';
-import { abandon, orderInstances, runOnFleet } from './parts/launch-fleet.ts';
+import { abandon, orderCommittee, runOnFleet } from './parts/launch-fleet.ts';
 import { hostArgument, loopbackWarning } from './parts/launch-host.ts';
 import { committeeOf, countOf, isFar, layOut, layoutLines, layoutOptions, loadOf } from './parts/launch-layout.ts';
 import { LOOPBACK, NO_HOST, type OrderContext, orderOf, partsOf } from './parts/launch-orders.ts';
 import { BUNDLE_PORT, MESH_PORT, serveProgram } from './parts/launch-ports.ts';
 import type { Flags, Launch, Steered, WrittenFlags } from './parts/launch-types.ts';
 import { machineOptions, machinesFor } from './parts/machine-mix.ts';
-import { createMachinesEnd } from './parts/machines-end.ts';
+import { createMachinesEnd, terminateAndRethrow } from './parts/machines-end.ts';
 import { consoleWords } from './parts/node-console.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from './parts/node-options.ts';
 import { makeRunId, makeSwarm } from './parts/operator.ts';
@@ -63,7 +63,10 @@ export async function launch(
 ): Promise<void> {
   const prepared = steered === undefined ? await prepareRun(file, written, extras) : ok(steered.prepared);
   const load = prepared.ok ? await machinesFor(prepared.value, written) : parseLaunchRequests(written.on);
-  const layout = prepared.ok && load.ok ? layOut(steered?.atMost ?? prepared.value, load.value, written) : null;
+  const layout =
+    prepared.ok && load.ok
+      ? layOut(steered?.atMost ?? prepared.value, load.value, { ...written, isLedBySeed: steered !== undefined })
+      : null;
   const named = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
   const clouds = await openClouds(named.map(({ cloud }) => cloud));
   const foreign = await foreignMachines(named);
@@ -248,30 +251,39 @@ async function withCommittee(plan: Launch, program: Program, isInterrupted: () =
   const launching = holdLaunch(clouds.fleet.sleep);
   const size = members.value.length;
   err(`launching the committee of ${size}; if this program dies: quilt-swarm reap ${plan.runId}`);
-  const launched = await orderInstances(plan, { parts: members.value, instancesMin: majorityOf(size), launching });
+  const launched = await orderCommittee(clouds.fleet, members.value, launching);
   if (!launched.ok) return abandon(null, launched.problems);
   const { record, instances } = launched.value;
-  const rollBack = async (seed: Seed | null, problems: readonly Problem[]): Promise<void> => {
-    const machines = createMachinesEnd(clouds.fleet, record);
-    void launching.isLeft.then(machines.leave);
-    await abandon(seed, [...problems, ...(await machines.end(false))]);
-  };
   const run = { fleet: clouds.fleet, size, signal: launching.signal };
-  err(`uploading the program (${Math.ceil(program.sizeBytes / 1e6)} MB) to each committee instance when it has booted`);
-  const ready = await uploadToCommittee(run, members.value, { instances, bundle: program, waitMs });
-  if (!ready.ok) return rollBack(null, ready.problems);
-  const committee = ready.value.map(seedAddressOf);
-  const seed = await startSeed(plan, program, { committee, listen: [], announce: [], witnesses: 1 + committee.length, isVoter: false });
-  if (!seed.ok) return rollBack(null, seed.problems);
-  const { node, ticket } = seed.value;
-  const load = loadOf(requests);
-  const hasJoined = (id: string): boolean => node.status().nodes.some((each) => each.node === id);
-  const joined = await joinCommittee(run, ready.value, { ticket, token, load, hasJoined });
-  if (!joined.ok) return rollBack(seed.value, joined.problems);
-  const parts = partsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
-  if (!parts.ok) return rollBack(seed.value, parts.problems);
-  err('the committee is up; once the load runs, this machine may sleep or go offline');
-  await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching, server: null, earlier: record });
+  let seed: Seed | null = null;
+  const startCommittee = async (): Promise<Result<{ seed: Seed; parts: FleetPart[] }>> => {
+    err(`uploading the program (${Math.ceil(program.sizeBytes / 1e6)} MB) to each committee instance when it has booted`);
+    const ready = await uploadToCommittee(run, members.value, { instances, bundle: program, waitMs });
+    if (!ready.ok) return ready;
+    const committee = ready.value.map(seedAddressOf);
+    const started = await startSeed(plan, program, {
+      committee,
+      listen: [],
+      announce: [],
+      witnesses: 1 + committee.length,
+      isVoter: false,
+    });
+    if (!started.ok) return started;
+    seed = started.value;
+    const { node, ticket } = seed;
+    const load = loadOf(requests);
+    const hasJoined = (id: string): boolean => node.status().nodes.some((each) => each.node === id);
+    const joined = await joinCommittee(run, ready.value, { ticket, token, load, hasJoined });
+    if (!joined.ok) return joined;
+    const parts = partsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
+    return parts.ok ? ok({ seed: started.value, parts: parts.value }) : parts;
+  };
+  const machines = createMachinesEnd(clouds.fleet, record);
+  void launching.isLeft.then(machines.leave);
+  const started = await startCommittee().catch(terminateAndRethrow(machines));
+  if (!started.ok) return abandon(seed, [...started.problems, ...(await machines.end(false))]);
+  err('the committee is up; keep this machine online until it has taken over');
+  await runOnFleet(plan, { ...started.value, launching, server: null, earlier: record });
 }
 
 type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'isPatient' | 'isVoter' | 'committee'>;

@@ -204,6 +204,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     child.kill('SIGCONT');
     const { code, stdout, stderr } = await ended;
     expectPassed(code, stdout, stderr);
+    expect(stderr).toContain('the committee has taken over');
     expect(stderr).toContain('all 5 machines have ended');
     const summary = JSON.parse(stdout) as Summary;
     expect(summary.nodes.filter(({ role }) => role === 'load')).toHaveLength(2);

@@ -118,6 +118,11 @@ describe('disks', () => {
     expect(unwrap(layoutOf('aws:us-east-1:c7i.large=10')).requests).toEqual([expect.not.objectContaining({ dataGB: expect.anything() })]);
   });
 
+  it('hold no history on the load instances of a search, which never vote', async () => {
+    const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600', { committee: 0, isLedBySeed: true }, await planFor('3h')));
+    expect(requests.map(({ count, dataGB = 0 }) => [count, dataGB > 20])).toEqual([[600, false]]);
+  });
+
   it("hold a long run's history on the instances that may vote, and are priced", async () => {
     const long = await planFor('3h');
     const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600 aws:us-west-2:c7i.large=100@spot', {}, long));

@@ -115,6 +115,7 @@ export const cloudType: CloudType = {
   markets: ['on-demand', 'spot'],
   boot: 'cloud-init',
   hasNotice: true,
+  bootsWithReservedAddress: true,
   architectureOf,
   // The whole machine is the node's.
   joinFlags: () => [],

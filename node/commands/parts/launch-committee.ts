@@ -30,7 +30,7 @@ export interface ReadyMember extends Member {
 }
 
 /** How long the launch waits for the other members once a majority has completed a step. */
-const STRAGGLER_MS = 120_000;
+export const STRAGGLER_MS = 120_000;
 /** A member that has the program and the ticket joins within seconds unless its mesh port is blocked. */
 const JOIN_MS_MAX = 120_000;
 const RETRY_MS = { local: 100, remote: 3000 };

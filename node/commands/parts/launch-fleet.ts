@@ -2,23 +2,25 @@
 // instances when the run is over, when too few of them remain, or when a signal says so.
 
 import type { BundleServer } from '../../../bootstrap/bundle-server.ts';
-import type { Instance } from '../../../bootstrap/cloud.ts';
+import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { type Fleet, type FleetOptions, launchFleet } from '../../../bootstrap/fleet.ts';
-import { type FleetPart, type FleetRecord, recordOf } from '../../../bootstrap/fleet-record.ts';
+import { type FleetComponents, type FleetPart, type FleetRecord, recordOf } from '../../../bootstrap/fleet-record.ts';
 import { NotRecorded } from '../../../bootstrap/launch-journals.ts';
 import { err } from '../../adapters/terminal.ts';
-import { type ExitName, fail, type Problem, type Result } from '../../base/errors.ts';
+import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Seed } from './compose-seed.ts';
 import { conductRun, type MadeNodes } from './conduct-run.ts';
-import { watchEnds } from './ended-machines.ts';
+import { type WatchInit, watchEnds } from './ended-machines.ts';
 import { finish, finishWithProblems } from './finish.ts';
 import type { HeldLaunch } from './hold-launch.ts';
 import { misfitOf } from './launch-capacity.ts';
-import { committeeOf, countOf, loadOf } from './launch-layout.ts';
+import { STRAGGLER_MS } from './launch-committee.ts';
+import { countOf, loadOf } from './launch-layout.ts';
 import { isConfirmedForming, observeRun } from './launch-observer.ts';
 import { portsLine } from './launch-ports.ts';
+import { createTakeover } from './launch-takeover.ts';
 import type { Launch } from './launch-types.ts';
-import { createMachinesEnd, exitWithLeft, leftBehind } from './machines-end.ts';
+import { createMachinesEnd, exitWithLeft, leftBehind, terminateAndRethrow } from './machines-end.ts';
 import { watchArrivals } from './missing-machines.ts';
 
 /** Far nodes that were told to stop now hand over their last seconds within this time, or they are lost. */
@@ -27,21 +29,51 @@ const STOP_MS_MAX = 20_000;
 const DRAIN_MS_OF_TERM = 4_000;
 const MIN_NODES_HINT = '--min-nodes lets a run start without all of its instances, for example --min-nodes 95%';
 
-export interface OrderInit extends FleetOptions {
+interface OrderInit extends FleetOptions {
   readonly parts: readonly FleetPart[];
   readonly instancesMin: number;
   readonly launching: HeldLaunch;
 }
 
 /** Creates instances. After a failure, all instances of the run have been terminated, or a problem says what is left. */
-export async function orderInstances(plan: Launch, { parts, instancesMin, launching, ...options }: OrderInit): Promise<Result<Fleet>> {
-  const { flags, prepared, clouds, requests } = plan;
-  const { onCoordinatorLoss = prepared.scenario.policies.onCoordinatorLoss } = flags;
-  const fleet = { ...clouds.fleet, outlivesLauncher: onCoordinatorLoss === 'reelect' || committeeOf(requests).length > 0 };
+async function orderInstances(fleet: FleetComponents, { parts, instancesMin, launching, ...options }: OrderInit): Promise<Result<Fleet>> {
   const ordered = launchFleet(fleet, parts, instancesMin, launching.signal, options).catch(notRecorded);
   const launched = (await Promise.race([ordered, launching.isLeft])) ?? fail(INTERRUPTED, ...leftBehind(recordOf(parts)));
-  if (launched.ok) for (const { message } of launched.value.refusals) err(`the launch goes on with fewer instances: ${message}`);
+  if (launched.ok) sayRefusals(launched.value, err);
   return launched;
+}
+
+function sayRefusals({ refusals }: Fleet, say: (text: string) => void): void {
+  for (const { message } of refusals) say(`the launch goes on with fewer instances: ${message}`);
+}
+
+/** Orders the committee. Once a majority exists, the other members get a bounded time, and then their orders are cancelled. */
+export async function orderCommittee(fleet: FleetComponents, parts: readonly FleetPart[], launching: HeldLaunch): Promise<Result<Fleet>> {
+  const instancesMin = majorityOf(parts.length);
+  let untilMs = Number.POSITIVE_INFINITY;
+  const mayProceed: FleetOptions['mayProceed'] = (_open, instances) => {
+    if (instances.length >= instancesMin) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
+    return fleet.wallNowMs() >= untilMs;
+  };
+  const launched = await orderInstances(fleet, { parts, instancesMin, launching, mayProceed });
+  const open = launched.ok ? launched.value.open : undefined;
+  if (open === undefined) return launched;
+  open.cancel();
+  const answered = await Promise.race([open.answered, launching.isLeft]);
+  return answered === null ? fail(INTERRUPTED, ...leftBehind(recordOf(parts))) : ok(answered);
+}
+
+/**
+ * The run need not wait for open orders once enough nodes have joined, or when half of --join-within has passed: the swarm then
+ * decides for itself. No load may start, however, on an instance that has yet to get its reserved address.
+ */
+function mayStartRun({ clouds, flags, minNodes }: Launch, { node }: Seed): NonNullable<FleetOptions['mayProceed']> {
+  const untilMs = clouds.fleet.wallNowMs() + flags.joinWithin / 2;
+  return (open) => {
+    if (open.some(({ cloud, order }) => order.address === 'reserved' && clouds.typeOf(cloud).bootsWithReservedAddress !== true))
+      return false;
+    return clouds.fleet.wallNowMs() >= untilMs || node.status().nodes.filter(({ load }) => load).length >= minNodes;
+  };
 }
 
 const INTERRUPTED: Problem = { code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted' };
@@ -71,52 +103,99 @@ export interface FleetInit {
   readonly earlier?: FleetRecord;
 }
 
-export async function runOnFleet(plan: Launch, { seed, parts, launching, server, earlier }: FleetInit): Promise<void> {
-  const { prepared, flags, runFolder, clouds, requests, minNodes } = plan;
+/** Returns a function that says why the run cannot start on some of the instances, or null if it can. */
+function shortfallCheck({ prepared, requests, minNodes }: Launch, parts: readonly FleetPart[]): NonNullable<FleetOptions['misfit']> {
   const load = loadOf(requests);
-  const loadParts = parts.slice(0, load.length);
-  const shortfallOf = (instances: readonly Instance[]): string | null => {
+  return (instances) => {
     const byOrder = Map.groupBy(instances, ({ orderId }) => orderId);
-    const present = load.map((request, index) => ({ ...request, count: byOrder.get(loadParts[index]?.order.orderId ?? '')?.length ?? 0 }));
+    const present = load.map((request, index) => ({ ...request, count: byOrder.get(parts[index]?.order.orderId ?? '')?.length ?? 0 }));
     if (countOf(present) < minNodes) return `needs ${minNodes} that generate load`;
     const misfit = countOf(present) < countOf(load) ? misfitOf(prepared.plan, present) : null;
     return misfit === null ? null : `they do not suffice: ${misfit}`;
   };
+}
+
+/** Resolves to the reason if too few instances were delivered or remain while the swarm forms, and otherwise to null. */
+async function watchShortfall(
+  plan: Launch,
+  parts: readonly FleetPart[],
+  { record, instances }: Fleet,
+  { isForming, confirm }: Required<Pick<WatchInit, 'isForming' | 'confirm'>>,
+): Promise<string | null> {
+  const shortfallOf = shortfallCheck(plan, parts);
+  const shortfall = shortfallOf(instances);
+  if (shortfall !== null && isForming() && (await confirm()))
+    return `run ${record.runId} got ${instances.length} machines and ${shortfall}`;
+  // A run begins without a redundant seed.
+  const loadOrders = new Set(parts.slice(0, loadOf(plan.requests).length).map(({ order }) => order.orderId));
+  const ofLoad = instances.filter(({ orderId }) => loadOrders.has(orderId));
+  return watchEnds({
+    ...plan.clouds.fleet,
+    record,
+    instances: ofLoad,
+    suffice: (remaining) => shortfallOf(remaining) === null,
+    isForming,
+    confirm,
+  });
+}
+
+export async function runOnFleet(plan: Launch, { seed, parts, launching, server, earlier }: FleetInit): Promise<void> {
+  const { prepared, flags, runFolder, clouds, requests, minNodes } = plan;
+  const load = loadOf(requests);
   const wanted = countOf(requests.slice(0, parts.length));
   err(`launching ${wanted} machines: ${parts.map(({ cloud, order }) => `${cloud} ${order.region} ${order.count}`).join(', ')}`);
   const { host, meshPort } = flags;
   if (host !== undefined && server !== null) err(portsLine(host.inUrl, meshPort, server.port, plan.written));
   const instancesMin = wanted - countOf(load) + minNodes;
-  const launched = await orderInstances(plan, { parts, instancesMin, launching, earlier, misfit: shortfallOf, hint: MIN_NODES_HINT });
+  const takeover = createTakeover(clouds.fleet);
+  const options = { earlier, misfit: shortfallCheck(plan, parts), hint: MIN_NODES_HINT, mayProceed: mayStartRun(plan, seed) };
+  const launched = await orderInstances({ ...clouds.fleet, journal: takeover.journal }, { parts, instancesMin, launching, ...options });
   if (!launched.ok) return abandon(seed, launched.problems);
   launching.isOver();
-  const { record, instances } = launched.value;
-  err(`${instances.length} machines are starting; if this program dies: quilt-swarm reap ${record.runId}`);
+  const { record, open } = launched.value;
+  const answered = open?.answered ?? Promise.resolve(launched.value);
+  const starting = open === undefined ? `${launched.value.instances.length} machines are starting` : 'going on while orders are still open';
+  err(`${starting}; if this program dies: quilt-swarm reap ${record.runId}`);
   const { node } = seed;
-  const isRemote = server === null || host !== undefined;
-  const missing = isRemote ? watchArrivals({ node, server, parts, instances, host: host?.inUrl ?? '', meshPort }) : null;
   const committee = earlier?.launched?.machines;
   const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
-  const machines = createMachinesEnd(clouds.fleet, record);
+  const machines = createMachinesEnd(clouds.fleet, record, open);
+  let missing = null as ReturnType<typeof watchArrivals> | null;
+  let machineCount = record.launched?.machines.length;
   let left: readonly Problem[] = [];
   let isInVain = false;
   /** Machines that are ended from here have not ended by themselves. */
   let isWaiting = true;
+  const isForming = (): boolean => isWaiting && node.status().phase === 'forming';
+  const confirm = async (): Promise<boolean> => observer === null || isConfirmedForming(node);
+  /** Resolves to the reason why the run cannot begin, or to null. */
+  const watchInstances = async (fleet: Fleet, say: (text: string) => void): Promise<string | null> => {
+    const { instances } = fleet;
+    machineCount = fleet.record.launched?.machines.length;
+    if (!isWaiting) return null;
+    if (open !== undefined) sayRefusals(fleet, say);
+    if (server === null || host !== undefined)
+      missing = watchArrivals({ node, server, parts, instances, host: host?.inUrl ?? '', meshPort });
+    missing?.watch(say);
+    return watchShortfall(plan, parts, fleet, { isForming, confirm });
+  };
+  const watchTakeover = async (say: (text: string) => void): Promise<void> => {
+    const { onCoordinatorLoss = prepared.scenario.policies.onCoordinatorLoss } = flags;
+    if (observer === null && onCoordinatorLoss !== 'reelect') return;
+    const hasTakenOver = await takeover.watch(
+      () => node.status().phase,
+      () => !isWaiting,
+    );
+    if (hasTakenOver && observer !== null) say('the committee has taken over; this machine may sleep or go offline');
+  };
   const made: MadeNodes = {
     stopMsMax: STOP_MS_MAX,
     drainMsOfTerm: DRAIN_MS_OF_TERM,
     watch(say, giveUp) {
-      missing?.watch(say);
       observer?.watch(say, giveUp);
-      void watchEnds({
-        ...clouds.fleet,
-        record,
-        // A run begins without a redundant seed.
-        instances: instances.filter(({ orderId }) => loadParts.some(({ order }) => order.orderId === orderId)),
-        suffice: (remaining) => shortfallOf(remaining) === null,
-        isForming: () => isWaiting && node.status().phase === 'forming',
-        confirm: async () => observer === null || isConfirmedForming(node),
-      }).then((message) => {
+      void watchTakeover(say);
+      void answered.then(async (fleet) => {
+        const message = await watchInstances(fleet, say);
         if (message === null) return;
         isInVain = true;
         observer?.cancel();
@@ -138,11 +217,14 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
       missing?.end(phase, interrupts);
       // Nobody tells the nodes to leave if the swarm never formed or its committee was lost, so they are terminated at once.
       left = await machines.end(observer === null ? phase !== 'forming' : phase === 'sealed');
-      if (left.length === 0) err(`all ${record.launched?.machines.length} machines have ended`);
+      if (left.length === 0) err(`all ${machineCount === undefined ? '' : `${machineCount} `}machines have ended`);
     },
   };
   const conduct = plan.steered?.conduct ?? conductRun;
-  const exit = await conduct({ seed, prepared, folder: runFolder, flags, runId: record.runId, made });
+  const exit = await conduct({ seed, prepared, folder: runFolder, flags, runId: record.runId, made }).catch((error) => {
+    isWaiting = false;
+    return terminateAndRethrow(machines)(error);
+  });
   if (!isInVain) for (const line of missing?.lines() ?? []) err(line);
   if (left.length > 0) return finishWithProblems(left, exitWithLeft(exit, left));
   finish(await plan.gate(exit, runFolder));

@@ -21,6 +21,8 @@ export interface LayoutFlags {
   /** Of these two only the presence matters. */
   readonly host?: unknown;
   readonly artifacts?: unknown;
+  /** The launcher coordinates for the whole run, as in a search, so no load instance votes. */
+  readonly isLedBySeed?: boolean;
 }
 
 export interface Layout {
@@ -140,7 +142,8 @@ function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly MachineR
   const voting = spaceFor(voterBytes + loadNodeBytes);
   return requests.flatMap((request) => {
     if (request.isSeed) return { ...request, ...spaceFor(voterBytes) };
-    if (mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true) return { ...request, ...spaceFor(loadNodeBytes) };
+    const isSpot = mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true;
+    if (isSpot || flags.isLedBySeed === true) return { ...request, ...spaceFor(loadNodeBytes) };
     if (voting.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voting };
     const isResizable = currentPrices().get(request.cloud)?.diskGB !== undefined;
     const standbys = isResizable ? Math.min(STANDBYS_MAX, request.count) : 0;

@@ -3,8 +3,10 @@
 // it seconds later, and what is left then is billed. A vendor that does not answer is asked for as long as somebody
 // waits: who leaves is told what may be left. How machines are ended is bootstrap/fleet-ending.ts.
 
+import type { OpenOrders } from '../../../bootstrap/fleet.ts';
 import { awaitEnds, endFleet } from '../../../bootstrap/fleet-ending.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import { err } from '../../adapters/terminal.ts';
 import type { ExitName, Problem } from '../../base/errors.ts';
 
 /** Two seconds apart: nodes leave within a few, and machines take some more to be listed as gone. */
@@ -13,6 +15,9 @@ const LEAVE_LOOKS_MAX = 15;
 const LEAVE_MS_MAX = 30_000;
 /** Who leaves at once has the vendors told all the same; they answer within a second or two. */
 const TOLD_MS = 5_000;
+
+/** For cancelled orders to say what they have created. After that, their instances are searched for in the providers' lists. */
+const CANCEL_MS_MAX = 15_000;
 
 export interface Patience {
   /** What is to be ended is being ended from now on. */
@@ -46,20 +51,26 @@ export interface MachinesEnd {
   end(leavesByItself: boolean): Promise<readonly Problem[]>;
 }
 
-export function createMachinesEnd(fleet: FleetComponents, record: FleetRecord): MachinesEnd {
+export function createMachinesEnd(fleet: FleetComponents, record: FleetRecord, open?: OpenOrders): MachinesEnd {
   const patience = createPatience(fleet.sleep);
   const hurried = Promise.withResolvers<void>();
   let ending: Promise<readonly Problem[]> | null = null;
+  const endAll = async (): Promise<readonly Problem[]> => {
+    open?.cancel();
+    const answered = open && (await Promise.race([open.answered, fleet.sleep(CANCEL_MS_MAX)]));
+    return endFleet(fleet, answered ? answered.record : record);
+  };
   const now = (): Promise<readonly Problem[]> => {
     hurried.resolve();
     patience.begin();
-    ending ??= endFleet(fleet, record).catch((error: Error) => [...leftBehind(record), broke(error)]);
+    ending ??= endAll().catch((error: Error) => [...leftBehind(record), broke(error)]);
     return ending;
   };
   return {
     now: () => void now(),
     leave: patience.lose,
     async end(leavesByItself) {
+      open?.cancel();
       if (leavesByItself && ending === null) {
         const haveLeft = awaitEnds(fleet, record, LEAVE_LOOKS_MAX).catch(() => false);
         await Promise.race([haveLeft, fleet.sleep(LEAVE_MS_MAX), hurried.promise]);
@@ -68,6 +79,14 @@ export function createMachinesEnd(fleet: FleetComponents, record: FleetRecord): 
     },
   };
 }
+
+/** A handler for unexpected errors, which must not leave instances running. */
+export const terminateAndRethrow =
+  (machines: MachinesEnd) =>
+  async (error: unknown): Promise<never> => {
+    for (const { message, hint } of await machines.end(false)) err(hint === undefined ? message : `${message}; ${hint}`);
+    throw error;
+  };
 
 /**
  * Whoever reads only the code must hear of what may still be billed: the run's teardown failed. A run that did not pass

@@ -39,8 +39,8 @@ export function createSlowClouds({ clock, say }: SlowCloudsInit): (name: string,
     validate: (order, earlier) => during(`${name} ${order.region} to check the order`, () => cloud.validate(order, earlier)),
     launch: (order, signal) => during(`${name} ${order.region} to give machines`, () => cloud.launch(order, signal)),
     list: (filter) => during(`${name} ${filter.region} to list machines`, () => cloud.list(filter)),
-    terminate: (filter, ids) =>
-      during(`${name} ${filter.region} to end machines and what was made around them`, () => cloud.terminate(filter, ids)),
+    terminate: (filter, ids, untilWallMs) =>
+      during(`${name} ${filter.region} to end machines and what was made around them`, () => cloud.terminate(filter, ids, untilWallMs)),
     check: (region) => during(`${name} ${region} to answer`, () => cloud.check(region)),
   });
 }

@@ -1,0 +1,37 @@
+// Notes in the launch journal when a run no longer depends on its launcher. Until then, `reap` terminates the instances of a
+// launcher that has died, because no run can come of them.
+
+import { writeAgain } from '../../../bootstrap/fleet.ts';
+import type { FleetComponents, FleetJournal, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import type { Phase } from '../../core/messages.ts';
+
+const POLL_MS = 250;
+
+export interface Takeover {
+  /** The orders must write through this journal, so that an order that is answered late keeps the note. */
+  readonly journal: FleetJournal;
+  /** Resolves to true once the swarm has its roster and the note is written, or to false if the run ends before that. */
+  watch(phase: () => Phase, isCancelled: () => boolean): Promise<boolean>;
+}
+
+export function createTakeover({ journal: base, sleep, say }: Pick<FleetComponents, 'journal' | 'sleep' | 'say'>): Takeover {
+  let latest: FleetRecord | null = null;
+  let hasTakenOver = false;
+  const journal: FleetJournal = {
+    write(record) {
+      latest = record;
+      base.write(hasTakenOver ? { ...record, outlivesLauncher: true } : record);
+    },
+    forget: (runId) => base.forget(runId),
+  };
+  return {
+    journal,
+    async watch(phase, isCancelled) {
+      // An observer leaves the roster to its successor, so a roster proves that the committee leads and has the scenario.
+      while (!isCancelled() && phase() === 'forming') await sleep(POLL_MS);
+      hasTakenOver = !isCancelled() && phase() !== 'sealed';
+      if (hasTakenOver && latest !== null) writeAgain({ journal, say }, latest);
+      return hasTakenOver;
+    },
+  };
+}

@@ -1,0 +1,254 @@
+// Tests against each provider's mock that a launch with --min-nodes starts without instances that stay pending, fail to boot or
+// are never delivered, and leaves none behind; and that the orders of one launch are checked against the quotas together.
+
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Cloud, CloudComponents, LaunchOrder } from '../../bootstrap/cloud.ts';
+import { createAwsCloud } from '../../bootstrap/clouds/aws/index.ts';
+import { createSshCloud } from '../../bootstrap/clouds/ssh/index.ts';
+import { validateParts } from '../../bootstrap/fleet.ts';
+import type { FleetComponents, FleetRecord } from '../../bootstrap/fleet-record.ts';
+import type { ConductInit } from '../../node/commands/parts/conduct-run.ts';
+import { type FleetInit, orderCommittee, runOnFleet } from '../../node/commands/parts/launch-fleet.ts';
+import type { Launch } from '../../node/commands/parts/launch-types.ts';
+import type { NodeExit } from '../../node/runtime/node-contract.ts';
+import { KEY_ID } from '../support/clouds/ec2.ts';
+import { smallClient } from '../support/clouds/ec2-client.ts';
+import { componentsOf as awsComponents, LAB_REGION, LAB_TYPE, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import { startFakeGoogle } from '../support/clouds/gce.ts';
+import { gceOrder, never, openGce } from '../support/clouds/gce-lab.ts';
+import { GoogleError } from '../support/clouds/gce-project.ts';
+import { componentsOf, openStackLab, stackOrder, typeNamed } from '../support/clouds/openstack-lab.ts';
+import { until } from '../support/until.ts';
+
+interface Mock {
+  readonly cloud: Cloud;
+  readonly order: LaunchOrder;
+  nowMs(): number;
+  advance(ms: number): void;
+  running(): number;
+  /** The first instance that is created never leaves its pending state. */
+  stickOne(): void;
+  allow(instances: number): void;
+  /** As after a boot that failed. */
+  powerOff(id: string): void;
+  leftovers(): readonly string[];
+}
+
+/** While `isHeld`, a wait that can be cancelled ends only by that, so an order stays open however fast the mock's time runs. */
+const holding = (components: CloudComponents, isHeld: () => boolean): CloudComponents => ({
+  ...components,
+  async sleep(ms, signal) {
+    if (signal?.aborted === false && isHeld()) await new Promise((resume) => signal.addEventListener('abort', resume));
+    return components.sleep(ms, signal);
+  },
+});
+
+async function aws(): Promise<Mock> {
+  const { fake, account, allow, close } = await openEc2Lab('small');
+  onTestFinished(close);
+  const sendTo = (region: string, onVendorTime: (wallMs: number) => void) =>
+    smallClient({ url: fake.url, region, keyId: KEY_ID, onVendorTime });
+  return {
+    cloud: createAwsCloud({ ...awsComponents(fake), sendTo }),
+    order: gceOrder({ region: LAB_REGION, machineTypes: [LAB_TYPE] }),
+    nowMs: fake.nowMs,
+    advance: fake.advance,
+    running: () => account.alive().filter((each) => account.stateOf(each) === 'running').length,
+    stickOne() {
+      const stateOf = account.stateOf.bind(account);
+      account.stateOf = (instance) =>
+        instance === [...account.instances.values()][0] && instance.endedMs === null ? 'pending' : stateOf(instance);
+    },
+    allow,
+    powerOff: (id) => void Object.assign(account.alive().find((each) => each.id === id) ?? {}, { endedMs: fake.nowMs() }),
+    leftovers: () => account.leftovers(),
+  };
+}
+
+async function gce(): Promise<Mock> {
+  const google = await startFakeGoogle();
+  onTestFinished(() => google.close());
+  const { project } = google;
+  const insert = project.insertMachine.bind(project);
+  const running = (): number => [...project.machines.values()].filter(({ status }) => status === 'RUNNING').length;
+  let isStuck = false;
+  return {
+    cloud: await openGce({ ...google, components: holding(google.components, () => isStuck && running() === 2) }),
+    order: gceOrder(),
+    nowMs: () => project.nowMs,
+    advance: (ms) => project.advance(ms),
+    running,
+    stickOne() {
+      isStuck = true;
+      project.insertMachine = (...request) => {
+        const { operationMs } = project;
+        if (project.machines.size === 0) project.operationMs = Number.POSITIVE_INFINITY;
+        const operation = insert(...request);
+        project.operationMs = operationMs;
+        return operation;
+      };
+    },
+    allow(instances) {
+      let inserts = 0;
+      project.insertMachine = (...request) => {
+        if (++inserts > instances) throw new GoogleError(403, 'quotaExceeded', "Quota 'CPUS' exceeded.");
+        return insert(...request);
+      };
+    },
+    powerOff: (id) => void Object.assign(project.machines.get(id) ?? {}, { status: 'TERMINATED' }),
+    leftovers: () => [...project.machines.keys(), ...project.firewalls.keys()],
+  };
+}
+
+async function openstack(): Promise<Mock> {
+  const { fake, allow, close } = await openStackLab('v3');
+  onTestFinished(close);
+  const { project } = fake;
+  const running = (): number =>
+    project.present().filter((each) => each.endedMs === null && project.stateOf(each).status === 'ACTIVE').length;
+  let isStuck = false;
+  const opened = await typeNamed('openstack').create(holding(componentsOf(fake), () => isStuck && running() === 2));
+  if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
+  return {
+    cloud: opened.value,
+    order: stackOrder('v3'),
+    nowMs: () => project.nowMs,
+    advance(ms) {
+      project.nowMs += ms;
+    },
+    running,
+    stickOne() {
+      isStuck = true;
+      const stateOf = project.stateOf.bind(project);
+      project.stateOf = (server) =>
+        stateOf(server === project.present()[0] && server.endedMs === null ? { ...server, madeMs: project.nowMs } : server);
+    },
+    allow,
+    powerOff: (id) => void Object.assign(project.servers.get(id) ?? {}, { isStopped: true }),
+    leftovers: () => project.leftovers(),
+  };
+}
+
+const launching = { signal: never, isLeft: new Promise<null>(() => {}), isOver() {} };
+
+/** A hundred times as fast as real time. */
+function fleetOn({ cloud, nowMs, advance }: Mock) {
+  const records = new Map<string, FleetRecord>();
+  const fleet: FleetComponents = {
+    clouds: new Map([['mock', cloud]]),
+    journal: { write: (record) => void records.set(record.runId, record), forget: (runId) => void records.delete(runId) },
+    sleep: (ms) => new Promise<void>((wake) => setTimeout(wake, ms / 100)).then(() => advance(ms)),
+    wallNowMs: nowMs,
+  };
+  return { fleet, records };
+}
+
+interface Run {
+  readonly swarm: { phase: string };
+  readonly records: ReadonlyMap<string, FleetRecord>;
+  readonly givenUp: readonly NodeExit[];
+}
+
+/** Launches three instances with --min-nodes 2. A running instance counts as a node, and `during` stands for the run. */
+async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promise<void> {
+  const { fleet, records } = fleetOn(mock);
+  const swarm = { phase: 'forming' };
+  const givenUp: NodeExit[] = [];
+  let hasRun = false;
+  const conduct = async ({ made }: ConductInit) => {
+    made?.watch?.(
+      () => {},
+      (why) => givenUp.push(why),
+    );
+    await during({ swarm, records, givenUp });
+    hasRun = true;
+    await made?.end({ phase: 'forming', interrupts: 0 });
+    return 'pass';
+  };
+  const plan = {
+    prepared: { plan: { shards: [] }, scenario: { policies: {} } },
+    flags: { joinWithin: 3_600_000, onCoordinatorLoss: 'reelect' },
+    clouds: { fleet, typeOf: () => ({}) },
+    requests: [{ ...mock.order, cloud: 'mock' }],
+    minNodes: 2,
+    steered: { conduct },
+    gate: async (exit: string) => exit,
+  };
+  const seed = { node: { status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };
+  const init = { seed, parts: [{ cloud: 'mock', order: mock.order }], launching, server: {} };
+  await runOnFleet(plan as unknown as Launch, init as unknown as FleetInit);
+  expect(hasRun).toBe(true);
+  expect([mock.leftovers(), [...records.keys()]]).toEqual([[], []]);
+}
+
+describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))('--min-nodes at $name', ({ open }) => {
+  it('starts while an instance stays pending, and notes only then that the run outlives its launcher', async () => {
+    const mock = await open();
+    mock.stickOne();
+    await launchOn(mock, async ({ swarm, records }) => {
+      expect(records.get('run1')).toMatchObject({ places: [{ region: mock.order.region }] });
+      expect(records.get('run1')?.outlivesLauncher).toBeUndefined();
+      await until('two instances run', () => mock.running() === 2);
+      swarm.phase = 'running';
+      await until('the note', () => records.get('run1')?.outlivesLauncher === true);
+    });
+  });
+
+  it('starts with an order that is filled in part, and gives up when one more instance fails to boot', async () => {
+    const mock = await open();
+    mock.allow(2);
+    await launchOn(mock, async ({ records, givenUp }) => {
+      await until('the answer', () => records.get('run1')?.launched !== undefined);
+      const ids = records.get('run1')?.launched?.machines.map(({ id }) => id) ?? [];
+      expect([ids.length, givenUp]).toEqual([2, []]);
+      mock.powerOff(ids[0] ?? '');
+      await until('the launch gives up', () => givenUp.length > 0);
+      expect(givenUp).toMatchObject([{ exit: 'capacityNeverReached' }]);
+    });
+  });
+});
+
+it('a committee goes on without a member that stays pending, and records it', async () => {
+  const mock = await openstack();
+  mock.stickOne();
+  const { fleet, records } = fleetOn(mock);
+  const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', order: { ...mock.order, orderId, count: 1 } }));
+  expect(await orderCommittee(fleet, parts, launching)).toMatchObject({ ok: true });
+  expect(records.get('run1')?.launched?.machines).toHaveLength(3);
+});
+
+describe('the orders of one launch', () => {
+  const refusalsOf = async (cloud: Cloud, ...orders: LaunchOrder[]): Promise<string[]> => {
+    const parts = orders.map((order) => ({ cloud: 'mock', order }));
+    return (await validateParts(() => cloud, parts)).map(({ message }) => message);
+  };
+
+  it('share the elastic addresses of an AWS region', async () => {
+    const { cloud, order } = await aws();
+    const reserved = { ...order, address: 'reserved' } as const;
+    expect(await refusalsOf(cloud, reserved, { ...reserved, count: 2 })).toEqual([]);
+    expect(await refusalsOf(cloud, reserved, reserved)).toEqual([expect.stringContaining('6 elastic addresses for this launch together')]);
+  });
+
+  it('share the quotas of an OpenStack project', async () => {
+    const { cloud, order } = await openstack();
+    expect(await refusalsOf(cloud, { ...order, count: 17 }, order)).toEqual([]);
+    expect(await refusalsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 instances more are ordered')]);
+  });
+
+  it('need distinct ssh hosts', async () => {
+    const hosts = [8, null, null].map((cores, index) => ({
+      name: `h${index}`,
+      host: `h${index}`,
+      user: null,
+      port: 22,
+      cores,
+      labels: {},
+      folder: 'f',
+    }));
+    const cloud = createSshCloud(new Map([['lab', hosts]]), async () => ({ lines: [], refusal: null }));
+    const order = (type: string, count: number) => gceOrder({ region: 'lab', machineTypes: [type], count, userData: '' });
+    expect(await refusalsOf(cloud, order('host', 2), order('c8', 1))).toEqual([]);
+    expect(await refusalsOf(cloud, order('host', 3), order('c8', 1))).toEqual(['this launch needs 4 hosts of lab together, and 3 fit']);
+  });
+});
