@@ -41,7 +41,7 @@ import { createPerformer } from './perform.ts';
 import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
 import { readWindows } from './run-folder.ts';
 import { Statistics } from './statistics.ts';
-import { findSurvivingReport, observerServedBy } from './surviving-report.ts';
+import { awaitedObserver, fetchingWitnesses, findSurvivingReport, reportAsker } from './surviving-report.ts';
 import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
@@ -432,16 +432,7 @@ class Running {
 
   async #endWithSurvivingReport(): Promise<void> {
     const { clock, mesh } = this.#init;
-    const request = new TextEncoder().encode(JSON.stringify({ ask: 'report', direct: true } satisfies ControlRequest));
-    const found = await findSurvivingReport({
-      state: this.#state,
-      clock,
-      isCancelled: () => this.#isEnding,
-      ask: async (voter) => {
-        const answer = await mesh.request(voter, 'control', request);
-        return answer.ok ? (JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer) : null;
-      },
-    });
+    const found = await findSurvivingReport({ state: this.#state, clock, ask: reportAsker(mesh), isCancelled: () => this.#isEnding });
     if (found === null) return;
     const { voter, report } = found;
     this.#adopting = this.#copyReport(voter, report);
@@ -465,22 +456,13 @@ class Running {
     else this.#statistics.noteWindowsAbsent();
   }
 
-  /** Those that fetch the report, also if they were away when the run ended. Of a run that is not sealed, only an observer does. */
-  #fetchingWitnesses(): NodeId[] {
-    const { coordinator, chain, facts, config } = this.#state;
-    if (chain.phase !== 'sealed') return isObserver(config) ? [config.self] : [observerServedBy(this.#state) ?? []].flat();
-    return [...facts.hellos.values()].flatMap(({ author, body }) =>
-      body.role === 'witness' && author !== coordinator?.node ? author : [],
-    );
-  }
-
   async #onRequest(from: NodeId, protocol: 'control' | 'blob', bytes: Uint8Array): Promise<Uint8Array> {
     if (protocol === 'blob') return this.#blobs.serve(from, bytes);
     const text = new TextDecoder().decode(bytes);
     const request = parseControlRequest(text);
     if (request !== undefined) return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));
     const fileRequest = parseFileRequest(text);
-    if (fileRequest === null || !this.#fetchingWitnesses().includes(from)) throw new Error('not a control request');
+    if (fileRequest === null || !fetchingWitnesses(this.#state).includes(from)) throw new Error('not a control request');
     this.#lender.asked(from);
     return encodeFilePart(this.#init.runFolder.path, fileRequest);
   }
@@ -561,11 +543,9 @@ class Running {
       this.#exited.resolve(exit);
     };
     const sendMsMax = (this.#artifacts?.msMax() ?? 0) + (this.#outputs === null ? 0 : OUTPUTS_MS_MAX);
-    const witnesses = this.#fetchingWitnesses();
+    const witnesses = fetchingWitnesses(this.#state);
     const isSealed = this.#state.chain.phase === 'sealed';
-    // A voter that fails or is told to leave knows nothing of the run's end.
-    const hasGivenUp = !isSealed && this.#state.exited && this.#state.leave === 'no' && exit.exit !== 'internalFault';
-    const observer = hasGivenUp && this.#run !== null ? observerServedBy(this.#state) : null;
+    const observer = this.#run === null ? null : awaitedObserver(this.#state, exit.exit);
     const observerWaitMs = observer === null ? 0 : config.timing.observerWaitMs;
     const isLending = observer !== null || (isSealed && witnesses.length > 0 && this.#state.coordinator?.node === config.self);
     const areFilesMoving = isLending || witnesses.includes(config.self);

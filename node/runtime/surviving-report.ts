@@ -2,21 +2,44 @@
 // voter gives up, writes a report of what it has counted, and keeps it for the observer. An observer that hears no
 // coordinator asks the voters for these reports.
 
+import type { ExitName } from '../base/errors.ts';
 import { isObserver } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { sum } from '../report/numbers.ts';
 import type { RunReport } from './collector.ts';
 import type { RuntimeClock } from './components.ts';
-import type { ControlAnswer } from './control.ts';
+import type { ControlAnswer, ControlRequest } from './control.ts';
+import type { NodeProcessInit } from './node-contract.ts';
 import { wait } from './runtime-clock.ts';
 
 const POLL_MS = 2000;
 
 /** The observer that this node keeps its report for if the run is not sealed; null unless this node is a voter. */
-export function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
+function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
   const hasObserver = facts.hellos.get(config.founder)?.body.voter === false;
   return hasObserver && !isObserver(config) && chain.voters.has(config.self) ? config.founder : null;
+}
+
+/** The observer that a node waits for as it exits. A voter that fails or is told to leave knows nothing of the run's end. */
+export function awaitedObserver(state: NodeState, exit: ExitName): NodeId | null {
+  const hasGivenUp = state.chain.phase !== 'sealed' && state.exited && state.leave === 'no' && exit !== 'internalFault';
+  return hasGivenUp ? observerServedBy(state) : null;
+}
+
+/** Those that fetch the report, also if they were away when the run ended. Of a run that is not sealed, only an observer does. */
+export function fetchingWitnesses(state: NodeState): NodeId[] {
+  const { coordinator, chain, facts, config } = state;
+  if (chain.phase !== 'sealed') return isObserver(config) ? [config.self] : [observerServedBy(state) ?? []].flat();
+  return [...facts.hellos.values()].flatMap(({ author, body }) => (body.role === 'witness' && author !== coordinator?.node ? author : []));
+}
+
+export function reportAsker(mesh: NodeProcessInit['mesh']): SurvivorSearch['ask'] {
+  const request = new TextEncoder().encode(JSON.stringify({ ask: 'report', direct: true } satisfies ControlRequest));
+  return async (voter) => {
+    const answer = await mesh.request(voter, 'control', request);
+    return answer.ok ? (JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer) : null;
+  };
 }
 
 export interface SurvivingReport {

@@ -74,7 +74,7 @@ async function gce(): Promise<Mock> {
   let isStuck = false;
   return {
     cloud: await openGce({ ...google, components: holding(google.components, () => isStuck && running() === 2) }),
-    order: gceOrder(),
+    order: gceOrder({ wallMsMax: 86_400_000 }),
     nowMs: () => project.nowMs,
     advance: (ms) => project.advance(ms),
     running,
