@@ -1,6 +1,7 @@
 // Tests against each provider's mock that a launch with --min-nodes starts without instances that stay pending, fail to boot or
 // are never delivered, and leaves none behind; and that the orders of one launch are checked against the quotas together.
 
+import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Cloud, CloudComponents, LaunchOrder } from '../../bootstrap/cloud.ts';
 import { createAwsCloud } from '../../bootstrap/clouds/aws/index.ts';
@@ -38,7 +39,7 @@ interface Mock {
 const holding = (components: CloudComponents, isHeld: () => boolean): CloudComponents => ({
   ...components,
   async sleep(ms, signal) {
-    if (signal?.aborted === false && isHeld()) await new Promise((resume) => signal.addEventListener('abort', resume));
+    if (signal?.aborted === false && isHeld()) await once(signal, 'abort');
     return components.sleep(ms, signal);
   },
 });
@@ -208,10 +209,14 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
   });
 });
 
-it('a committee goes on without a member that stays pending, and records it', async () => {
+it('a committee goes on without a member whose order stays open, and records it', async () => {
   const mock = await openstack();
-  mock.stickOne();
-  const { fleet, records } = fleetOn(mock);
+  const launch: Cloud['launch'] = async (order, signal) => {
+    const outcome = await mock.cloud.launch(order, signal);
+    if (order.orderId === 'c0' && !signal.aborted) await once(signal, 'abort');
+    return outcome;
+  };
+  const { fleet, records } = fleetOn({ ...mock, cloud: { ...mock.cloud, launch } });
   const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', order: { ...mock.order, orderId, count: 1 } }));
   expect(await orderCommittee(fleet, parts, launching)).toMatchObject({ ok: true });
   expect(records.get('run1')?.launched?.machines).toHaveLength(3);

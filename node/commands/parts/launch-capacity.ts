@@ -6,6 +6,7 @@ import { machineRate } from '../../../bootstrap/prices.ts';
 import { canonicalJson } from '../../base/canonical.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { Plan } from '../../plan/plan-types.ts';
+import { plural } from '../../report/units.ts';
 import { currentPrices } from './price-tables.ts';
 
 /** The CPU that the shards with the same constraints need. */
@@ -77,14 +78,14 @@ export function misfitOf(plan: Plan, load: readonly LaunchRequest[]): string | n
 export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minNodes: number): Problem | null {
   const needed = instancesNeeded(plan, load);
   if (typeof needed !== 'number') {
-    const message = `--min-nodes allows a start with ${minNodes} instances, but not even all of them suffice: ${describe(needed)}`;
+    const message = `--min-nodes allows a start with ${plural(minNodes, 'instance')}, but not even all of them suffice: ${describe(needed)}`;
     return { code: 'QUILT_MIN_NODES', message, hint: 'add instances with --on; quilt-swarm plan shows what each group needs' };
   }
   if (needed <= minNodes) return null;
   const demands = demandsOf(plan).map(describe).reverse().join('; ');
   return {
     code: 'QUILT_MIN_NODES',
-    message: `--min-nodes allows a start with ${minNodes} instances, but at least ${needed} are required: ${demands}`,
+    message: `--min-nodes allows a start with ${plural(minNodes, 'instance')}, but at least ${needed} are required: ${demands}`,
     hint: `set --min-nodes to ${needed} or more, or use larger instances`,
   };
 }
