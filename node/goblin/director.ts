@@ -6,11 +6,10 @@ import { hashString } from '../base/rng.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { countOfPick, type PlannedFault, type Timetable } from '../plan/fault-types.ts';
-import type { Threshold } from '../report/threshold-syntax.ts';
 import { bookOf, isHealedBy, type Page } from './book.ts';
 import { matching, refusalBy, whoText } from './cast.ts';
 import { endOf, playOf, wasApplied } from './plays.ts';
-import { type Judgement, type Recent, WINDOW_LAG_MS } from './recent.ts';
+import { type Judgement, type RecentJudgements, type Stretch, WINDOW_LAG_MS } from './recent.ts';
 import type { Play } from './types.ts';
 import type { Cue, Settled } from './words.ts';
 
@@ -26,25 +25,18 @@ export interface Direction {
   readonly timetable: Timetable;
   readonly seed: number;
   readonly durationMs: number;
-  readonly recent: Recent;
   /** Since when the thresholds hold that a fault waits for. Not in the log: a successor waits for them anew. */
   readonly heldSinceMs: Map<string, number>;
 }
 
 /** All times are swarm time. */
-interface Moment extends Direction {
+interface Moment extends Direction, RecentJudgements {
   readonly nowMs: number;
   readonly t0Ms: number;
   readonly term: number;
-  /** The last seconds of which all windows have come. */
-  readonly fromMs: number;
-  readonly untilMs: number;
   /** Missing samples say nothing yet. */
   readonly isEarly: boolean;
 }
-
-const judge = ({ recent, fromMs, untilMs }: Moment, thresholds: readonly Threshold[]): Judgement =>
-  recent.judge(thresholds, fromMs, untilMs);
 
 const seedOf = ({ seed }: Moment, { fault }: Page): number => hashString(fault.name, seed);
 
@@ -92,7 +84,7 @@ function firstDueMs(moment: Moment, { name, when }: PlannedFault): number | null
   const { timetable, heldSinceMs, t0Ms } = moment;
   if (when.kind === 'at') return t0Ms + when.atMs;
   if (when.kind === 'after-thresholds') {
-    const isNew = !heldSinceMs.has(name) && moment.fromMs > t0Ms && judge(moment, when.thresholds).broken === null;
+    const isNew = !heldSinceMs.has(name) && moment.fromMs > t0Ms && moment.triggers.get(name)?.broken === null;
     if (isNew) heldSinceMs.set(name, moment.nowMs);
     const sinceMs = heldSinceMs.get(name);
     return sinceMs === undefined ? null : sinceMs + when.waitMs;
@@ -108,7 +100,7 @@ function maybeCue(moment: Moment, fault: PlannedFault): Cue[] {
   if (next === undefined) return [];
   const dueMs = last === undefined ? firstDueMs(moment, fault) : moment.nowMs;
   if (dueMs === null || dueMs > moment.nowMs + LEAD_MS + DIRECT_MS) return [];
-  const { broken } = judge(moment, moment.timetable.steady);
+  const { broken } = moment.steady;
   if (broken !== null && moment.isEarly) return [];
   return [cueOf(moment, next, dueMs, broken, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
 }
@@ -125,23 +117,27 @@ function maybeSettle(moment: Moment, fault: PlannedFault): Settled[] {
   const isOver = state.chain.endReason === 'completed';
   // A later round of a search promises nothing.
   if (!wasApplied(play) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
-  const { broken, isSilent } = fromMs < endMs ? UNSEEN : judge(moment, timetable.steady);
+  const { broken, isSilent } = fromMs < endMs ? UNSEEN : moment.steady;
   const isLast = isOver || (fromMs >= endMs + fault.recoverMsMax && !(isSilent && moment.isEarly));
   if (broken !== null && !isLast) return [];
   return [{ say: 'settled', term, id: last.id, isSteady: broken === null, atSwarmMs: Math.round(fromMs), why: broken ?? '' }];
 }
 
+/** The last seconds of which all windows have come. */
+export function stretchToJudge({ steadyOverMs }: Timetable, t0Ms: number, nowMs: number): Stretch {
+  const untilMs = nowMs - WINDOW_LAG_MS;
+  return { fromMs: Math.max(t0Ms, untilMs - steadyOverMs), untilMs };
+}
+
 /** What an acting coordinator has to say now; the same again until it is in the log. */
-export function direct(direction: Direction, nowMs: number): (Cue | Settled)[] {
+export function direct(direction: Direction, judged: RecentJudgements, nowMs: number): (Cue | Settled)[] {
   const { state, timetable } = direction;
   const { leader, chain, clock } = state;
   const t0Ms = chain.t0SwarmMs;
   if (leader === null || t0Ms === null || chain.phase === 'sealed') return [];
-  const untilMs = nowMs - WINDOW_LAG_MS;
-  const fromMs = Math.max(t0Ms, untilMs - timetable.steadyOverMs);
   const ledSinceMs = leader.sinceMs + clock.offsetMs;
-  const isEarly = fromMs === t0Ms || (ledSinceMs > t0Ms && nowMs < ledSinceMs + GATHER_MS);
-  const moment: Moment = { ...direction, nowMs, t0Ms, term: leader.term, fromMs, untilMs, isEarly };
+  const isEarly = judged.fromMs === t0Ms || (ledSinceMs > t0Ms && judged.untilMs + WINDOW_LAG_MS < ledSinceMs + GATHER_MS);
+  const moment: Moment = { ...direction, ...judged, nowMs, t0Ms, term: leader.term, isEarly };
   const settled = timetable.faults.flatMap((fault) => maybeSettle(moment, fault));
   if (chain.phase !== 'running') return settled;
   const pages = [...bookOf(state).pages.values()];

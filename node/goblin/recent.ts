@@ -6,6 +6,7 @@ import type { Timetable } from '../plan/fault-types.ts';
 import { absorb, createAggregate } from '../report/aggregate.ts';
 import { recordedNames } from '../report/call-names.ts';
 import type { MetricDeclaration, Window } from '../report/stats-types.ts';
+import type { ThresholdResult } from '../report/summary-types.ts';
 import { evaluateThresholds } from '../report/threshold-eval.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import { formatDuration, formatMeasured } from '../report/units.ts';
@@ -20,38 +21,63 @@ export interface Judgement {
   readonly isSilent: boolean;
 }
 
-export interface Recent {
-  /** Older windows are ignored; 0 when none are needed. */
-  readonly ageMsMax: number;
-  add(node: NodeId, window: Window, nowSwarmMs: number): void;
-  /** On the windows that began in this stretch of swarm time. */
-  judge(thresholds: readonly Threshold[], fromMs: number, untilMs: number): Judgement;
+/** Of swarm time. The windows that began in it count. */
+export interface Stretch {
+  readonly fromMs: number;
+  readonly untilMs: number;
 }
 
-export function createRecent({ faults, steady, steadyOverMs }: Timetable, metrics: readonly MetricDeclaration[]): Recent {
-  const triggers = faults.flatMap(({ when }) => (when.kind === 'after-thresholds' ? when.thresholds : []));
-  const names = new Set([...steady, ...triggers].flatMap(({ metric }) => recordedNames(metric, metrics)));
+/** All that the director asks of the statistics. */
+export interface RecentJudgements extends Stretch {
+  readonly steady: Judgement;
+  /** By the name of the fault that waits for the thresholds. */
+  readonly triggers: ReadonlyMap<string, Judgement>;
+}
+
+export interface Recent {
+  add(node: NodeId, window: Window, nowSwarmMs: number): void;
+  judge(stretch: Stretch): RecentJudgements;
+}
+
+const HOLDS: Judgement = { broken: null, isSilent: false };
+
+const triggersOf = ({ faults }: Timetable): (readonly [string, readonly Threshold[]])[] =>
+  faults.flatMap(({ name, when }) => (when.kind === 'after-thresholds' ? [[name, when.thresholds] as const] : []));
+
+/** The answer for a timetable that has no thresholds to judge; null for any other. */
+export const judgeWithoutWindows = (timetable: Timetable, stretch: Stretch): RecentJudgements | null =>
+  timetable.steady.length === 0 && triggersOf(timetable).length === 0 ? { ...stretch, steady: HOLDS, triggers: new Map() } : null;
+
+function judgementOf(results: readonly ThresholdResult[], elapsedMs: number): Judgement {
+  const worst = results.find(({ state }) => state === 'fail') ?? results.find(({ state }) => state !== 'pass');
+  if (worst === undefined) return HOLDS;
+  const { selector, expression, observed, limit, unit } = worst;
+  const seen = observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}`;
+  return { broken: `${selector} ${expression}, ${seen} in ${formatDuration(elapsedMs)}`, isSilent: observed === null };
+}
+
+export function createRecent(timetable: Timetable, metrics: readonly MetricDeclaration[]): Recent {
+  const { steady, steadyOverMs } = timetable;
+  const triggers = triggersOf(timetable);
+  const asked = [...steady, ...triggers.flatMap(([, thresholds]) => thresholds)];
+  const names = new Set(asked.flatMap(({ metric }) => recordedNames(metric, metrics)));
   const keptMs = steadyOverMs + WINDOW_LAG_MS * 2;
   const kept = new Map<NodeId, Window[]>();
   return {
-    ageMsMax: names.size === 0 ? 0 : keptMs,
     add(node, window, nowSwarmMs) {
       const isRecent = ({ startMs }: Window): boolean => Math.abs(nowSwarmMs - startMs) <= keptMs;
       if (names.size === 0 || !isRecent(window)) return;
       const series = window.series.filter(({ metric }) => names.has(metric));
       kept.set(node, [...(kept.get(node) ?? []).filter(isRecent), { ...window, series }]);
     },
-    judge(thresholds, fromMs, untilMs) {
+    judge({ fromMs, untilMs }) {
       const aggregate = createAggregate({ isWinner: () => true });
       for (const [node, windows] of kept)
         for (const window of windows) if (window.startMs >= fromMs && window.startMs < untilMs) absorb(aggregate, node, window);
       const elapsedMs = Math.max(0, untilMs - fromMs);
-      const results = evaluateThresholds(aggregate, thresholds, { elapsedMs, metrics });
-      const worst = results.find(({ state }) => state === 'fail') ?? results.find(({ state }) => state !== 'pass');
-      if (worst === undefined) return { broken: null, isSilent: false };
-      const { selector, expression, observed, limit, unit } = worst;
-      const seen = observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}`;
-      return { broken: `${selector} ${expression}, ${seen} in ${formatDuration(elapsedMs)}`, isSilent: observed === null };
+      const judge = (thresholds: readonly Threshold[]): Judgement =>
+        judgementOf(evaluateThresholds(aggregate, thresholds, { elapsedMs, metrics }), elapsedMs);
+      return { fromMs, untilMs, steady: judge(steady), triggers: new Map(triggers.map(([name, thresholds]) => [name, judge(thresholds)])) };
     },
   };
 }

@@ -3,9 +3,7 @@
 // joins its extra tags. RFC 4180: quoted where needed, CRLF not, since no tool of today wants it.
 
 import { csvField } from '../base/csv-field.ts';
-import { ok } from '../base/errors.ts';
-import type { OutputType } from './output.ts';
-import { openRowFile } from './row-file.ts';
+import type { RunOutputType } from './output.ts';
 import { rowsOf } from './rows.ts';
 
 const FIGURES = ['count', 'sum', 'min', 'max', 'pass', 'total'] as const;
@@ -18,25 +16,17 @@ const tagText = (tags: Readonly<Record<string, string>>): string =>
 /** Only what separates. */
 const encodeTag = (text: string): string => text.replaceAll(/[%&=]/g, (found) => encodeURIComponent(found));
 
-export const csv: OutputType = {
+export const csv: RunOutputType = {
   scope: 'run',
   about: 'FILE for metrics as CSV',
-  check(argument) {
-    const opened = openRowFile('csv', argument);
-    if (!opened.ok) return opened;
-    return ok((components) => {
-      const file = opened.value(components);
-      file.add(`${HEADER}\n`);
-      return {
-        window(merged) {
-          const timestamp = Math.floor(merged.startWallMs / 1000);
-          for (const { metric, value, figures, tags } of rowsOf(merged)) {
-            const parts = FIGURES.map((name) => figures[name] ?? '');
-            file.add(`${[csvField(metric), timestamp, value, ...parts, csvField(tagText(tags))].join(',')}\n`);
-          }
-        },
-        finish: () => file.close(),
-      };
-    });
+  start(write) {
+    write(`${HEADER}\n`);
+    return (merged) => {
+      const timestamp = Math.floor(merged.startWallMs / 1000);
+      for (const { metric, value, figures, tags } of rowsOf(merged)) {
+        const parts = FIGURES.map((name) => figures[name] ?? '');
+        write(`${[csvField(metric), timestamp, value, ...parts, csvField(tagText(tags))].join(',')}\n`);
+      }
+    };
   },
 };

@@ -2,34 +2,23 @@
 // and Points with time, value and tags, one for each node, second and series. Beside k6's one value a point has what a
 // second of a trend, rate or gauge consists of.
 
-import { ok } from '../base/errors.ts';
-import type { OutputType } from './output.ts';
-import { openRowFile } from './row-file.ts';
+import type { RunOutputType } from './output.ts';
 import { rowsOf } from './rows.ts';
 
-export const json: OutputType = {
+export const json: RunOutputType = {
   scope: 'run',
   about: 'FILE for metrics as JSON Lines',
-  check(argument) {
-    const opened = openRowFile('json', argument);
-    if (!opened.ok) return opened;
-    return ok((components) => {
-      const file = opened.value(components);
-      const told = new Set<string>();
-      const line = (value: object): void => file.add(`${JSON.stringify(value)}\n`);
-      return {
-        window(merged) {
-          const time = new Date(merged.startWallMs).toISOString();
-          for (const { metric, kind, tags, figures } of rowsOf(merged)) {
-            const declared = merged.declarations.get(metric);
-            if (!told.has(metric))
-              line({ type: 'Metric', metric, data: { name: metric, type: kind, contains: declared?.unit ?? 'count' } });
-            told.add(metric);
-            line({ type: 'Point', metric, data: { time, ...figures, tags } });
-          }
-        },
-        finish: () => file.close(),
-      };
-    });
+  start(write) {
+    const told = new Set<string>();
+    const line = (value: object): void => write(`${JSON.stringify(value)}\n`);
+    return (merged) => {
+      const time = new Date(merged.startWallMs).toISOString();
+      for (const { metric, kind, tags, figures } of rowsOf(merged)) {
+        const declared = merged.declarations.get(metric);
+        if (!told.has(metric)) line({ type: 'Metric', metric, data: { name: metric, type: kind, contains: declared?.unit ?? 'count' } });
+        told.add(metric);
+        line({ type: 'Point', metric, data: { time, ...figures, tags } });
+      }
+    };
   },
 };

@@ -2,7 +2,8 @@
 // and sends what that node itself counted, so that nothing passes through one node; a *run* output is where the run
 // folder is and writes what the coordinator merged; a *summary* output is there too and writes the result at the end. An
 // output never holds up load: it returns at once, bounds what it keeps, says what went wrong by `note`, and never
-// throws. A new output is one new file here and a row in commands/parts/outputs.ts.
+// throws. A new output is one new file here and a row in commands/parts/outputs.ts, or in
+// commands/parts/run-outputs.ts for a run output.
 
 import type { Result } from '../base/errors.ts';
 import type { MetricSnapshot, MetricSource } from '../report/metric-snapshot.ts';
@@ -38,15 +39,11 @@ export interface MergedWindow {
   readonly declarations: ReadonlyMap<string, MetricDeclaration>;
 }
 
-export interface RunOutput {
-  window(merged: MergedWindow): void;
-  /** Everything is in its place when it returns. */
-  finish(): void;
-}
+/** Gets each window, in the statistics thread. */
+export type RunOutput = (merged: MergedWindow) => void;
 
 /** What a node is told to send; made when the node is, since only then is there somebody to tell. */
 export type OpenNodeOutput = (components: OutputComponents) => NodeOutput;
-export type OpenRunOutput = (components: OutputComponents) => RunOutput;
 
 export interface OutputEnvironment {
   readonly environment: (name: string) => string | undefined;
@@ -57,8 +54,18 @@ export interface OutputEnvironment {
 /** Writes the result, once; a disk that is full by then is the caller's to tell. */
 export type SummaryOutput = (summary: Summary) => void;
 
+/** The argument of a run output is its file, to which `write` appends. */
+export interface RunOutputType {
+  readonly scope: 'run';
+  readonly about: string;
+  start(write: (text: string) => void): RunOutput;
+}
+
+/** By the name in `--out`. */
+export type RunOutputTypes = Readonly<Record<string, RunOutputType>>;
+
 /** `argument`: what stands behind the `=`. Problems are the user's to put right, and found before anything runs. */
 export type OutputType =
   | { readonly scope: 'node'; readonly about: string; check(argument: string, around: OutputEnvironment): Result<OpenNodeOutput> }
-  | { readonly scope: 'run'; readonly about: string; check(argument: string, around: OutputEnvironment): Result<OpenRunOutput> }
+  | RunOutputType
   | { readonly scope: 'summary'; readonly about: string; check(argument: string): Result<SummaryOutput> };

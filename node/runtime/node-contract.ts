@@ -6,9 +6,10 @@ import type { NodeConfig } from '../core/config.ts';
 import type { Departure, Restored, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedOrder } from '../core/messages.ts';
 import type { Hands } from '../goblin/hands.ts';
-import type { Series, Window } from '../report/stats-types.ts';
+import type { Series } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
+import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
 import type { RunReport } from './collector.ts';
 import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './components.ts';
 import type { ControlAnswer, ControlRequest } from './control.ts';
@@ -72,8 +73,8 @@ export interface NodeProcess {
   /** For the parent of other nodes: that node's process has exited, so its shards need not wait for its lease to end. */
   nodeExited(node: NodeId): void;
   control(request: ControlRequest): Promise<ControlAnswer>;
-  /** For one listener: every window that this node counts as a voter. */
-  onWindow(listener: (node: NodeId, window: Window) => void): void;
+  /** Feeds a search for capacity with the windows that this node counts as a voter. Returns its `look`, which never rejects. */
+  startSearch(plan: SearchPlan): (swarm: SearchedSwarm) => Promise<SearchProgress | null>;
   status(): StatusView;
   report(): RunReport | null;
 }

@@ -1,22 +1,20 @@
 // Goblin in one node: connects what node/goblin decides with the log, the clock and this node's hands. It sleeps in a run
 // without faults and scouts. Whatever it is told to say goes into the log through the core, like all of a node's words.
 
-import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../core/view.ts';
 import { type Book, bookOf } from '../goblin/book.ts';
 import { exitedOnPurpose, isFor, obstacleOf, surroundingsOf } from '../goblin/cast.ts';
-import { DIRECT_MS, type Direction, direct } from '../goblin/director.ts';
+import { DIRECT_MS, type Direction, direct, stretchToJudge } from '../goblin/director.ts';
 import { createDuties, dutiesOf } from '../goblin/duties.ts';
 import type { Hands } from '../goblin/hands.ts';
 import { notesOf } from '../goblin/play-notes.ts';
 import { playsOf } from '../goblin/plays.ts';
-import { createRecent } from '../goblin/recent.ts';
+import { judgeWithoutWindows, type RecentJudgements, type Stretch } from '../goblin/recent.ts';
 import type { Outcome, Play, Task } from '../goblin/types.ts';
 import { type Answer, clipped, fitForLog, type Word } from '../goblin/words.ts';
 import type { Timetable } from '../plan/fault-types.ts';
 import type { Note } from '../report/notes.ts';
-import type { MetricDeclaration, Window } from '../report/stats-types.ts';
 import type { RuntimeClock } from './components.ts';
 import type { EventDraft } from './loop.ts';
 
@@ -26,6 +24,8 @@ export interface NodeGoblinInit {
   readonly hands: Hands;
   /** Of a scout's host. */
   readonly addresses: readonly string[];
+  /** Asks the statistics, which may answer later. */
+  readonly judgeRecent: (stretch: Stretch, answer: (judged: RecentJudgements) => void) => void;
   readonly emit: (event: EventDraft) => void;
   readonly note: (note: Note) => void;
   /** After each note: what would have to be reported if everybody died now. */
@@ -36,7 +36,6 @@ export interface GoblinRun {
   readonly timetable: Timetable | undefined;
   readonly seed: number;
   readonly durationMs: number;
-  readonly metrics: readonly MetricDeclaration[];
 }
 
 const NO_FAULTS: Timetable = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
@@ -53,6 +52,9 @@ export class NodeGoblin {
   /** Keys of words and notes. */
   readonly #said = new Set<string>();
   #direction: Direction | null = null;
+  /** The latest answer of the statistics while this node acts as coordinator. */
+  #judged: RecentJudgements | null = null;
+  #isJudging = false;
   #noted: Book | null = null;
   #obstacle = { text: '', sinceMs: 0 };
   #isAnswering = false;
@@ -65,24 +67,15 @@ export class NodeGoblin {
   }
 
   /** Before the core hears of the plan, so that it does not start without the scouts. */
-  begin({ timetable = NO_FAULTS, seed, durationMs, metrics }: GoblinRun): void {
+  begin({ timetable = NO_FAULTS, seed, durationMs }: GoblinRun): void {
     const { state } = this.#init;
-    this.#direction = { state, timetable, seed, durationMs, recent: createRecent(timetable, metrics), heldSinceMs: new Map() };
+    this.#direction = { state, timetable, seed, durationMs, heldSinceMs: new Map() };
     if (timetable !== NO_FAULTS || bookOf(state).pages.size > 0) this.#look();
   }
 
   /** The log has something about faults. */
   wake(): void {
     this.#lookIn(SOON_MS);
-  }
-
-  /** Of the windows that `window` needs; known after `begin`. */
-  windowAgeMsMax(): number {
-    return this.#direction?.recent.ageMsMax ?? 0;
-  }
-
-  window(node: NodeId, window: Window): void {
-    this.#direction?.recent.add(node, window, this.#swarmNowMs());
   }
 
   async close(): Promise<void> {
@@ -133,10 +126,29 @@ export class NodeGoblin {
   #direct(direction: Direction): void {
     const { state, clock } = this.#init;
     if (state.chain.t0SwarmMs === null) this.#holdStart(direction.timetable);
-    if (!isActing(state, clock.nowMs())) return;
+    if (!isActing(state, clock.nowMs())) {
+      this.#judged = null;
+      return;
+    }
     for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
       if (this.#isNew(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
-    for (const word of direct(direction, this.#swarmNowMs())) if (this.#isNew(`${word.say} ${word.id}`)) this.#say(word);
+    if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
+    const stretch = stretchToJudge(direction.timetable, state.chain.t0SwarmMs, this.#swarmNowMs());
+    const trivial = judgeWithoutWindows(direction.timetable, stretch);
+    // Busy statistics must not make a fault late, so their previous answer serves meanwhile.
+    if (trivial !== null || this.#isJudging) return this.#cue(direction, trivial ?? this.#judged);
+    this.#isJudging = true;
+    this.#init.judgeRecent(stretch, (judged) => {
+      this.#isJudging = false;
+      if (this.#isClosed || !isActing(state, clock.nowMs())) return;
+      this.#judged = judged;
+      this.#cue(direction, judged);
+    });
+  }
+
+  #cue(direction: Direction, judged: RecentJudgements | null): void {
+    if (judged === null) return;
+    for (const word of direct(direction, judged, this.#swarmNowMs())) if (this.#isNew(`${word.say} ${word.id}`)) this.#say(word);
   }
 
   #holdStart(timetable: Timetable): void {

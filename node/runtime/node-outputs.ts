@@ -1,33 +1,28 @@
 // A node's figures on their way out while the run lasts: its own windows become cumulative families that are pushed
-// every few seconds and can be scraped, and, where this node coordinates, what it merged goes to the outputs that write
-// files. Nothing here waits for a receiver but the end, and that for OUTPUTS_MS_MAX. What an output is:
-// outputs/output.ts.
+// every few seconds and can be scraped. Nothing here waits for a receiver but the end, and that for OUTPUTS_MS_MAX.
+// outputs/output.ts says what an output is, and output-files.ts writes the ones that are files.
 
-import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../base/number-set.ts';
 import type { NodeConfig } from '../core/config.ts';
-import type { NodeId } from '../core/messages.ts';
 import { firstManifest, type NodeState } from '../core/state.ts';
-import { nodeName } from '../core/view.ts';
-import type { NodeOutput, OpenNodeOutput, OpenRunOutput, RunOutput } from '../outputs/output.ts';
+import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../outputs/output.ts';
+import type { RowFile } from '../outputs/row-file.ts';
 import type { Scrape } from '../outputs/scrape.ts';
-import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
 import { absorbHostWindow, HOST_DECLARATIONS } from '../report/host-families.ts';
-import { HOST_METRICS } from '../report/host-metrics.ts';
-import type { NodeWindow } from '../report/merge-windows.ts';
 import { absorbWindow, createFamilies, type Family } from '../report/metric-families.ts';
-import type { MetricSnapshot, MetricSource } from '../report/metric-snapshot.ts';
+import type { MetricSnapshot } from '../report/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../report/stats-types.ts';
-import { completeGroups } from '../report/window-groups.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
 import type { StatusView } from './node-status.ts';
+import { declarationsOf, sourceOf } from './output-labels.ts';
 import { statusFamilies } from './status-families.ts';
 
 /** What a node was told by flags. */
 export interface OutputsChoice {
   readonly node: readonly OpenNodeOutput[];
-  readonly run: readonly OpenRunOutput[];
+  readonly run: readonly RowFile[];
+  readonly runTypes: RunOutputTypes;
   readonly scrape: Scrape | null;
 }
 
@@ -51,10 +46,6 @@ export interface NodeOutputs {
   begin(): void;
   /** One that this node closed. */
   own(window: Window): void;
-  /** One that this node counted as a voter; the same may come again. */
-  merged(node: NodeId, window: Window): void;
-  /** All windows of the run, for a node that did not coordinate. Those that files lack are added, for at most COMPLETE_MS_MAX. */
-  complete(stored: Iterable<NodeWindow>): Promise<void>;
   finish(): Promise<void>;
 }
 
@@ -62,9 +53,6 @@ export interface NodeOutputs {
 const PUSH_MS = 5_000;
 /** How much longer a node stays for a receiver that does not answer: it is paid for meanwhile. */
 export const OUTPUTS_MS_MAX = 4_000;
-
-/** The operator waits for the summary meanwhile. */
-export const COMPLETE_MS_MAX = 60_000;
 
 /** Null when nothing is to go out. */
 export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputsComponents): NodeOutputs | null {
@@ -85,16 +73,11 @@ class Running implements NodeOutputs {
   readonly #components: NodeOutputsComponents;
   readonly #scrape: Scrape | null;
   readonly #node: readonly NodeOutput[];
-  readonly #run: readonly RunOutput[];
   readonly #families = createFamilies({ declarations: () => this.#declared() });
   readonly #startWallMs: number;
-  readonly #seen = new Map<NodeId, NumberSet>();
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
-  /** Wall clock less swarm time, taken once: rows of a file keep their distances when a clock is set. */
-  #wallLessSwarmMs: number | null = null;
   #isBegun = false;
   #isFinished = false;
-  #isComplete = false;
   #cancelTimer: () => void = () => {};
 
   constructor(choice: OutputsChoice, clock: RuntimeClock, config: NodeConfig, components: NodeOutputsComponents) {
@@ -104,7 +87,6 @@ class Running implements NodeOutputs {
     this.#startWallMs = clock.wallMs();
     this.#scrape = choice.scrape;
     this.#node = choice.node.map((open) => open({ clock, note: components.note }));
-    this.#run = choice.run.map((open) => open({ clock, note: components.note }));
     this.#scrape?.serve(() => this.#snapshot());
   }
 
@@ -127,7 +109,7 @@ class Running implements NodeOutputs {
     const { self, version, capabilities } = this.#config;
     return {
       families: this.#allFamilies(),
-      source: sourceOf(self, nodeName(this.#components.state, self), capabilities.labels),
+      source: sourceOf(this.#components.state, self, capabilities.labels),
       run: (this.#isScout() ? firstManifest(this.#components.state) : this.#components.run())?.manifest.runId ?? '',
       version,
       startWallMs: this.#startWallMs,
@@ -150,9 +132,7 @@ class Running implements NodeOutputs {
     if (this.#isScout()) return HOST_DECLARATIONS;
     const run = this.#components.run();
     if (run === null) return new Map();
-    this.#declarations ??= new Map(
-      [...HOST_METRICS, ...run.types.flatMap(({ metrics }) => metrics), ...BUILTIN_METRICS].map((each) => [each.name, each]),
-    );
+    this.#declarations ??= declarationsOf(run);
     return this.#declarations;
   }
 
@@ -162,60 +142,13 @@ class Running implements NodeOutputs {
     else absorbWindow(this.#families, window);
   }
 
-  merged(node: NodeId, window: Window): void {
-    if (this.#run.length === 0 || this.#isFinished) return;
-    const seen = this.#seen.get(node) ?? createNumberSet();
-    this.#seen.set(node, seen);
-    if (!addNumber(seen, window.number)) return;
-    const { state, run } = this.#components;
-    this.#wallLessSwarmMs ??= this.#clock.wallMs() - (this.#clock.nowMs() + state.clock.offsetMs);
-    const labels = state.facts.hellos.get(node)?.body.capabilities.labels ?? {};
-    const merged = {
-      source: sourceOf(node, nodeName(state, node), labels),
-      run: run()?.manifest.runId ?? '',
-      window,
-      startWallMs: window.startMs + this.#wallLessSwarmMs,
-      declarations: this.#declared(),
-    };
-    for (const output of this.#run) output.window(merged);
-  }
-
-  async complete(stored: Iterable<NodeWindow>): Promise<void> {
-    if (this.#run.length === 0) return;
-    const untilMs = this.#clock.nowMs() + COMPLETE_MS_MAX;
-    const isWanted = (node: NodeId, number: number): boolean => !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
-    for (const group of completeGroups(stored, { isWanted })) {
-      if (this.#clock.nowMs() > untilMs) return;
-      for (const { node, window } of group) this.merged(node, window);
-      await this.#clock.turn();
-    }
-    this.#isComplete = true;
-  }
-
   async finish(): Promise<void> {
     if (this.#isFinished) return;
     this.#isFinished = true;
     this.#cancelTimer();
-    this.#tellForeign();
-    for (const output of this.#run) output.finish();
     const snapshot = this.#snapshot();
     // A node that never knew its run has nothing to say.
     const sending = this.#isBegun ? this.#node.map((output) => output.finish(snapshot, OUTPUTS_MS_MAX)) : [];
     await Promise.all([...sending, this.#scrape?.close()]);
   }
-
-  /** Files hold what this node counted or fetched, which may be less than the coordinator had. */
-  #tellForeign(): void {
-    const { state, note } = this.#components;
-    const coordinator = state.coordinator?.node ?? this.#config.self;
-    if (this.#run.length === 0 || !this.#isBegun || this.#isComplete || coordinator === this.#config.self) return;
-    note('warning', `files of --out lack some of what ${nodeName(state, coordinator)} counted as coordinator; the summary has all of it`);
-  }
 }
-
-const sourceOf = (id: NodeId, name: string, { vendor = '', region = '' }: Readonly<Record<string, string>>): MetricSource => ({
-  id,
-  name,
-  vendor,
-  region,
-});

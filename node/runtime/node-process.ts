@@ -26,7 +26,7 @@ import { fetchReportFiles } from './fetch-report.ts';
 import { createHealthMonitor } from './health.ts';
 import { inTurn } from './in-turn.ts';
 import { createInbound } from './inbound.ts';
-import { type LoadedRun, loadRun, metricsOf } from './load-run.ts';
+import { type LoadedRun, loadRun } from './load-run.ts';
 import { createLoop, type EventDraft, type Loop } from './loop.ts';
 import { monitorAllowances } from './network-allowances.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
@@ -34,12 +34,12 @@ import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts'
 import { NodeDelivery } from './node-delivery.ts';
 import { NodeGoblin } from './node-goblin.ts';
 import { noteOf } from './node-names.ts';
-import { COMPLETE_MS_MAX, createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
+import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
 import { answerControl, type StatusView, statusOf } from './node-status.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
+import { COMPLETE_MS_MAX } from './output-files.ts';
 import { createPerformer } from './perform.ts';
 import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
-import { readWindows } from './run-folder.ts';
 import { Statistics } from './statistics.ts';
 import { awaitedObserver, fetchingWitnesses, findSurvivingReport, reportAsker } from './surviving-report.ts';
 import { createSwarmHands } from './swarm-hands.ts';
@@ -84,7 +84,6 @@ class Running {
   readonly #blobs;
   readonly #artifacts: NodeArtifacts | null;
   readonly #outputs: NodeOutputs | null;
-  #windowListener: Parameters<NodeProcess['onWindow']>[0] | null = null;
   readonly #notes: NoteList;
   readonly #lostAtMs = new Map<NodeId, number>();
   readonly #counts = new Map<string, number>();
@@ -160,15 +159,11 @@ class Running {
       lostAtMs: this.#lostAtMs,
       uploadMsMax: init.artifacts === undefined ? 0 : UPLOAD_MS_MAX,
       onReplica: (message) => this.#delivery.fromReplica(message),
-      onWindow: (node, window) => {
-        this.#outputs?.merged(node, window);
-        this.#goblin.window(node, window);
-        this.#windowListener?.(node, window);
-      },
+      outputFiles: init.outputs?.run ?? [],
+      outputTypes: init.outputs?.runTypes ?? {},
       emit: (event) => this.#push(event),
       onFault: (error) => this.#onFault(error),
     });
-    if ((init.outputs?.run.length ?? 0) > 0) this.#statistics.subscribe(Number.POSITIVE_INFINITY);
     this.#delivery = this.#createDelivery();
     this.#artifacts = createNodeArtifacts(init, note);
     this.#goblin = this.#createGoblin();
@@ -192,6 +187,7 @@ class Running {
       state: this.#state,
       hands,
       addresses: scout?.addresses ?? [],
+      judgeRecent: (stretch, answer) => this.#statistics.judgeRecent(stretch, answer),
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
       keep: (plays) => void inTurn(log, [() => runFolder.writePlays(plays)]),
@@ -216,10 +212,7 @@ class Running {
       signal: (mode, why) => this.#onSignal(mode, why),
       nodeExited: (node) => this.#push({ type: 'node-exited', node }),
       control: (request) => this.#onControl(request),
-      onWindow: (listener) => {
-        this.#windowListener = listener;
-        this.#statistics.subscribe(Number.POSITIVE_INFINITY);
-      },
+      startSearch: (plan) => this.#statistics.startSearch(plan),
       status: () => this.#status(),
       report: () => this.#statistics.report(),
     };
@@ -322,13 +315,7 @@ class Running {
     runFolder.writePlan(loaded.value.plan);
     if (this.#init.config.role === 'load') this.#startWorkers(loaded.value);
     const { scenario, plan } = loaded.value;
-    this.#goblin.begin({
-      timetable: scenario.timetable,
-      seed: scenario.seed,
-      durationMs: plan.durationMs,
-      metrics: metricsOf(loaded.value),
-    });
-    this.#statistics.subscribe(this.#goblin.windowAgeMsMax());
+    this.#goblin.begin({ timetable: scenario.timetable, seed: scenario.seed, durationMs: plan.durationMs });
     this.#push({ type: 'plan-loaded', plan });
   }
 
@@ -452,7 +439,7 @@ class Running {
         return part.ok ? part.value : null;
       },
     });
-    if (hasWindows) await this.#outputs?.complete(readWindows(runFolder.path));
+    if (hasWindows) await this.#statistics.completeOutputFiles();
     else this.#statistics.noteWindowsAbsent();
   }
 

@@ -1,21 +1,25 @@
-// The statistics side of a voter: the collector, and what feeds it. It runs in a worker thread with a copy of the node's
-// state, so that folding windows and writing the report cannot delay a heartbeat. In a local run, whose seed holds no
-// lease, it runs on the main thread with the node's own state.
+// The statistics side of a voter: the collector, what feeds it, and all else that reads windows (the files of `--out`, the
+// steady state of faults, the search of `size`). It runs in a worker thread with a copy of the node's state, so that this
+// work cannot delay a heartbeat. In a local run, whose seed holds no lease, it runs on the main thread with the node's own state.
 
 import { unreachable } from '../base/assert.ts';
 import { createNode } from '../core/node.ts';
-import { type NodeState, swarmNow } from '../core/state.ts';
+import type { NodeState } from '../core/state.ts';
+import { createRecent, type Recent } from '../goblin/recent.ts';
+import type { RunOutputTypes } from '../outputs/output.ts';
 import { windowBudgetBytes } from '../report/disk-estimate.ts';
-import { mergeWindows, type NodeWindow } from '../report/merge-windows.ts';
+import { mergeWindows } from '../report/merge-windows.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { DecodedWindow } from '../report/window-groups.ts';
 import { createProofs, ed25519Keys } from '../wire/delivery-proofs.ts';
+import { CapacitySearch } from './capacity-search.ts';
 import { Collector, type CollectorInit } from './collector.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
-import type { LoadedRun } from './load-run.ts';
+import { type LoadedRun, metricsOf } from './load-run.ts';
 import { mergeRulesOf } from './merge-rules.ts';
+import { OutputFiles } from './output-files.ts';
 import { offenseNote, Replica } from './replica.ts';
-import type { RunFolder } from './run-folder.ts';
+import { type RunFolder, readWindows } from './run-folder.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
 export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {
@@ -24,6 +28,7 @@ export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {
   /** The host alone writes windows.bin. */
   readonly runFolder: RunFolder;
   readonly renderSummary: (summary: Summary) => string;
+  readonly outputTypes: RunOutputTypes;
   readonly post: (message: FromHost) => void;
   /** The node's own state, on the main thread. A worker thread keeps a copy instead. */
   readonly state?: NodeState;
@@ -44,18 +49,30 @@ export class StatisticsHost {
   readonly post: (message: FromHost) => void;
   readonly #replica: Replica;
   readonly #calls: HostCalls;
+  readonly #clock: RuntimeClock;
+  readonly #outputFiles: OutputFiles;
+  #recent: Recent | null = null;
+  #search: CapacitySearch | null = null;
   #run: LoadedRun | null = null;
   #actingTerm: number | null = null;
-  #ageMsMax = 0;
 
-  constructor({ setup, clock, runFolder, renderSummary, analyze, post, state }: StatisticsHostInit) {
+  constructor({ setup, clock, runFolder, renderSummary, analyze, outputTypes, post, state }: StatisticsHostInit) {
     this.state = state ?? createStateCopy(setup);
     this.post = post;
+    this.#clock = clock;
     this.log = {
       info: (fields, text) => post({ type: 'log-line', level: 'info', fields, text }),
       warn: (fields, text) => post({ type: 'log-line', level: 'warn', fields, text }),
       error: (fields, text) => post({ type: 'log-line', level: 'error', fields, text }),
     };
+    this.#outputFiles = new OutputFiles({
+      files: setup.outputFiles,
+      types: outputTypes,
+      clock,
+      state: this.state,
+      run: () => this.#run,
+      note: (level, text) => post({ type: 'output-note', level, text }),
+    });
     this.collector = new Collector({
       clock,
       log: this.log,
@@ -63,7 +80,7 @@ export class StatisticsHost {
       state: this.state,
       run: () => this.#run,
       actingTerm: () => this.#actingTerm,
-      onCounted: (windows) => this.#forward(windows),
+      onCounted: (windows) => this.#onCounted(windows),
       version: setup.config.version,
       uploadMsMax: setup.uploadMsMax,
       renderSummary,
@@ -89,11 +106,15 @@ export class StatisticsHost {
       views: () => this.collector.views(),
       timeline: (fromMs) => this.collector.timeline(fromMs),
       hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
+      judgeRecent: (stretch) => this.#recent?.judge(stretch) ?? null,
+      lookAtSearch: (swarm) => this.#search?.look(swarm, this.#swarmNowMs()) ?? null,
+      completeOutputFiles: () => this.#outputFiles.complete(readWindows(runFolder.path)),
       judge: (request) => this.collector.judge(request),
       closeReplica: () => this.#replica.close(),
       close: async () => {
         await this.#replica.close();
         await this.collector.stop();
+        this.#outputFiles.finish();
         runFolder.close();
       },
     };
@@ -111,13 +132,16 @@ export class StatisticsHost {
         this.#actingTerm = actingTerm;
         return;
       }
-      case 'run':
+      case 'run': {
+        const { timetable } = message.run.scenario;
         this.#run = message.run;
+        this.#recent = timetable === undefined ? null : createRecent(timetable, metricsOf(message.run));
         return this.collector.foldWaiting();
+      }
       case 'add':
         return this.collector.add(message.groups);
-      case 'subscribe':
-        this.#ageMsMax = message.ageMsMax;
+      case 'search':
+        this.#search = new CapacitySearch(message.plan);
         return;
       case 'replica':
         return this.#replica.handle(message.message);
@@ -136,10 +160,16 @@ export class StatisticsHost {
     }
   }
 
-  #forward(counted: readonly DecodedWindow[]): void {
-    if (this.#ageMsMax === 0) return;
-    const oldestMs = swarmNow(this.state) - this.#ageMsMax;
-    const windows = counted.filter(({ window }) => window.startMs >= oldestMs).map(({ node, frame }): NodeWindow => ({ node, frame }));
-    if (windows.length > 0) this.post({ type: 'counted', windows });
+  #swarmNowMs(): number {
+    return this.#clock.nowMs() + this.state.clock.offsetMs;
+  }
+
+  #onCounted(counted: readonly DecodedWindow[]): void {
+    const nowMs = this.#swarmNowMs();
+    for (const { node, window } of counted) {
+      this.#outputFiles.add(node, window);
+      this.#recent?.add(node, window, nowMs);
+      this.#search?.add(node, window);
+    }
   }
 }

@@ -5,9 +5,12 @@ import { deserialize, serialize } from 'node:v8';
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { NodeConfig } from '../core/config.ts';
 import type { NodeState } from '../core/state.ts';
-import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
+import type { RecentJudgements, Stretch } from '../goblin/recent.ts';
+import type { RowFile } from '../outputs/row-file.ts';
+import type { WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import type { Summary } from '../report/summary-types.ts';
+import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
 import type { AbortWanted, Judgement, JudgeRequest, LiveTimeline, LiveViews } from './collector.ts';
 import type { LogFields } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
@@ -23,6 +26,8 @@ export interface HostSetup {
   readonly runFolder: string;
   /** How long nodes may stay after the end to upload artifacts, which costs money. */
   readonly uploadMsMax: number;
+  /** The host alone writes to them. */
+  readonly outputFiles: readonly RowFile[];
 }
 
 /** What the log says. It is large, so it is sent only when the log has changed. */
@@ -37,6 +42,10 @@ export interface HostCalls {
   views(): LiveViews;
   timeline(fromMs: number | undefined): LiveTimeline | null;
   hasWindowsOf(nodes: Summary['nodes']): boolean;
+  judgeRecent(stretch: Stretch): RecentJudgements | null;
+  lookAtSearch(swarm: SearchedSwarm): SearchProgress | null;
+  /** Adds to the output files what windows.bin has and they lack. False when that took too long. */
+  completeOutputFiles(): Promise<boolean>;
   judge(request: JudgeRequest): Promise<Judgement>;
   /** Everything that the replica has received is counted when it returns, and it takes nothing more. */
   closeReplica(): Promise<void>;
@@ -49,16 +58,15 @@ export type ToHost =
   | { readonly type: 'moment'; readonly snapshot: MomentSnapshot }
   | { readonly type: 'run'; readonly run: LoadedRun }
   | { readonly type: 'add'; readonly groups: readonly WindowGroup[] }
-  /** Asks for the counted windows that are at most this old; 0 asks for none. */
-  | { readonly type: 'subscribe'; readonly ageMsMax: number }
+  | { readonly type: 'search'; readonly plan: SearchPlan }
   | { readonly type: 'replica'; readonly message: ToReplica }
   | { readonly type: 'call'; readonly id: number; readonly name: keyof HostCalls; readonly argument: unknown };
 
 export type FromHost =
   | AbortWanted
   | { readonly type: 'replica'; readonly message: FromReplica }
-  | { readonly type: 'counted'; readonly windows: readonly NodeWindow[] }
   | { readonly type: 'note'; readonly note: Note }
+  | { readonly type: 'output-note'; readonly level: 'info' | 'warning'; readonly text: string }
   | { readonly type: 'log-line'; readonly level: 'info' | 'warn' | 'error'; readonly fields: LogFields; readonly text: string }
   | { readonly type: 'returned'; readonly id: number; readonly value: unknown }
   | { readonly type: 'threw'; readonly id: number; readonly error: Error };

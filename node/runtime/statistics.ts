@@ -2,27 +2,31 @@
 // this class keeps the host's copy of the state current, keeps its latest views for status requests, and holds the
 // report. Only the acting coordinator asks the host for a verdict.
 
+import { closeSync } from 'node:fs';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { isActing, nodeName } from '../core/view.ts';
+import type { RecentJudgements, Stretch } from '../goblin/recent.ts';
+import type { RunOutputTypes } from '../outputs/output.ts';
+import type { RowFile } from '../outputs/row-file.ts';
 import { WINDOWS_ABSENT } from '../report/absent-windows.ts';
 import { createAggregate } from '../report/aggregate.ts';
 import { boardView } from '../report/board-view.ts';
-import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
+import type { WindowGroup } from '../report/merge-windows.ts';
 import { STILL_MS_MIN, stoodStill } from '../report/mishaps.ts';
-import type { Window } from '../report/stats-types.ts';
 import { withArtifacts } from '../report/summary-artifacts.ts';
 import type { SavedFacts } from '../report/summary-facts.ts';
 import type { ArtifactsSummary, Summary } from '../report/summary-types.ts';
-import { decodeWindow } from '../report/window-codec.ts';
+import type { SearchPlan } from './capacity-search.ts';
 import { filesOf, type JudgeInput, type LiveViews, type RunReport, type TimelineAnswer } from './collector.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { EventDraft } from './loop.ts';
-import type { NodeProcessInit } from './node-contract.ts';
+import type { NodeProcess, NodeProcessInit } from './node-contract.ts';
 import type { NoteList } from './note-list.ts';
+import { OutputFiles } from './output-files.ts';
 import type { FromReplica } from './replica.ts';
 import { boardFacts } from './run-facts.ts';
-import { RUN_FILES } from './run-folder.ts';
+import { RUN_FILES, readWindows } from './run-folder.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
 
@@ -36,8 +40,9 @@ export interface StatisticsInit
   /** When this node learned that others were lost, which limits the gaps that they left. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   readonly uploadMsMax: number;
-  /** Gets the counted windows that `subscribe` asks for. */
-  readonly onWindow: (node: NodeId, window: Window) => void;
+  /** Of `--out`. They are closed by `close`. */
+  readonly outputFiles: readonly RowFile[];
+  readonly outputTypes: RunOutputTypes;
   readonly onReplica: (message: FromReplica) => void;
   readonly emit: (event: EventDraft) => void;
   readonly onFault: (error: unknown) => void;
@@ -56,7 +61,11 @@ export class Statistics {
   readonly #init: StatisticsInit;
   #link: StatisticsLink | null = null;
   #run: LoadedRun | null = null;
-  #ageMsMax = 0;
+  #searchPlan: SearchPlan | null = null;
+  /** The output files that have no writer yet. */
+  readonly #unclaimedFiles: RowFile[];
+  #areFilesComplete = false;
+  #closing: Promise<void> | null = null;
   #logSent = { version: '', nextMs: 0 };
   #views: LiveViews | null = null;
   #refreshing: Promise<void> | null = null;
@@ -70,6 +79,7 @@ export class Statistics {
 
   constructor(init: StatisticsInit) {
     this.#init = init;
+    this.#unclaimedFiles = [...init.outputFiles];
   }
 
   /** For a node that has become a voter. Idempotent. */
@@ -98,28 +108,85 @@ export class Statistics {
     this.send({ type: 'run', run: this.#run });
   }
 
-  /** Asks for every counted window that is at most this old. The longest request holds. */
-  subscribe(ageMsMax: number): void {
-    this.#ageMsMax = Math.max(this.#ageMsMax, ageMsMax);
-    this.send({ type: 'subscribe', ageMsMax: this.#ageMsMax });
+  startSearch(plan: SearchPlan): ReturnType<NodeProcess['startSearch']> {
+    this.#searchPlan = plan;
+    this.send({ type: 'search', plan });
+    return async (swarm) => (await this.#link?.call('lookAtSearch', swarm).catch(this.#onCallFailed)) ?? null;
+  }
+
+  /** For the coordinator of a run with a timetable. There is no answer when the host has ended. */
+  judgeRecent(stretch: Stretch, answer: (judged: RecentJudgements) => void): void {
+    if (this.#link === null) this.start();
+    this.#link
+      ?.call('judgeRecent', stretch)
+      .then((judged) => judged !== null && answer(judged))
+      .catch(this.#onCallFailed);
+  }
+
+  /** The end of the host was reported when it happened. */
+  readonly #onCallFailed = (error: unknown): void => (this.#link?.isAlive() ? this.#init.onFault(error) : undefined);
+
+  /** For a node that has fetched windows.bin from the coordinator: adds to the output files what they lack. */
+  async completeOutputFiles(): Promise<void> {
+    const { outputFiles, runFolder } = this.#init;
+    if (outputFiles.length === 0) return;
+    if (this.#link !== null) {
+      this.#areFilesComplete = await this.#link.call('completeOutputFiles');
+      return;
+    }
+    const files = this.#claimOutputFiles();
+    this.#areFilesComplete = await files.complete(readWindows(runFolder.path)).finally(() => files.finish());
+  }
+
+  /** A node without a host is no voter and holds no lease, so it may write on its main thread. */
+  #claimOutputFiles(): OutputFiles {
+    const { clock, state, outputTypes: types } = this.#init;
+    return new OutputFiles({ files: this.#unclaimedFiles.splice(0), types, clock, state, run: () => this.#run, note: this.#noteOutput });
+  }
+
+  /** Also into this node's log, because the summary has only the notes of the node that writes it. */
+  readonly #noteOutput = (level: 'info' | 'warning', text: string): void => {
+    this.#init.log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
+    this.#init.notes.add({ kind: 'trouble', level, text });
+  };
+
+  #closeOutputFiles(): void {
+    const { state, outputFiles } = this.#init;
+    this.#claimOutputFiles().finish();
+    for (const { fd } of outputFiles) closeSync(fd);
+    const coordinator = state.coordinator?.node ?? state.config.self;
+    if (outputFiles.length === 0 || this.#run === null || this.#areFilesComplete || coordinator === state.config.self) return;
+    const name = nodeName(state, coordinator);
+    this.#noteOutput('warning', `files of --out lack some of what ${name} counted as coordinator; the summary has all of it`);
   }
 
   #connect(threadPath: string | undefined): StatisticsLink {
     const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
     const { seal: _seal, verifyOrder: _verifyOrder, ...config } = state.config;
-    const setup = { swarmId, privateKey, config, bootedMs: state.bootedMs, dataFolder, runFolder: runFolder.path, uploadMsMax };
+    const outputFiles = this.#unclaimedFiles.splice(0);
+    const setup = {
+      swarmId,
+      privateKey,
+      config,
+      bootedMs: state.bootedMs,
+      dataFolder,
+      runFolder: runFolder.path,
+      uploadMsMax,
+      outputFiles,
+    };
     this.#link = new StatisticsLink({
       setup,
       clock,
       state,
       runFolder,
       renderSummary,
+      outputTypes: this.#init.outputTypes,
       threadPath,
       onFault,
       onEvent: (event) => this.#onEvent(event),
     });
     this.#sendState({ isUrgent: true });
-    this.subscribe(0);
+    if (this.#searchPlan !== null) this.send({ type: 'search', plan: this.#searchPlan });
     if (this.#run !== null) this.send({ type: 'run', run: this.#run });
     return this.#link;
   }
@@ -160,8 +227,8 @@ export class Statistics {
   #onEvent(event: HostEvent): void {
     const { log, notes, emit } = this.#init;
     switch (event.type) {
-      case 'counted':
-        return this.#passOn(event.windows);
+      case 'output-note':
+        return this.#noteOutput(event.level, event.text);
       case 'replica':
         return this.#init.onReplica(event.message);
       case 'note':
@@ -170,13 +237,6 @@ export class Statistics {
         return log[event.level](event.fields, event.text);
       case 'abort-wanted':
         return emit(event);
-    }
-  }
-
-  #passOn(windows: readonly NodeWindow[]): void {
-    for (const { node, frame } of windows) {
-      const window = decodeWindow(frame.payload);
-      if (window.ok) this.#init.onWindow(node, { ...window.value, number: frame.number });
     }
   }
 
@@ -193,17 +253,14 @@ export class Statistics {
 
   /** Never rejects, and does not wait long for a busy host. */
   async refreshViews(): Promise<void> {
-    const { clock, onFault } = this.#init;
+    const { clock } = this.#init;
     const link = this.#link;
     if (link === null || link.localHost !== null || !link.isAlive()) return;
     this.#sendState();
     this.#viewsRefreshedMs = clock.nowMs();
-    this.#refreshing ??= link.call('views').then(
-      (views) => {
-        [this.#views, this.#refreshing] = [views, null];
-      },
-      (error) => (link.isAlive() ? onFault(error) : undefined),
-    );
+    this.#refreshing ??= link.call('views').then((views) => {
+      [this.#views, this.#refreshing] = [views, null];
+    }, this.#onCallFailed);
     const waited = Promise.withResolvers<void>();
     const cancel = clock.after(VIEWS_WAIT_MS_MAX, waited.resolve);
     await Promise.race([this.#refreshing, waited.promise]);
@@ -293,9 +350,11 @@ export class Statistics {
   }
 
   /** The counted windows are on disk afterward. The report and the last views stay. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
     this.#cancelTimer();
-    await this.refreshViews();
-    await this.#link?.close();
+    this.#closing ??= this.refreshViews()
+      .then(() => this.#link?.close())
+      .finally(() => this.#closeOutputFiles());
+    return this.#closing;
   }
 }

@@ -6,6 +6,7 @@ import type { NodeState } from '../../node/core/state.ts';
 import { permitOf } from '../../node/goblin/book.ts';
 import type { Hands } from '../../node/goblin/hands.ts';
 import { playsOf } from '../../node/goblin/plays.ts';
+import { createRecent, type Recent } from '../../node/goblin/recent.ts';
 import type { FaultOrder, Outcome, Play } from '../../node/goblin/types.ts';
 import type { PlannedFault, Timetable } from '../../node/plan/fault-types.ts';
 import type { NoteRow } from '../../node/report/notes.ts';
@@ -79,6 +80,7 @@ export function goblinStory(init: GoblinStoryInit) {
   const story = createStory(2, planOf([shardOf(0, { needsMeetings: false, stopMs: durationMs })], durationMs));
   const timers = new Set<{ readonly node: NodeId; readonly atMs: number; readonly callback: () => void }>();
   const goblins = new Map<NodeId, NodeGoblin>();
+  const recents = new Map<NodeId, Recent>();
   const deeds: Deed[] = [];
   const notes: NoteRow[] = [];
   const view = story.nodes.get('n0') as NodeState;
@@ -123,17 +125,20 @@ export function goblinStory(init: GoblinStoryInit) {
   function startGoblin(node: NodeId): void {
     const state = story.nodes.get(node) as NodeState;
     const clock = clockOf(node);
+    const recent = createRecent(timetable, [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }]);
+    recents.set(node, recent);
     const goblin = new NodeGoblin({
       clock,
       state,
       hands: handsOf(node, clock),
       addresses: [`10.0.0.${goblins.size}`],
+      judgeRecent: (stretch, answer) => queueMicrotask(() => answer(recent.judge(stretch))),
       emit: (event) => story.give(node, event),
       note: (note) => void (state === view && notes.push({ ...note, atMs: fromT0(story.nowMs()) })),
     });
     goblins.set(node, goblin);
     if (state.config.role === 'scout') goblin.wake();
-    else goblin.begin({ timetable, seed, durationMs, metrics: [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }] });
+    else goblin.begin({ timetable, seed, durationMs });
   }
 
   function scout(node: NodeId, zone: string): void {
@@ -152,7 +157,7 @@ export function goblinStory(init: GoblinStoryInit) {
       await Promise.resolve();
       if (nowMs % 1000 !== 0) continue;
       const window = windowOf(nowMs - 1000, init.isFailing?.(fromT0(nowMs - 1000), deeds) ?? false);
-      for (const goblin of goblins.values()) goblin.window('n0', window);
+      for (const recent of recents.values()) recent.add('n0', window, nowMs);
     }
   }
 

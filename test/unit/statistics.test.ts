@@ -1,6 +1,6 @@
 // A voter's statistics: the collector with the state of a simulated run, and the thread that hosts it.
 
-import { copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -9,12 +9,16 @@ import { entryPaths } from '../../node/commands/parts/entries.ts';
 import { programVersion } from '../../node/commands/parts/program-version.ts';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
 import { reportHtmlOf } from '../../node/commands/parts/report-html.ts';
+import { RUN_OUTPUTS } from '../../node/commands/parts/run-outputs.ts';
 import type { NodeState } from '../../node/core/state.ts';
 import { nodeName } from '../../node/core/view.ts';
 import { EMPTY_VIEW } from '../../node/delivery/messages.ts';
+import type { RecentJudgements } from '../../node/goblin/recent.ts';
+import { openRowFile, type RowFile } from '../../node/outputs/row-file.ts';
 import { mergeWindows, type NodeWindow } from '../../node/report/merge-windows.ts';
-import { parseExpression, parseSelector } from '../../node/report/threshold-syntax.ts';
+import { parseExpression, parseSelector, type Threshold } from '../../node/report/threshold-syntax.ts';
 import { Collector, type CollectorInit } from '../../node/runtime/collector.ts';
+import type { RuntimeClock } from '../../node/runtime/components.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
 import type { EventDraft } from '../../node/runtime/loop.ts';
 import { mergeRulesOf } from '../../node/runtime/merge-rules.ts';
@@ -37,8 +41,15 @@ const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, va
 const raw = simulated.windows.flatMap(({ window, nodes }) =>
   nodes.map((node) => framed(node, { ...window, series: makeWindow({ number: 1, durations: { g0: [10, 20] } }).series })),
 );
+const lastStartMs = Math.max(...simulated.windows.map(({ window }) => window.startMs));
 const alone = (windows: readonly NodeWindow[]): NodeWindow[][] => windows.map((window) => [window]);
 const request = { ...end, notes: [], lostAtMs };
+
+function thresholdOf(text: string): Threshold {
+  const [selector, expression] = [parseSelector('http_req_duration'), parseExpression(text)];
+  const parsed = { ...(selector.ok && selector.value), ...(expression.ok && expression.value) };
+  return { ...parsed, selectorText: '', expressionText: '', abortOnFail: true, delayAbortEvalMs: 0 } as Threshold;
+}
 
 function createFolder(): RunFolder {
   const runFolder = openRunFolder(mkdtempSync(join(tmpdir(), 'quilt-statistics-')));
@@ -68,9 +79,7 @@ function storedCount(runFolder: RunFolder): number {
 
 describe('the collector', () => {
   it('folds on every voter, and asks to abort only while its node acts as coordinator', async () => {
-    const [selector, expression] = [parseSelector('http_req_duration'), parseExpression('p(95)<5')];
-    const parsed = { ...(selector.ok && selector.value), ...(expression.ok && expression.value) };
-    const thresholds = [{ ...parsed, selectorText: '', expressionText: '', abortOnFail: true, delayAbortEvalMs: 0 }];
+    const thresholds = [thresholdOf('p(95)<5')];
     const [actingTerm, onAbortWanted, note] = [vi.fn((): number | null => null), vi.fn(), vi.fn()];
     const strict = { ...run, scenario: { ...run.scenario, thresholds } } as LoadedRun;
     const { collector, clock } = createCollector({ run: () => strict, actingTerm, onAbortWanted, note });
@@ -141,41 +150,90 @@ it('merges only the windows of load nodes in the roster, under claims that nobod
 });
 
 describe('the statistics thread', { timeout: 60_000 }, () => {
-  function startStatistics(statisticsPath: string | undefined, runFolder = createFolder(), chain = simulated.state.chain) {
+  function createStatistics(
+    statisticsPath: string | undefined,
+    runFolder = createFolder(),
+    chain = simulated.state.chain,
+    outputFiles: RowFile[] = [],
+  ) {
     const config = { ...simulated.state.config, expectWitnesses: 2, version: programVersion() };
-    const [judged, onFault, onWindow] = [Promise.withResolvers<EventDraft>(), vi.fn(), vi.fn()];
+    const clock: RuntimeClock = createRuntimeClock(monotonicNowMs, wallNowMs);
+    // The last window has just ended.
+    const swarmClock = { ...simulated.state.clock, offsetMs: lastStartMs + 1000 - clock.nowMs() };
+    const [judged, onFault] = [Promise.withResolvers<EventDraft>(), vi.fn()];
     const statistics = new Statistics({
       swarmId: 'swarm',
       privateKey: new Uint8Array(32),
-      clock: createRuntimeClock(monotonicNowMs, wallNowMs),
+      clock,
       log,
       runFolder,
       dataFolder: runFolder.path,
       statisticsPath,
       renderSummary: () => '',
-      state: { ...simulated.state, config, chain },
+      state: { ...simulated.state, config, chain, clock: swarmClock },
       notes: createNoteList(() => 0),
       lostAtMs,
       uploadMsMax: 0,
-      onWindow,
+      outputFiles,
+      outputTypes: RUN_OUTPUTS,
       onReplica() {},
       emit: judged.resolve,
       onFault,
     });
     onTestFinished(() => statistics.close());
-    statistics.start();
     statistics.setRun(run);
-    return { statistics, runFolder, judged: judged.promise, onFault, onWindow };
+    return { statistics, runFolder, judged: judged.promise, onFault };
   }
 
-  it('passes windows on, and writes a report whose HTML page is the same without the windows', async () => {
-    const { statistics, runFolder, judged, onFault, onWindow } = startStatistics(entryPaths().statistics);
-    statistics.subscribe(Number.POSITIVE_INFINITY);
+  function startStatistics(...args: Parameters<typeof createStatistics>) {
+    const created = createStatistics(...args);
+    created.statistics.start();
+    return created;
+  }
+
+  /** The rows of a CSV file without their wall-clock times. The windows that are not `counted` are fetched at the end. */
+  async function csvRows(statisticsPath: string | undefined, counted: number): Promise<string[]> {
+    const runFolder = createFolder();
+    const path = join(runFolder.path, 'out.csv');
+    const file = openRowFile('csv', path);
+    const { statistics } = createStatistics(statisticsPath, runFolder, undefined, file.ok ? [file.value] : []);
+    if (counted > 0) statistics.start();
+    statistics.add(alone(raw.slice(0, counted)));
+    await statistics.timeline();
+    if (counted < raw.length) {
+      for (const { node, frame } of raw) runFolder.appendWindows(node, [frame]);
+      runFolder.flush();
+      await statistics.completeOutputFiles();
+    }
+    await statistics.close();
+    return readFileSync(path, 'utf8')
+      .replaceAll(/^(\w+),\d+,/gm, '$1,')
+      .split('\n');
+  }
+
+  it('writes the same rows to the files of --out as the main thread does, and completes them from fetched windows', async () => {
+    const rows = await csvRows(undefined, raw.length);
+    expect(rows.filter((row) => row.startsWith('http_req_duration,'))).toHaveLength(raw.length);
+    for (const counted of [raw.length, 3, 0]) expect(await csvRows(entryPaths().statistics, counted)).toEqual(rows);
+  });
+
+  it('judges the steady state', async () => {
+    const { statistics } = startStatistics(entryPaths().statistics);
+    const timetable = { faults: [], steady: [thresholdOf('p(95)<5')], steadyOverMs: 600_000, scoutsExpected: 0 };
+    statistics.setRun({ ...run, scenario: { ...run.scenario, timetable } });
+    statistics.add(mergeWindows(raw, MERGE_ALL));
+    const stretch = { fromMs: lastStartMs - 5000, untilMs: lastStartMs };
+    const { steady } = await new Promise<RecentJudgements>((resolve) => statistics.judgeRecent(stretch, resolve));
+    expect(steady).toEqual({ broken: expect.stringContaining('observed 20'), isSilent: false });
+  });
+
+  it('writes a report whose HTML page is the same without the windows', async () => {
+    const { statistics, runFolder, judged, onFault } = startStatistics(entryPaths().statistics);
     statistics.add(mergeWindows(raw, MERGE_ALL));
     statistics.judge(end);
     expect(await judged).toMatchObject({ type: 'judged', exit: statistics.report()?.summary.verdict.exit });
     const { summary } = statistics.report()!;
-    expect([summary.integrity.windows, onWindow.mock.calls.length]).toEqual([raw.length, raw.length]);
+    expect(summary.integrity.windows).toBe(raw.length);
     expect(await statistics.hasWindowsOf(summary)).toBe(true);
     await statistics.close();
     expect(statistics.views().live.health.size).toBe(new Set(raw.map(({ node }) => node)).size);

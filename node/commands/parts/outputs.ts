@@ -8,23 +8,22 @@ import { environmentVariable, forgetVariable } from '../../adapters/environment.
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { suggestion } from '../../base/suggest.ts';
-import { csv } from '../../outputs/csv.ts';
-import { json } from '../../outputs/json.ts';
 import { junit } from '../../outputs/junit.ts';
 import { markdown } from '../../outputs/markdown.ts';
 import { otlp } from '../../outputs/otlp.ts';
-import type { OpenNodeOutput, OpenRunOutput, OutputType, SummaryOutput } from '../../outputs/output.ts';
+import type { OpenNodeOutput, OutputType, SummaryOutput } from '../../outputs/output.ts';
 import { prometheusRemoteWrite } from '../../outputs/prometheus-rw.ts';
+import { openRowFile, type RowFile } from '../../outputs/row-file.ts';
 import { openScrape } from '../../outputs/scrape.ts';
 import type { OutputsChoice } from '../../runtime/node-outputs.ts';
 import { listenArgument } from './finish.ts';
+import { RUN_OUTPUTS } from './run-outputs.ts';
 
 /** A new output is a row here and a file there. */
 const OUTPUTS: Readonly<Record<string, OutputType>> = {
   otlp,
   'prometheus-rw': prometheusRemoteWrite,
-  json,
-  csv,
+  ...RUN_OUTPUTS,
   junit,
   md: markdown,
 };
@@ -81,7 +80,7 @@ export async function openOutputs(
   const { out, metricsListen } = flags;
   if (out.length === 0 && metricsListen === undefined) return ok(undefined);
   const node: OpenNodeOutput[] = [];
-  const run: OpenRunOutput[] = [];
+  const run: RowFile[] = [];
   const problems: Problem[] = [];
   const keep = <T>(result: Result<T>, list: T[]): void => {
     if (result.ok) list.push(result.value);
@@ -97,12 +96,12 @@ export async function openOutputs(
     const around = { environment: environmentVariable, random };
     if (type.scope === 'summary') keep(keepsRun ? type.check(argument) : fail(notHere(name)), []);
     else if (type.scope === 'node') keep(type.check(argument, around), node);
-    else if (keepsRun) keep(type.check(argument, around), run);
+    else if (keepsRun) keep(openRowFile(name, argument), run);
     else problems.push(notHere(name));
   }
   if (problems.length > 0) return fail(...problems);
   const scrape = metricsListen === undefined ? ok(null) : await openScrape(metricsListen);
-  return scrape.ok ? ok({ node, run, scrape: scrape.value }) : scrape;
+  return scrape.ok ? ok({ node, run, runTypes: RUN_OUTPUTS, scrape: scrape.value }) : scrape;
 }
 
 const notHere = (name: string): Problem => ({

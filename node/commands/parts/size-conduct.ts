@@ -1,18 +1,15 @@
-// A search for capacity on a swarm whose seed is in this process and coordinates: its windows become the seconds of the
-// search machine (report/size/search.ts), and the machine's loads become signed scale orders. However the run ends, the
-// steps so far are the result. Several endpoint types are weighed after the search (report/size/weighing.ts).
+// A search for capacity on a swarm whose seed is in this process and coordinates. The seed's statistics decide the loads
+// (runtime/capacity-search.ts), and this file gives them as signed scale orders. However the run ends, the steps so far
+// are the result.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import type { NodeId, Order } from '../../core/messages.ts';
-import type { ScaleOrder } from '../../plan/plan-types.ts';
+import type { Order } from '../../core/messages.ts';
 import { peakOf } from '../../plan/shape.ts';
-import { advance, bracketOf, createSearch } from '../../report/size/search.ts';
-import { judgeStretch, type NodeWindow, secondOf } from '../../report/size/seconds.ts';
-import type { Change, Ending, Second, Split, Step } from '../../report/size/types.ts';
-import { beginWeighing, type Weighing, type WeighingPorts, weigh } from '../../report/size/weighing.ts';
+import type { Ending, Split, Step } from '../../report/size/types.ts';
 import { stepLine } from '../../report/size/words.ts';
+import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/capacity-search.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import type { ConductInit } from './conduct-run.ts';
 import { makeManifest, makeRunId, sign } from './operator.ts';
 import { onSignals } from './signals.ts';
@@ -26,14 +23,8 @@ export interface Searched {
   readonly left: NodeExit;
 }
 
-/** Every node must have heard of an order before it takes effect. */
-const AHEAD_MS = 1500;
-/** Users who all come in one moment go on asking in one moment. A prime, so that no round think time joins the batches. */
-const BATCHES = 13;
-/** A second is closed without the windows that are later than this. */
-const LAG_MS_MAX = 8000;
 /** A look goes through all nodes, so one for each of their windows would grow with the square. */
-const LOOK_MS_MIN = 200;
+const LOOK_MS = 200;
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
@@ -43,99 +34,51 @@ const CUT_SHORT: Readonly<Partial<Record<Ending, string>>> = {
   'not-recovered': 'the target did not recover',
 };
 
-/** Loads as scale orders. */
-function createSteering({ run, rules }: PreparedSearch, give: (scale: ScaleOrder) => void) {
-  let ordered = rules.from;
-  let count = 0;
-  const move = (groups: readonly string[], load: number, sinceT0Ms: number): Change => {
-    const beginMs = sinceT0Ms + AHEAD_MS;
-    const batches = rules.isWhole && load > ordered ? Math.min(BATCHES, Math.ceil(load - ordered)) : 1;
-    const timeOf = (batch: number): number => Math.round(beginMs + ((batch - 1) * RAMP_MS) / BATCHES);
-    for (let batch = 1; batch <= batches; batch++) {
-      const factor = (ordered + ((load - ordered) * batch) / batches) / rules.from;
-      for (const group of groups) give({ group, factor, atMs: timeOf(batch) });
-    }
-    count += batches * groups.length;
-    return { beginS: Math.floor(beginMs / 1000) - 1, fullS: Math.ceil(timeOf(batches) / 1000) };
-  };
-  const groupsOf = (type: string): string[] => run.scenario.groups.filter((group) => group.type === type).map(({ name }) => name);
-  return {
-    count: () => count,
-    order(load: number, sinceT0Ms: number): Change {
-      const change = move(['*'], load, sinceT0Ms);
-      ordered = load;
-      return change;
-    },
-    raise: (type: string, load: number, sinceT0Ms: number): Change => move(groupsOf(type), load, sinceT0Ms),
-  };
+function searchPlanOf({ run, rules, criteria, reading, lengthMs }: PreparedSearch): SearchPlan {
+  const groups = run.scenario.groups.map(({ name, type, load }) => ({
+    name,
+    type,
+    share: peakOf(load.segments) / rules.from,
+    isWhole: load.unit === 'endpoints',
+  }));
+  return { rules, criteria, reading, groups, rampMs: RAMP_MS, lengthMs };
 }
 
 export async function conductSearch(init: ConductInit, prepared: PreparedSearch, say: (text: string) => void): Promise<Searched> {
   const { seed, made, flags, runId = makeRunId() } = init;
   const { node, swarm } = seed;
-  const { run, rules, criteria, reading, lengthMs, unit } = prepared;
+  const { run, unit } = prepared;
   const { scenario, plan } = run;
   const give = (order: Order): void => node.order(sign(swarm.swarmId, swarm.operator, order));
-  const steering = createSteering(prepared, (scale) => give({ order: 'scale', runId, scale }));
-  const search = createSearch(rules, { beginS: 0, fullS: RAMP_MS / 1000 });
-  const groups = scenario.groups
-    .map(({ type, load }) => ({ type, share: peakOf(load.segments) / rules.from, isWhole: load.unit === 'endpoints' }))
-    .filter(({ share }) => share > 0);
-  const isMixed = new Set(groups.map(({ type }) => type)).size > 1;
-  const reachedMs = new Map<NodeId, number>();
-  let windows: NodeWindow[] = [];
-  let weighing = null as Weighing | null;
+  const searchPlan = searchPlanOf(prepared);
+  const lookAtSearch = node.startSearch(searchPlan);
+  let progress: SearchProgress = { orders: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
   /** Of search and weighing together. */
   let ending = null as Ending | null;
   let givenUp: NodeExit | null = null;
-  let atS = 0;
   let interrupts = 0;
   let hasLeft = false;
 
-  const take = (second: Second, ports: WeighingPorts): Ending | null => {
-    if (weighing === null) {
-      const step = advance(search, atS, second, ports);
-      if (step !== null) say(stepLine(step, unit));
-      const { carries } = bracketOf(search.steps);
-      if (search.ending !== 'done' || carries === null || !isMixed) return search.ending;
-      say('measuring what each endpoint type costs the generator; Ctrl-C does without');
-      weighing = beginWeighing(rules, groups, carries.load, ports);
-    } else weigh(weighing, atS, second, ports);
-    return weighing.split === null ? null : 'done';
-  };
-
-  const look = (): void => {
+  const look = async (): Promise<void> => {
     const { phase, sinceT0Ms, nowSwarmMs, nodes, scales } = node.status();
-    if (ending !== null || phase !== 'running' || sinceT0Ms === null) return;
-    const swarmMs = (second: number): number => nowSwarmMs - sinceT0Ms + second * 1000;
+    if (phase !== 'running' || sinceT0Ms === null) return;
     const carriers = nodes.filter(({ load }) => load);
-    const ids = new Set(carriers.map((each) => each.node));
-    const ports: WeighingPorts = {
-      judge: (fromS, untilS) => judgeStretch(windows, criteria, swarmMs(fromS), swarmMs(untilS)),
-      order: (load) => steering.order(load, sinceT0Ms),
-      raise: (type, load) => steering.raise(type, load, sinceT0Ms),
-    };
-    // In these cases the load is no longer the one that was ordered here.
-    if (carriers.some(({ state }) => state === 'lost' || state === 'left')) ending = 'swarm-failed';
-    else if (scales.length > steering.count()) ending = 'interrupted';
-    else if (sinceT0Ms >= lengthMs) ending = 'out-of-time';
-    const completeMs = Math.max(nowSwarmMs - LAG_MS_MAX, Math.min(nowSwarmMs, ...[...ids].map((id) => reachedMs.get(id) ?? 0)));
-    for (; ending === null && swarmMs(atS + 1) <= completeMs; atS++) ending = take(secondOf(windows, ids, swarmMs(atS), reading), ports);
-    windows = windows.filter(({ window }) => window.startMs + window.durationMs > swarmMs((weighing ?? search.trial).change.beginS));
+    const next = await lookAtSearch({
+      t0SwarmMs: nowSwarmMs - sinceT0Ms,
+      carriers: new Set(carriers.map((each) => each.node)),
+      hasLostCarrier: carriers.some(({ state }) => state === 'lost' || state === 'left'),
+      scaleCount: scales.length,
+    });
+    if (next === null || ending !== null) return;
+    for (const scale of next.orders) give({ order: 'scale', runId, scale });
+    for (const step of next.steps.slice(progress.steps.length)) say(stepLine(step, unit));
+    if (next.isWeighing && !progress.isWeighing) say('measuring what each endpoint type costs the generator; Ctrl-C does without');
+    [progress, ending] = [next, next.ending];
     if (ending !== null) give({ order: 'stop', runId, mode: 'drain', reason: 'the search for capacity is over' });
   };
-
-  let lookedAtMs = 0;
-  node.onWindow((from, window) => {
-    const endMs = window.startMs + window.durationMs;
-    if (ending !== null || endMs <= (reachedMs.get(from) ?? 0)) return;
-    reachedMs.set(from, endMs);
-    windows.push({ node: from, window });
-    if (clock.nowMs() < lookedAtMs + LOOK_MS_MIN) return;
-    lookedAtMs = clock.nowMs();
-    // The node is in the middle of a step of its own.
-    queueMicrotask(look);
-  });
+  const keepLooking = async (): Promise<void> => {
+    while (ending === null) await look().then(() => wait(clock, LOOK_MS));
+  };
   const interrupt = (): void => {
     interrupts += 1;
     ending ??= 'interrupted';
@@ -159,10 +102,11 @@ export async function conductSearch(init: ConductInit, prepared: PreparedSearch,
     node.signal('now');
   });
 
+  void keepLooking();
   const left = await seed.exited.then((exit) => givenUp ?? exit);
   hasLeft = true;
   ending ??= left.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
   await made?.end({ phase: node.status().phase, interrupts });
-  const split = isMixed ? (weighing?.split ?? { why: CUT_SHORT[ending] ?? 'the run ended before' }) : null;
-  return { steps: search.steps, ending: search.ending ?? ending, split, left };
+  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: CUT_SHORT[ending] ?? 'the run ended before' }) : null;
+  return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, left };
 }

@@ -8,6 +8,7 @@ import { openRunFolder } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { StatisticsHost } from '../../runtime/statistics-host.ts';
 import { type HostSetup, listenTo, postTo, type ToHost } from '../../runtime/statistics-messages.ts';
+import { RUN_OUTPUTS } from './run-outputs.ts';
 import { summaryText } from './run-report.ts';
 
 const port = parentPort;
@@ -19,6 +20,7 @@ const host = new StatisticsHost({
   clock: createRuntimeClock(monotonicNowMs, wallNowMs),
   renderSummary: summaryText,
   analyze: async (run) => (await import('./coordinator-analysis.ts')).analyzeFold(run),
+  outputTypes: RUN_OUTPUTS,
   post: (message) => postTo(port, message),
 });
 listenTo<ToHost>(port, (message) => host.handle(message));

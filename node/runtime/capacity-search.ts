@@ -1,0 +1,147 @@
+// The search of `size`, in the statistics host of its seed: windows become the seconds of the search machine
+// (report/size/search.ts), and the machine's loads become scale orders, which the command signs and gives. Several
+// endpoint types are weighed after the search (report/size/weighing.ts).
+
+import type { NodeId } from '../core/messages.ts';
+import type { ScaleOrder } from '../plan/plan-types.ts';
+import { advance, bracketOf, createSearch, type Search } from '../report/size/search.ts';
+import { type Criteria, judgeStretch, type NodeWindow, type Reading, secondOf } from '../report/size/seconds.ts';
+import type { Change, Ending, SearchRules, Second, Split, Step } from '../report/size/types.ts';
+import { beginWeighing, type WeighedGroup, type Weighing, type WeighingPorts, weigh } from '../report/size/weighing.ts';
+import type { Window } from '../report/stats-types.ts';
+
+export interface SearchPlan {
+  readonly rules: SearchRules;
+  readonly criteria: Criteria;
+  readonly reading: Reading;
+  readonly groups: readonly (WeighedGroup & { readonly name: string })[];
+  /** How long users take to come after a step up. */
+  readonly rampMs: number;
+  readonly lengthMs: number;
+}
+
+/** What the search needs to know of a running swarm. */
+export interface SearchedSwarm {
+  readonly t0SwarmMs: number;
+  /** The nodes that carry load. */
+  readonly carriers: ReadonlySet<NodeId>;
+  readonly hasLostCarrier: boolean;
+  /** Of all scale orders in the log. */
+  readonly scaleCount: number;
+}
+
+export interface SearchProgress {
+  /** The orders that are new since the previous look. */
+  readonly orders: readonly ScaleOrder[];
+  readonly steps: readonly Step[];
+  /** Of the search alone. */
+  readonly searchEnding: Ending | null;
+  readonly isWeighing: boolean;
+  readonly split: Split | null;
+  /** Of search and weighing together. */
+  readonly ending: Ending | null;
+}
+
+/** Every node must have heard of an order before it takes effect. */
+const AHEAD_MS = 1500;
+/** Users who all come in one moment go on asking in one moment. A prime, so that no round think time joins the batches. */
+const BATCHES = 13;
+/** A second is closed without the windows that are later than this. */
+const LAG_MS_MAX = 8000;
+
+export const hasSeveralTypes = ({ groups }: SearchPlan): boolean =>
+  new Set(groups.filter(({ share }) => share > 0).map(({ type }) => type)).size > 1;
+
+/** Loads as scale orders. */
+function createSteering({ groups: planned, rules, rampMs }: SearchPlan, give: (scale: ScaleOrder) => void) {
+  let ordered = rules.from;
+  let count = 0;
+  const move = (groups: readonly string[], load: number, sinceT0Ms: number): Change => {
+    const beginMs = sinceT0Ms + AHEAD_MS;
+    const batches = rules.isWhole && load > ordered ? Math.min(BATCHES, Math.ceil(load - ordered)) : 1;
+    const timeOf = (batch: number): number => Math.round(beginMs + ((batch - 1) * rampMs) / BATCHES);
+    for (let batch = 1; batch <= batches; batch++) {
+      const factor = (ordered + ((load - ordered) * batch) / batches) / rules.from;
+      for (const group of groups) give({ group, factor, atMs: timeOf(batch) });
+    }
+    count += batches * groups.length;
+    return { beginS: Math.floor(beginMs / 1000) - 1, fullS: Math.ceil(timeOf(batches) / 1000) };
+  };
+  const groupsOf = (type: string): string[] => planned.filter((group) => group.type === type).map(({ name }) => name);
+  return {
+    count: () => count,
+    order(load: number, sinceT0Ms: number): Change {
+      const change = move(['*'], load, sinceT0Ms);
+      ordered = load;
+      return change;
+    },
+    raise: (type: string, load: number, sinceT0Ms: number): Change => move(groupsOf(type), load, sinceT0Ms),
+  };
+}
+
+export class CapacitySearch {
+  readonly #plan: SearchPlan;
+  readonly #search: Search;
+  readonly #steering: ReturnType<typeof createSteering>;
+  readonly #orders: ScaleOrder[] = [];
+  readonly #reachedMs = new Map<NodeId, number>();
+  #windows: NodeWindow[] = [];
+  #hasNews = false;
+  #weighing: Weighing | null = null;
+  #ending: Ending | null = null;
+  #atS = 0;
+
+  constructor(plan: SearchPlan) {
+    this.#plan = plan;
+    this.#search = createSearch(plan.rules, { beginS: 0, fullS: plan.rampMs / 1000 });
+    this.#steering = createSteering(plan, (order) => this.#orders.push(order));
+  }
+
+  add(node: NodeId, window: Window): void {
+    const endMs = window.startMs + window.durationMs;
+    if (this.#ending !== null || endMs <= (this.#reachedMs.get(node) ?? 0)) return;
+    this.#reachedMs.set(node, endMs);
+    this.#windows.push({ node, window });
+    this.#hasNews = true;
+  }
+
+  /** Takes the seconds that are complete. Null when no window has come since the previous look. */
+  look({ t0SwarmMs, carriers, hasLostCarrier, scaleCount }: SearchedSwarm, nowSwarmMs: number): SearchProgress | null {
+    if (!this.#hasNews) return null;
+    this.#hasNews = false;
+    const { criteria, reading, lengthMs } = this.#plan;
+    const sinceT0Ms = nowSwarmMs - t0SwarmMs;
+    const swarmMs = (second: number): number => t0SwarmMs + second * 1000;
+    const ports: WeighingPorts = {
+      judge: (fromS, untilS) => judgeStretch(this.#windows, criteria, swarmMs(fromS), swarmMs(untilS)),
+      order: (load) => this.#steering.order(load, sinceT0Ms),
+      raise: (type, load) => this.#steering.raise(type, load, sinceT0Ms),
+    };
+    // In these cases the load is no longer the one that was ordered here.
+    if (hasLostCarrier) this.#ending = 'swarm-failed';
+    else if (scaleCount > this.#steering.count()) this.#ending = 'interrupted';
+    else if (sinceT0Ms >= lengthMs) this.#ending = 'out-of-time';
+    const reachedMs = Math.min(nowSwarmMs, ...[...carriers].map((node) => this.#reachedMs.get(node) ?? 0));
+    const completeMs = Math.max(nowSwarmMs - LAG_MS_MAX, reachedMs);
+    for (; this.#ending === null && swarmMs(this.#atS + 1) <= completeMs; this.#atS++)
+      this.#ending = this.#take(secondOf(this.#windows, carriers, swarmMs(this.#atS), reading), ports);
+    const { steps, trial, ending: searchEnding } = this.#search;
+    const keptFromMs = swarmMs((this.#weighing ?? trial).change.beginS);
+    this.#windows = this.#windows.filter(({ window }) => window.startMs + window.durationMs > keptFromMs);
+    const weighed = { isWeighing: this.#weighing !== null, split: this.#weighing?.split ?? null };
+    return { orders: this.#orders.splice(0), steps: [...steps], searchEnding, ...weighed, ending: this.#ending };
+  }
+
+  #take(second: Second, ports: WeighingPorts): Ending | null {
+    const { rules, groups } = this.#plan;
+    if (this.#weighing === null) {
+      const search = this.#search;
+      advance(search, this.#atS, second, ports);
+      const { carries } = bracketOf(search.steps);
+      if (search.ending !== 'done' || carries === null || !hasSeveralTypes(this.#plan)) return search.ending;
+      const loaded = groups.filter(({ share }) => share > 0);
+      this.#weighing = beginWeighing(rules, loaded, carries.load, ports);
+    } else weigh(this.#weighing, this.#atS, second, ports);
+    return this.#weighing.split === null ? null : 'done';
+  }
+}

@@ -1,0 +1,83 @@
+// Writes the windows that a node counts to the files of `--out`. The statistics host does so as it folds them, and at the
+// end adds those that only the coordinator had.
+
+import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../base/number-set.ts';
+import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import type { OutputComponents, RunOutput, RunOutputTypes } from '../outputs/output.ts';
+import { createRowWriter, type RowFile, type RowWriter } from '../outputs/row-file.ts';
+import type { NodeWindow } from '../report/merge-windows.ts';
+import type { MetricDeclaration, Window } from '../report/stats-types.ts';
+import { completeGroups } from '../report/window-groups.ts';
+import type { RuntimeClock } from './components.ts';
+import type { LoadedRun } from './load-run.ts';
+import { declarationsOf, sourceOf } from './output-labels.ts';
+
+export interface OutputFilesInit {
+  readonly files: readonly RowFile[];
+  readonly types: RunOutputTypes;
+  readonly clock: RuntimeClock;
+  readonly state: NodeState;
+  readonly run: () => LoadedRun | null;
+  readonly note: OutputComponents['note'];
+}
+
+/** The operator waits for the summary meanwhile. */
+export const COMPLETE_MS_MAX = 60_000;
+
+export class OutputFiles {
+  readonly #init: OutputFilesInit;
+  readonly #files: readonly { readonly writer: RowWriter; readonly output: RunOutput }[];
+  readonly #seen = new Map<NodeId, NumberSet>();
+  #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
+  /** Wall clock less swarm time, taken once: rows of a file keep their distances when a clock is set. */
+  #wallLessSwarmMs: number | null = null;
+  #isFinished = false;
+
+  constructor(init: OutputFilesInit) {
+    this.#init = init;
+    this.#files = init.files.map((file) => {
+      const writer = createRowWriter(file, init.note);
+      return { writer, output: init.types[file.name]!.start(writer.add) };
+    });
+  }
+
+  /** A window that comes again is ignored. */
+  add(node: NodeId, window: Window): void {
+    if (this.#files.length === 0 || this.#isFinished) return;
+    const seen = this.#seen.get(node) ?? createNumberSet();
+    this.#seen.set(node, seen);
+    if (!addNumber(seen, window.number)) return;
+    const { clock, state } = this.#init;
+    const run = this.#init.run();
+    if (run !== null) this.#declarations ??= declarationsOf(run);
+    this.#wallLessSwarmMs ??= clock.wallMs() - (clock.nowMs() + state.clock.offsetMs);
+    const merged = {
+      source: sourceOf(state, node, state.facts.hellos.get(node)?.body.capabilities.labels ?? {}),
+      run: run?.manifest.runId ?? '',
+      window,
+      startWallMs: window.startMs + this.#wallLessSwarmMs,
+      declarations: this.#declarations ?? new Map(),
+    };
+    for (const { output } of this.#files) output(merged);
+  }
+
+  /** Adds the windows that the files lack. False when COMPLETE_MS_MAX was not enough. */
+  async complete(stored: Iterable<NodeWindow>): Promise<boolean> {
+    const { clock } = this.#init;
+    const untilMs = clock.nowMs() + COMPLETE_MS_MAX;
+    const isWanted = (node: NodeId, number: number): boolean => !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
+    for (const group of completeGroups(stored, { isWanted })) {
+      if (clock.nowMs() > untilMs) return false;
+      for (const { node, window } of group) this.add(node, window);
+      await clock.turn();
+    }
+    return true;
+  }
+
+  /** Everything is written when it returns, and the files may be closed. */
+  finish(): void {
+    this.#isFinished = true;
+    for (const { writer } of this.#files) writer.flush();
+  }
+}

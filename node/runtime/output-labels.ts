@@ -1,0 +1,17 @@
+// What every output says beside its figures: whose they are, and how their metrics are declared.
+
+import type { NodeId } from '../core/messages.ts';
+import type { NodeState } from '../core/state.ts';
+import { nodeName } from '../core/view.ts';
+import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
+import { HOST_METRICS } from '../report/host-metrics.ts';
+import type { MetricSource } from '../report/metric-snapshot.ts';
+import type { MetricDeclaration } from '../report/stats-types.ts';
+import type { LoadedRun } from './load-run.ts';
+
+export function sourceOf(state: NodeState, id: NodeId, { vendor = '', region = '' }: Readonly<Record<string, string>>): MetricSource {
+  return { id, name: nodeName(state, id), vendor, region };
+}
+
+export const declarationsOf = ({ types }: LoadedRun): ReadonlyMap<string, MetricDeclaration> =>
+  new Map([...HOST_METRICS, ...types.flatMap(({ metrics }) => metrics), ...BUILTIN_METRICS].map((each) => [each.name, each]));
