@@ -1,7 +1,8 @@
 // ingest-1000: five real voters (`seed` and `join --as-seed`, built as for a release) take in one window a second from
 // each of 1,000 lightweight senders for ten minutes. The windows are recorded from a real SIP, WebRTC and HTTP run, every
 // disk sync of a voter takes at least 5 ms, and one aggregator is killed halfway. The figure is the CPU time of the
-// coordinator's event loop. The benchmark fails unless the report has every window exactly once.
+// coordinator's event loop. Each goal is printed with its result, and the benchmark fails unless the report has every
+// window exactly once.
 // INGEST_NODES (at least 51), INGEST_SECONDS and INGEST_VOTERS (3 or 5) change the size.
 
 import { execFileSync } from 'node:child_process';
@@ -27,12 +28,22 @@ export const minutesMax = 30;
 const SYNC_MS = 5;
 const LOOP_PERCENT_MAX = 60;
 const STALL_MS_MAX = 200;
+/** What the timeline of these windows needs in its first hour, after which it stops growing, and the noise of the measure. */
+const GROWTH_MB_PER_MIN_MAX = 10;
+/** Memory is judged on this last part of the run: heaps take a minute to reach their size, also after the voter is killed. */
+const SETTLED_SHARE = 0.4;
 const FORMING_MS_MAX = 600_000;
 
 interface Size {
   readonly nodes: number;
   readonly seconds: number;
   readonly voters: number;
+}
+
+interface Goal {
+  readonly goal: string;
+  readonly result: string;
+  readonly isMet: boolean;
 }
 
 interface Voter extends Started {
@@ -90,22 +101,73 @@ function costsOf(samples: readonly Sample[], nodes: number) {
     loopPercent: 100 * perMs('loopCpuMs'),
     activePercent: 100 * perMs('loopActiveMs'),
     processPercent: 100 * perMs('processCpuMs'),
+    cpuUsPerWindow: (1e6 * perMs('processCpuMs')) / nodes,
     stallMs: Math.max(...samples.slice(1).map(({ stallMs }) => stallMs)),
     residentMb: last.residentBytes / 1e6,
-    slopeMbPerMin: memorySlope(samples.slice(samples.length >> 1)),
+    slopeMbPerMin: memorySlope(samples.slice(-Math.max(2, Math.round(samples.length * SETTLED_SHARE)))),
     kilobytesPerWindow: perMs('writtenBytes') / nodes,
   };
 }
 
-function checkReport({ integrity, categories }: Summary, { windows, checked, retransmitted }: Fleet['totals']): void {
-  const metrics = categories.flatMap((category) => category.metrics);
+type Costs = ReturnType<typeof costsOf> & { readonly reportMb: number };
+
+const COLUMNS: Readonly<Record<keyof Costs, string>> = {
+  loopPercent: 'loop CPU %',
+  activePercent: 'loop active %',
+  processPercent: 'process CPU %',
+  cpuUsPerWindow: 'CPU us/window',
+  stallMs: 'longest stall ms',
+  residentMb: 'resident MB',
+  slopeMbPerMin: 'MB/min',
+  reportMb: 'MB more for report',
+  kilobytesPerWindow: 'kB written/window',
+};
+
+function printCosts(costs: ReadonlyMap<Voter, Costs>, coordinator: Voter): void {
+  console.log(['voter   ', ...Object.values(COLUMNS)].join('  '));
+  for (const [voter, values] of costs) {
+    const cells = Object.entries(COLUMNS).map(([key, title]) => values[key as keyof Costs].toFixed(1).padStart(title.length));
+    console.log([`${voter.name}${voter === coordinator ? '*' : ' '}`, ...cells].join('  '));
+  }
+}
+
+function costGoals({ loopPercent, stallMs }: Costs, all: readonly Costs[]): Goal[] {
+  const growth = Math.max(...all.map(({ slopeMbPerMin }) => slopeMbPerMin));
+  return [
+    {
+      goal: `the coordinator's loop under ${LOOP_PERCENT_MAX} % of a core`,
+      result: `${loopPercent.toFixed(1)} %`,
+      isMet: loopPercent < LOOP_PERCENT_MAX,
+    },
+    { goal: `its longest stall at most ${STALL_MS_MAX} ms`, result: `${stallMs.toFixed(0)} ms`, isMet: stallMs <= STALL_MS_MAX },
+    {
+      goal: `memory flat (at most ${GROWTH_MB_PER_MIN_MAX} MB a minute on every voter)`,
+      result: `${growth.toFixed(1)} MB a minute`,
+      isMet: growth <= GROWTH_MB_PER_MIN_MAX,
+    },
+  ];
+}
+
+/** Without these, the other figures mean nothing. */
+function deliveryGoals(summary: Summary | null, { state, totals }: Fleet, planned: number): Goal[] {
+  const { windows, checked, retransmitted } = totals;
+  const metrics = summary?.categories.flatMap((category) => category.metrics) ?? [];
   const values = metrics.find(({ metric, tags }) => metric === CHECKED_METRIC && Object.keys(tags).length === 0)?.values;
   const counted = values?.kind === 'counter' ? values.sum : 0;
-  const gaps = integrity.gaps.length;
-  console.log(`windows: ${windows} sent, ${integrity.windows} in the report, ${gaps} gaps, ${retransmitted} retransmitted`);
-  console.log(`${CHECKED_METRIC}: ${checked} sent, ${counted} in the report`);
-  if (integrity.windows !== windows || counted !== checked || gaps > 0)
-    throw new Error('the report does not have every window exactly once');
+  const [reported, gaps] = [summary?.integrity.windows ?? 0, summary?.integrity.gaps.length ?? 0];
+  const accounts = `${reported} of ${windows} windows and ${counted} of ${checked} ${CHECKED_METRIC} in the report, ${gaps} gaps`;
+  return [
+    {
+      goal: 'each window counted once after a voter is killed',
+      result: `${summary === null ? 'no report' : accounts}, ${retransmitted} retransmitted`,
+      isMet: summary !== null && reported === windows && counted === checked && gaps === 0,
+    },
+    {
+      goal: 'the run completes at the full rate',
+      result: `${windows} windows sent of ${planned} planned, ended as "${state.chain.endReason}"`,
+      isMet: state.chain.endReason === 'completed' && windows >= 0.95 * planned,
+    },
+  ];
 }
 
 async function formSwarm(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[]): Promise<void> {
@@ -139,24 +201,31 @@ async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { 
   const { user, system } = process.cpuUsage(cpuBefore);
   const survivors = voters.filter((voter) => voter !== victim);
   const path = join(kit.folder, voters[0]!.name, 'report', RUN_FILES.summary);
-  await until('the run is sealed', () => (state.chain.phase === 'sealed' && existsSync(path)) || null, survivors, 120_000);
+  const isSealed = (): true | null => (state.chain.phase === 'sealed' && existsSync(path)) || null;
+  await until('the run is sealed', isSealed, survivors, 120_000).catch((error: Error) => console.log(error.message));
+  const reportMs = wallNowMs() - toMs;
+  // Until the voters have taken a sample with the report behind them.
+  await sleep(1500);
 
-  console.log('voter     loop CPU %  loop active %  process CPU %  longest stall ms  resident MB  MB/min (2nd half)  kB written/window');
-  for (const voter of survivors) {
-    const values = Object.values(costsOf(samplesOf(kit, voter, fromMs, toMs), nodes));
-    const columns = values.map((value, index) => value.toFixed(1).padStart([12, 15, 15, 18, 13, 19, 19][index]!));
-    console.log(`${voter.name}${voter === coordinator ? '*' : ' '}${columns.join('')}`);
-  }
-  const { loopPercent, stallMs } = costsOf(samplesOf(kit, coordinator, fromMs, toMs), nodes);
-  console.log(`* coordinator: longest stall ${stallMs.toFixed(0)} ms (goal ${STALL_MS_MAX}); ${state.coordinator!.term - term} elections`);
-  console.log(`the senders took ${((user + system) / 10 / (toMs - fromMs)).toFixed(0)} % of a core`);
-  console.log(`the run ended as "${state.chain.endReason}", and its report was there ${((wallNowMs() - toMs) / 1000).toFixed(1)} s later`);
-  checkReport(JSON.parse(readFileSync(path, 'utf8')) as Summary, fleet.totals);
-  if (state.chain.endReason !== 'completed') throw new Error(`the run ended early: ${state.chain.endMessage}`);
-  const planned = nodes * seconds;
-  if (fleet.totals.windows < 0.95 * planned)
-    throw new Error(`the senders managed only ${fleet.totals.windows} of ${planned} windows: the machine is too busy for this size`);
-  return loopPercent;
+  const costsOfVoter = (voter: Voter): Costs => {
+    const ofRun = costsOf(samplesOf(kit, voter, fromMs, toMs), nodes);
+    const later = samplesOf(kit, voter, toMs, Number.POSITIVE_INFINITY).map(({ residentBytes }) => residentBytes / 1e6 - ofRun.residentMb);
+    return { ...ofRun, reportMb: Math.max(0, ...later) };
+  };
+  const costs = new Map(survivors.map((voter) => [voter, costsOfVoter(voter)]));
+  printCosts(costs, coordinator);
+  console.log(
+    `* coordinator; ${state.coordinator!.term - term} elections; the run was sealed ${(reportMs / 1000).toFixed(1)} s after the load`,
+  );
+  const sendersPercent = (user + system) / 10 / (toMs - fromMs);
+  console.log(`the senders took ${sendersPercent.toFixed(0)} % of a core, ${((1e4 * sendersPercent) / nodes).toFixed(0)} us a window`);
+  const summary = existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Summary) : null;
+  const required = deliveryGoals(summary, fleet, nodes * seconds);
+  for (const { goal, result, isMet } of [...costGoals(costs.get(coordinator)!, [...costs.values()]), ...required])
+    console.log(`${isMet ? 'met   ' : 'MISSED'}  ${goal}: ${result}`);
+  const missed = required.find(({ isMet }) => !isMet);
+  if (missed !== undefined) throw new Error(`missed the goal "${missed.goal}"; the machine may be too busy for this size`);
+  return costs.get(coordinator)!.loopPercent;
 }
 
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
