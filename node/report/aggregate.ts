@@ -192,6 +192,20 @@ export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): b
   return verdict;
 }
 
+/** Of each node, the last claims of each group that all won. Most windows repeat them. */
+const wonClaims = new WeakMap<NodeFold, Map<string, readonly string[]>>();
+
+/** Whether the node won every claim of this load. */
+export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: GroupLoad): boolean {
+  const fold = aggregate.nodes.get(node);
+  const won = fold && wonClaims.get(fold);
+  const known = won?.get(group);
+  if (known?.length === claims.length && known.every((claimId, index) => claimId === claims[index])) return true;
+  if (!claims.every((claimId) => isWinner(aggregate, claimId, node))) return false;
+  if (fold !== undefined && claims.length > 0) wonClaims.set(fold, (won ?? new Map()).set(group, claims));
+  return true;
+}
+
 /**
  * True when a claim judged earlier would be judged differently now: the caller folds the stored windows again into a
  * new aggregate.
@@ -369,7 +383,7 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
 
   const losers = new Set<string>();
   for (const load of window.load) {
-    if (load.claims.every((claimId) => isWinner(aggregate, claimId, node))) continue;
+    if (hasWon(aggregate, node, load)) continue;
     losers.add(load.group);
     aggregate.discarded.started += load.started;
   }

@@ -49,11 +49,11 @@ type Sum = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'rate'; pass: number; total: number }
 );
 
-const knownSeriesKey = rememberedKeys((tags: Tags, metric) => seriesKey(metric, tags));
-const kindKey = rememberedKeys((kind: string, key) => `${kind}:${key}`);
+const keysOf = (kind: string) => rememberedKeys((tags: Tags, metric) => `${kind}:${seriesKey(metric, tags)}`);
+const sumKeys = { trend: keysOf('trend'), counter: keysOf('counter'), rate: keysOf('rate'), gauge: keysOf('gauge') };
 
 function addToSums(sums: Map<string, Sum>, { metric, tags, data }: Series): void {
-  const key = kindKey(data.kind, knownSeriesKey(tags, metric));
+  const key = sumKeys[data.kind](tags, metric);
   const sum = sums.get(key);
   if (data.kind === 'trend') {
     const histogram = sum?.kind === 'trend' ? sum.histogram : createHistogram();
@@ -129,19 +129,18 @@ const byNodeAndNumber = (left: NodeWindow, right: NodeWindow): number =>
 /** Every window is in exactly one group. The windows must be distinct. Unreadable ones come back unchanged. */
 export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules): WindowGroup[] {
   const unchanged: WindowGroup[] = [];
-  const candidates = new Map<string, Candidate[]>();
-  for (const { node, frame } of windows) {
-    const place = rules.placeOf(node);
-    const decoded = place === null ? null : decodeWindow(frame.payload);
-    if (!decoded?.ok || !isMergeable(node, decoded.value, rules)) {
-      unchanged.push([{ node, frame }]);
-      continue;
+  const merged: WindowGroup[] = [];
+  // One place at a time, because decoded windows that live long are expensive to collect.
+  for (const [place, ofPlace] of Map.groupBy(windows, ({ node }) => rules.placeOf(node))) {
+    const candidates: Candidate[] = [];
+    for (const { node, frame } of ofPlace) {
+      const decoded = place === null ? null : decodeWindow(frame.payload);
+      if (decoded?.ok && isMergeable(node, decoded.value, rules)) candidates.push({ node, frame, window: decoded.value });
+      else unchanged.push([{ node, frame }]);
     }
-    const key = `${Math.floor(decoded.value.startMs / 1000)} ${place}`;
-    const same = candidates.get(key) ?? [];
-    same.push({ node, frame, window: decoded.value });
-    candidates.set(key, same);
+    // Sorted, so that the same node carries the sums in each second and their time spans follow one another.
+    for (const same of Map.groupBy(candidates, ({ window }) => Math.floor(window.startMs / 1000)).values())
+      merged.push(...mergeCandidates(same.sort(byNodeAndNumber)));
   }
-  // Sorted, so that the same node carries the sums in each second and their time spans follow one another.
-  return [...unchanged, ...candidates.values().flatMap((same) => mergeCandidates(same.sort(byNodeAndNumber)))];
+  return [...unchanged, ...merged];
 }

@@ -4,6 +4,7 @@
 // sums only grow, the highest of them does not depend on the order in which windows arrive.
 
 import type { NodeId } from '../core/messages.ts';
+import { rememberedKeys } from './series.ts';
 
 /** Of the levels of all groups together: no group has this name. */
 export const ALL_GROUPS = '';
@@ -23,7 +24,9 @@ export interface Peaks {
 
 export const createPeaks = (): Peaks => ({ seconds: new Map(), told: new Map(), highest: new Map() });
 
-const levelKey = (metric: string, group: string): string => `${metric}\u001f${group}`;
+const levelKey = rememberedKeys((metric: string, group) => `${metric}\u001f${group}`);
+/** All nodes share these strings, of which each keeps `toldMax`. */
+const toldKeyOf = rememberedKeys((second: number, key) => `${key}\u001f${second}`);
 
 function entryOf<K, V>(map: Map<K, V>, key: K, make: () => V): V {
   const found = map.get(key);
@@ -41,7 +44,7 @@ export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: str
   const key = levelKey(metric, group);
   const second = Math.floor(startMs / 1000);
   const told = entryOf(peaks.told, node, () => new Map<string, number>());
-  const toldKey = `${key}\u001f${second}`;
+  const toldKey = toldKeyOf(second, key);
   const before = told.get(toldKey) ?? 0;
   if (level <= before) return;
   told.set(toldKey, level);

@@ -1,8 +1,8 @@
 // A short way through dag-cbor (RFC 8949) for what windows are made of: lists, numbers, bytes and ASCII text, each in its
-// one canonical form. At anything else the library takes over from the start, so what is read and what is refused is the
-// library's word. Bytes may be views of the input. Names come again in every window, and are made only once.
+// one canonical form. At anything else the library takes over from the start, so it decides what is read, written and
+// refused. Bytes may be views of the input. Names and labels come again in every window, and are made only once.
 
-import { decode } from '@ipld/dag-cbor';
+import { decode, encode } from '@ipld/dag-cbor';
 
 const MAJOR = { whole: 0, negative: 1, bytes: 2, text: 3, list: 4 } as const;
 const FLOAT_64 = 0xfb;
@@ -15,10 +15,22 @@ const TEXT_BYTES_MAX = 512;
 
 /** By a hash of their bytes; a newer one takes the place of an older. */
 const texts = new Array<string>(4096).fill('');
-const float = new DataView(new ArrayBuffer(8));
+
+/** The start of a row, such as a metric and its tags: a text and a list of texts. These are half of a window's bytes. */
+interface Label {
+  readonly encoded: DataView;
+  readonly name: string;
+  /** Shared by all rows with this label. */
+  readonly texts: readonly string[];
+}
+/** Kept like `texts`. */
+const labels = new Array<Label | undefined>(16_384).fill(undefined);
+const LABEL_BYTES_MAX = 512;
+const WORD_BYTES = 4;
 
 interface Cursor {
   readonly bytes: Uint8Array;
+  readonly view: DataView;
   at: number;
 }
 
@@ -36,8 +48,8 @@ function readArgument(cursor: Cursor, short: number): number | undefined {
 
 function readFloat(cursor: Cursor): number | undefined {
   if (cursor.at + 8 > cursor.bytes.length) return undefined;
-  for (let index = 0; index < 8; index++) float.setUint8(index, cursor.bytes[cursor.at++]!);
-  const value = float.getFloat64(0);
+  const value = cursor.view.getFloat64(cursor.at);
+  cursor.at += 8;
   return Number.isFinite(value) ? value : undefined;
 }
 
@@ -56,8 +68,55 @@ function textAt(bytes: Uint8Array, from: number, length: number): string | undef
   return texts[slot];
 }
 
+/** Where a text of less than 256 bytes that begins at `at` would end; -1 for anything else. */
+function shortTextEnd(bytes: Uint8Array, at: number): number {
+  const short = (bytes[at] ?? 0) - (MAJOR.text << 5);
+  if (short < 0 || short > FOLLOWS) return -1;
+  return short < FOLLOWS ? at + 1 + short : at + 2 + (bytes[at + 1] ?? 0);
+}
+
+/** Where a label that begins at the cursor would end; -1 for anything else. */
+function labelEnd({ bytes, at }: Cursor): number {
+  const listAt = shortTextEnd(bytes, at);
+  const count = listAt < 0 ? -1 : (bytes[listAt] ?? 0) - (MAJOR.list << 5);
+  if (count < 0 || count >= FOLLOWS) return -1;
+  let end = listAt + 1;
+  for (let index = 0; index < count && end > 0; index++) end = shortTextEnd(bytes, end);
+  return end <= bytes.length ? end : -1;
+}
+
+function isLabelAt({ encoded }: Label, { view, at }: Cursor, length: number): boolean {
+  if (encoded.byteLength !== length) return false;
+  const last = length - WORD_BYTES;
+  for (let offset = 0; offset < last; offset += WORD_BYTES)
+    if (encoded.getInt32(offset, true) !== view.getInt32(at + offset, true)) return false;
+  return encoded.getInt32(last, true) === view.getInt32(at + last, true);
+}
+
+/** Moves the cursor only when it returns a label. */
+function readLabel(cursor: Cursor, depth: number): Label | undefined {
+  const { bytes, view, at } = cursor;
+  const end = labelEnd(cursor);
+  if (end - at < WORD_BYTES || end - at > LABEL_BYTES_MAX) return undefined;
+  let hash = view.getInt32(end - WORD_BYTES, true);
+  for (let from = at; from < end - WORD_BYTES; from += WORD_BYTES)
+    hash = Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) ^ view.getInt32(from, true);
+  const slot = (Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> 16) & (labels.length - 1);
+  let label = labels[slot];
+  if (label === undefined || !isLabelAt(label, cursor, end - at)) {
+    const reader = { bytes, view, at };
+    const [name, list] = [readItem(reader, depth), readItem(reader, depth)];
+    if (name === undefined || list === undefined) return undefined;
+    label = { encoded: new DataView(bytes.slice(at, end).buffer), name: name as string, texts: Object.freeze(list as string[]) };
+    labels[slot] = label;
+  }
+  cursor.at = end;
+  return label;
+}
+
 function readList(cursor: Cursor, length: number, depth: number): unknown[] | undefined {
-  const list: unknown[] = [];
+  const label = length > 2 ? readLabel(cursor, depth + 1) : undefined;
+  const list: unknown[] = label === undefined ? [] : [label.name, label.texts];
   while (list.length < length) {
     const item = readItem(cursor, depth + 1);
     if (item === undefined) return undefined;
@@ -86,7 +145,65 @@ function readItem(cursor: Cursor, depth: number): unknown {
 /** Throws what the library throws. */
 export function decodeCbor(bytes: Uint8Array): unknown {
   // Views of a Buffer would be Buffers.
-  const cursor = { bytes: new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length), at: 0 };
+  const { buffer, byteOffset, length } = bytes;
+  const cursor = { bytes: new Uint8Array(buffer, byteOffset, length), view: new DataView(buffer, byteOffset, length), at: 0 };
   const item = readItem(cursor, 0);
   return item !== undefined && cursor.at === bytes.length ? item : decode(bytes);
+}
+
+/** One buffer for every encoding. The library takes what does not fit. */
+const output = new Uint8Array(256 * 1024);
+const outputView = new DataView(output.buffer);
+const HEAD_BYTES_MAX = 9;
+
+// Each writer returns where the output continues, or -1 for what is not plain.
+
+function writeHead(at: number, major: number, argument: number): number {
+  let size = -1;
+  while (argument >= (ARGUMENT_MIN[size + 1] ?? Number.POSITIVE_INFINITY)) size += 1;
+  output[at] = (major << 5) | (size < 0 ? argument : FOLLOWS + size);
+  const end = at + 1 + (size < 0 ? 0 : 1 << size);
+  for (let index = end - 1, rest = argument; index > at; index--, rest = Math.floor(rest / 256)) output[index] = rest % 256;
+  return end;
+}
+
+function writeNumber(at: number, value: number): number {
+  if (Number.isSafeInteger(value)) return value >= 0 ? writeHead(at, MAJOR.whole, value) : writeHead(at, MAJOR.negative, -1 - value);
+  if (!Number.isFinite(value)) return -1;
+  output[at] = FLOAT_64;
+  outputView.setFloat64(at + 1, value);
+  return at + HEAD_BYTES_MAX;
+}
+
+function writeText(at: number, text: string): number {
+  const from = writeHead(at, MAJOR.text, text.length);
+  if (from + text.length > output.length) return -1;
+  for (let index = 0; index < text.length; index++) {
+    const code = text.charCodeAt(index);
+    if (code >= 0x80) return -1;
+    output[from + index] = code;
+  }
+  return from + text.length;
+}
+
+function writeItem(at: number, item: unknown, depth: number): number {
+  if (at + HEAD_BYTES_MAX > output.length || depth > DEPTH_MAX) return -1;
+  if (typeof item === 'number') return writeNumber(at, item);
+  if (typeof item === 'string') return writeText(at, item);
+  if (Array.isArray(item)) {
+    let end = writeHead(at, MAJOR.list, item.length);
+    for (let index = 0; index < item.length && end >= 0; index++) end = writeItem(end, item[index], depth + 1);
+    return end;
+  }
+  if (!(item instanceof Uint8Array)) return -1;
+  const from = writeHead(at, MAJOR.bytes, item.length);
+  if (from + item.length > output.length) return -1;
+  output.set(item, from);
+  return from + item.length;
+}
+
+/** Gives the same bytes as the library, and throws what it throws. */
+export function encodeCbor(value: unknown): Uint8Array {
+  const end = writeItem(0, value, 0);
+  return end < 0 ? encode(value) : output.slice(0, end);
 }

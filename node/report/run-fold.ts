@@ -2,7 +2,7 @@
 // from stored windows, the coordinator of a large run as they come. But for the aggregate's rules it is plain data, so
 // that it can be kept as a checkpoint: no functions, no classes, and no Uint8Array that is ever changed in place.
 
-import { type Aggregate, isWinner } from './aggregate.ts';
+import { type Aggregate, hasWon } from './aggregate.ts';
 import { addDetails, createDetails, type Details } from './analysis/details.ts';
 import { createFlaws, type Flaws, noteTimes } from './analysis/missing.ts';
 import type { Span } from './analysis/types.ts';
@@ -66,7 +66,7 @@ export const isUntimely = (window: Window, { fromMs, toMs }: Span): boolean =>
   hasLoad(window) && (window.startMs + window.durationMs < fromMs || window.startMs > toMs);
 
 export function withoutLosers(aggregate: Aggregate, node: string, window: Window): Window {
-  const losers = window.load.filter(({ claims }) => !claims.every((claim) => isWinner(aggregate, claim, node)));
+  const losers = window.load.filter((load) => !hasWon(aggregate, node, load));
   if (losers.length === 0) return window;
   const counts = ({ group }: { readonly group?: string }): boolean => losers.every((loser) => loser.group !== group);
   const series = window.series.filter(({ tags }) => counts(tags));

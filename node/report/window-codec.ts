@@ -5,12 +5,11 @@
 // with longer histograms, but takes a trend more, of a metric that it shows nowhere. For the same reason the fields of an
 // error are a second error row with a count of zero: released decoders refuse a window whose rows are longer.
 
-import * as dagCbor from '@ipld/dag-cbor';
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { encodedCount, isLayer, joinBytes, splitLayers } from './histogram.ts';
-import { decodeCbor } from './plain-cbor.ts';
+import { decodeCbor, encodeCbor } from './plain-cbor.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, SeriesData, Tags, Window } from './stats-types.ts';
 
 /** Bump with any change of the layout, and keep a fixture of the old one in test/golden. */
@@ -38,12 +37,15 @@ type SeriesRow = readonly [metric: string, tags: readonly string[], kind: number
 const clip = (text: string): string => text.slice(0, BOUNDS.textLengthMax);
 const finite = (value: number): number => (Number.isFinite(value) ? value : 0);
 
+function flatTagsOf(tags: Tags): string[] {
+  const flat: string[] = [];
+  for (const tag of Object.keys(tags).sort()) if (flat.length < 2 * BOUNDS.tagsMax) flat.push(clip(tag), clip(tags[tag]!));
+  return flat;
+}
+
 function seriesRows({ metric: name, tags, data }: Series): SeriesRow[] {
   const metric = clip(name);
-  const flatTags = Object.keys(tags)
-    .sort()
-    .slice(0, BOUNDS.tagsMax)
-    .flatMap((tag) => [clip(tag), clip(tags[tag]!)]);
+  const flatTags = flatTagsOf(tags);
   const kind = KINDS.indexOf(data.kind);
   switch (data.kind) {
     case 'trend': {
@@ -95,7 +97,7 @@ const healthRow = (health: GeneratorHealth): unknown[] => [
 ];
 
 export function encodeWindow(window: Window): Uint8Array {
-  return dagCbor.encode([
+  return encodeCbor([
     WINDOW_VERSION,
     window.number,
     window.startMs,
@@ -134,8 +136,19 @@ function branchOf({ next }: KnownTags, text: string): KnownTags {
   return made;
 }
 
-function readTags(flat: readonly string[]): Tags | null {
-  if (flat.length % 2 !== 0 || flat.length > 2 * BOUNDS.tagsMax) return null;
+/** The CBOR reader gives the same frozen list for a label that it has read before. */
+const tagsByList = new WeakMap<object, Tags>();
+
+function readTags(flat: unknown): Tags | null {
+  const found = tagsByList.get(flat as object);
+  if (found !== undefined) return found;
+  if (!isTexts(flat) || flat.length % 2 !== 0 || flat.length > 2 * BOUNDS.tagsMax) return null;
+  const tags = sharedTags(flat);
+  if (Object.isFrozen(flat)) tagsByList.set(flat, tags);
+  return tags;
+}
+
+function sharedTags(flat: readonly string[]): Tags {
   const known = flat.reduce(branchOf, knownTags);
   if (known.tags !== null) return known.tags;
   // Not assigned key by key to {}: a tag may be called __proto__.
@@ -145,25 +158,25 @@ function readTags(flat: readonly string[]): Tags | null {
   return known.tags;
 }
 
-function readData(kind: unknown, values: readonly unknown[]): SeriesData | null {
-  const [a, b, c, d, histogram] = values;
-  if (kind === 0 && values.length === 5) {
+function readData(row: readonly unknown[]): SeriesData | null {
+  const { 2: kind, 3: a, 4: b, 5: c, 6: d, 7: histogram } = row;
+  const valueCount = row.length - 3;
+  if (kind === 0 && valueCount === 5) {
     if (!isCount(a) || !isLevel(b) || !isLevel(c) || !isLevel(d) || !(histogram instanceof Uint8Array) || a === 0 || c > d) return null;
     return encodedCount(histogram) === a ? { kind: 'trend', count: a, sum: b, min: c, max: d, histogram } : null;
   }
-  if (kind === 1 && values.length === 1) return isNumber(a) ? { kind: 'counter', sum: a } : null;
-  if (kind === 2 && values.length === 2) return isCount(a) && isCount(b) && a <= b ? { kind: 'rate', pass: a, total: b } : null;
-  if (kind === 3 && values.length === 3)
-    return isNumber(a) && isNumber(b) && isNumber(c) ? { kind: 'gauge', last: a, min: b, max: c } : null;
+  if (kind === 1 && valueCount === 1) return isNumber(a) ? { kind: 'counter', sum: a } : null;
+  if (kind === 2 && valueCount === 2) return isCount(a) && isCount(b) && a <= b ? { kind: 'rate', pass: a, total: b } : null;
+  if (kind === 3 && valueCount === 3) return isNumber(a) && isNumber(b) && isNumber(c) ? { kind: 'gauge', last: a, min: b, max: c } : null;
   return null;
 }
 
 function readSeries(row: unknown): Series | null {
   if (!Array.isArray(row)) return null;
-  const [metric, flatTags, kind] = row as unknown[];
-  if (!isText(metric) || !isTexts(flatTags)) return null;
-  const tags = readTags(flatTags);
-  const data = readData(kind, row.slice(3));
+  const metric: unknown = row[0];
+  if (!isText(metric)) return null;
+  const tags = readTags(row[1]);
+  const data = readData(row);
   return tags === null || data === null ? null : { metric, tags, data };
 }
 

@@ -17,9 +17,9 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { encode } from '@ipld/dag-cbor';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
+import { encodeCbor } from '../report/plain-cbor.ts';
 import { wireBodyOf } from '../wire/node-role.ts';
 import type { Bundle } from './bundle.ts';
 import { makeFolder } from './make-folder.ts';
@@ -100,7 +100,7 @@ export function replaceFile(path: string, text: string, mode = 0o666): void {
 
 /** One record of windows.bin. */
 export function windowRecord(node: NodeId, { number, payload }: WindowFrame): Uint8Array {
-  const record = encode([node, number, payload]);
+  const record = encodeCbor([node, number, payload]);
   const bytes = new Uint8Array(LENGTH_BYTES + record.byteLength);
   new DataView(bytes.buffer).setUint32(0, record.byteLength);
   bytes.set(record, LENGTH_BYTES);

@@ -15,6 +15,9 @@ export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'p
   readonly onFault: (error: Error) => void;
 }
 
+/** V8 would let the young generation grow to 192 MB over minutes, which makes folding no faster. */
+const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 48 };
+
 export class StatisticsLink {
   /** Null when the host runs in a thread. */
   readonly localHost: StatisticsHost | null = null;
@@ -32,7 +35,7 @@ export class StatisticsLink {
       this.localHost = new StatisticsHost({ ...init, post: receive });
       return;
     }
-    this.#worker = new Worker(init.threadPath, { name: 'statistics', workerData: init.setup });
+    this.#worker = new Worker(init.threadPath, { name: 'statistics', workerData: init.setup, resourceLimits: RESOURCE_LIMITS });
     listenTo(this.#worker, receive);
     this.#worker.on('error', (cause: Error) => this.#fail(`the statistics thread failed: ${cause.message}`, cause));
     this.#worker.on('exit', (code) => this.#fail(`the statistics thread ended with code ${code}`));
