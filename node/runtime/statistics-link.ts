@@ -2,8 +2,9 @@
 // the node is told and every call fails, so nothing waits for it forever.
 
 import { Worker } from 'node:worker_threads';
+import { isLargeSwarm } from '../core/config.ts';
 import { StatisticsHost, type StatisticsHostInit } from './statistics-host.ts';
-import { type FromHost, type HostCalls, listenTo, postTo, type ToHost } from './statistics-messages.ts';
+import { createPoster, type FromHost, type HostCalls, listenTo, type ToHost } from './statistics-messages.ts';
 
 type Answer = Extract<FromHost, { type: 'returned' | 'threw' }>;
 export type HostEvent = Exclude<FromHost, Answer>;
@@ -18,10 +19,14 @@ export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'p
 /** V8 would let the young generation grow to 192 MB over minutes, which makes folding no faster. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 48 };
 
+/** How long windows wait for others on their way to the thread. In a large swarm they wait a second there anyway. */
+const GATHER_MS = 25;
+
 export class StatisticsLink {
   /** Null when the host runs in a thread. */
   readonly localHost: StatisticsHost | null = null;
   readonly #worker: Worker | null = null;
+  readonly #post: (message: ToHost) => void;
   readonly #init: StatisticsLinkInit;
   readonly #pending = new Map<number, Pick<PromiseWithResolvers<unknown>, 'resolve' | 'reject'>>();
   #idLast = 0;
@@ -33,9 +38,11 @@ export class StatisticsLink {
     const receive = (message: FromHost): void => this.#receive(message);
     if (init.threadPath === undefined) {
       this.localHost = new StatisticsHost({ ...init, post: receive });
+      this.#post = (message) => this.localHost?.handle(message);
       return;
     }
     this.#worker = new Worker(init.threadPath, { name: 'statistics', workerData: init.setup, resourceLimits: RESOURCE_LIMITS });
+    this.#post = createPoster(this.#worker, (flush) => init.clock.after(isLargeSwarm(init.setup.config) ? GATHER_MS : 0, flush));
     listenTo(this.#worker, receive);
     this.#worker.on('error', (cause: Error) => this.#fail(`the statistics thread failed: ${cause.message}`, cause));
     this.#worker.on('exit', (code) => this.#fail(`the statistics thread ended with code ${code}`));
@@ -46,9 +53,7 @@ export class StatisticsLink {
   }
 
   send(message: ToHost): void {
-    if (this.#ended !== null) return;
-    if (this.#worker !== null) postTo(this.#worker, message);
-    else this.localHost?.handle(message);
+    if (this.#ended === null) this.#post(message);
   }
 
   /** Rejects with what the host threw, or when it has ended. */

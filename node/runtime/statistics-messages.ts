@@ -71,9 +71,28 @@ export type FromHost =
   | { readonly type: 'returned'; readonly id: number; readonly value: unknown }
   | { readonly type: 'threw'; readonly id: number; readonly error: Error };
 
-/** A structured clone would copy the whole buffer behind each byte array, and payloads are often views of large ones. */
-export const postTo = (port: MessagePort | Worker, message: ToHost | FromHost): void => port.postMessage(serialize(message));
+/**
+ * Returns the function that posts to the other thread. Waking a thread costs more than a window does, so the messages of
+ * the replica wait for `later` and travel together. Any other message takes them along at once.
+ */
+export function createPoster<Message extends ToHost | FromHost>(
+  port: MessagePort | Worker,
+  later: (flush: () => void) => void,
+): (message: Message) => void {
+  const waiting: Message[] = [];
+  const flush = (): void => {
+    // A structured clone would copy the whole buffer behind each byte array, and payloads are often views of large ones.
+    if (waiting.length > 0) port.postMessage(serialize(waiting.splice(0)));
+  };
+  return (message) => {
+    waiting.push(message);
+    if (message.type !== 'replica') flush();
+    else if (waiting.length === 1) later(flush);
+  };
+}
 
 export function listenTo<Message extends ToHost | FromHost>(port: MessagePort | Worker, handle: (message: Message) => void): void {
-  port.on('message', (bytes: Uint8Array) => handle(deserialize(bytes) as Message));
+  port.on('message', (bytes: Uint8Array) => {
+    for (const message of deserialize(bytes) as Message[]) handle(message);
+  });
 }

@@ -7,7 +7,7 @@ import { assert } from '../../base/assert.ts';
 import { openRunFolder } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { StatisticsHost } from '../../runtime/statistics-host.ts';
-import { type HostSetup, listenTo, postTo, type ToHost } from '../../runtime/statistics-messages.ts';
+import { createPoster, type HostSetup, listenTo, type ToHost } from '../../runtime/statistics-messages.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
 import { summaryText } from './run-report.ts';
 
@@ -21,6 +21,6 @@ const host = new StatisticsHost({
   renderSummary: summaryText,
   analyze: async (run) => (await import('./coordinator-analysis.ts')).analyzeFold(run),
   outputTypes: RUN_OUTPUTS,
-  post: (message) => postTo(port, message),
+  post: createPoster(port, queueMicrotask),
 });
 listenTo<ToHost>(port, (message) => host.handle(message));
