@@ -75,6 +75,8 @@ export async function createSender({ swarmId, swarmKey }: Ticket, heard: SenderH
   await host.handle(`${prefix}/direct`, inbound.onDirect);
   await host.handle(`${prefix}/delivery`, inbound.onDelivery);
   await host.start();
+  // Without a subscription, gossipsub's heartbeat sends nothing. 1,000 of them would only take the voters' cores.
+  clearTimeout((host.services.gossip as unknown as { status: { heartbeatTimeout: NodeJS.Timeout } }).status.heartbeatTimeout);
   const direct = openChannel(host, `${prefix}/direct`);
   const delivery = openChannel(host, `${prefix}/delivery`);
   const send = (to: NodeId, message: Message): void => void direct.send(to, codec.encodeMessage(message));
