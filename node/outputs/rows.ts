@@ -3,7 +3,7 @@
 // added. Rows add up: sums over all rows are the run's totals (percentiles do not add up; the summary merges them).
 
 import { isLoadLevel, METRIC } from '../report/builtin-metrics.ts';
-import { createHistogram, mergeEncoded, valueAtPercentile } from '../report/histogram.ts';
+import { createHistogram, mergeEncoded, release, valueAtPercentile } from '../report/histogram.ts';
 import { isMachineRow } from '../report/machine-rows.ts';
 import { isAdditive, isMerged, isMergeMarker } from '../report/merged-rows.ts';
 import { isPair } from '../report/pairs.ts';
@@ -36,6 +36,7 @@ function figuresOf(data: SeriesData): Readonly<Record<string, number>> & { reado
       mergeEncoded(histogram, data.histogram, data);
       const { count, sum, min, max } = data;
       const percentiles = PERCENTILES.map((percentile) => [`p${percentile}`, valueAtPercentile(histogram, percentile)]);
+      release(histogram);
       return { value: count === 0 ? 0 : sum / count, count, sum, min, max, ...Object.fromEntries(percentiles) };
     }
   }

@@ -94,11 +94,16 @@ const middleAt = (index: number): number => lowestAt(index) + Math.floor((widthA
 const ordinaryIndex = (layer: number, index: number): number =>
   indexOf(Math.min(HIGHEST_UNITS, Math.round(lowestAt(index) * LAYER_SCALES[layer]!)));
 
+/** Zeroed pages of released histograms. They are outside V8's heap, so a collection comes only after very many of them. */
+const freePages: Float64Array[] = [];
+/** 8 MB, which is more than one merged group or one point of the timeline takes. */
+const FREE_PAGES_MAX = 4096;
+
 function pageOf(pages: Pages, index: number): Float64Array {
   const number = index >> PAGE_BITS;
   const page = pages[number];
   if (page !== undefined) return page;
-  const made = new Float64Array(PAGE_SLOTS);
+  const made = freePages.pop() ?? new Float64Array(PAGE_SLOTS);
   pages[number] = made;
   return made;
 }
@@ -175,6 +180,13 @@ export function reset(histogram: Histogram): void {
   histogram.sumUnits = 0;
   histogram.minUnits = Number.POSITIVE_INFINITY;
   histogram.maxUnits = 0;
+}
+
+/** Empties a histogram that is no longer needed, and lets later ones use its pages. */
+export function release(histogram: Histogram): void {
+  reset(histogram);
+  for (const page of histogram.pages) if (page !== undefined && freePages.length < FREE_PAGES_MAX) freePages.push(page);
+  histogram.pages.fill(undefined);
 }
 
 function mergePages(into: Pages, from: Pages): void {

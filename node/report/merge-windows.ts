@@ -4,7 +4,7 @@
 // group gives the same statistics as folding its raw windows. A group therefore counts completely or not at all.
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
-import { createHistogram, encode, extremesOf, type Histogram, mergeEncoded } from './histogram.ts';
+import { createHistogram, encode, extremesOf, type Histogram, mergeEncoded, release } from './histogram.ts';
 import { isAdditive, isMerged, mergeMarker } from './merged-rows.ts';
 import { absorbPair, isPair, type PairSummary, seriesOfPair } from './pairs.ts';
 import { rememberedKeys, seriesKey } from './series.ts';
@@ -68,6 +68,7 @@ function addToSums(sums: Map<string, Sum>, { metric, tags, data }: Series): void
 
 function seriesOfSum({ metric, tags, ...sum }: Sum): Series {
   const data: SeriesData = sum.kind === 'trend' ? { kind: 'trend', histogram: encode(sum.histogram), ...extremesOf(sum.histogram) } : sum;
+  if (sum.kind === 'trend') release(sum.histogram);
   return { metric, tags, data };
 }
 

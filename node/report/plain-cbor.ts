@@ -13,8 +13,8 @@ const ARGUMENT_MIN = [FOLLOWS, 2 ** 8, 2 ** 16, 2 ** 32];
 const DEPTH_MAX = 8;
 const TEXT_BYTES_MAX = 512;
 
-/** By a hash of their bytes; a newer one takes the place of an older. */
-const texts = new Array<string>(4096).fill('');
+/** By a hash of their bytes; a newer one takes the place of an older. A large swarm repeats tens of thousands of claims. */
+const texts = new Array<string>(65_536).fill('');
 
 /** The start of a row, such as a metric and its tags: a text and a list of texts. These are half of a window's bytes. */
 interface Label {
@@ -62,8 +62,11 @@ function textAt(bytes: Uint8Array, from: number, length: number): string | undef
   let isKnown = known.length === length;
   for (let index = 0; isKnown && index < length; index++) isKnown = known.charCodeAt(index) === bytes[from + index];
   if (isKnown) return known;
-  const codes = bytes.subarray(from, from + length);
-  if (codes.some((code) => code >= 0x80)) return undefined;
+  const codes: number[] = [];
+  for (let at = from; at < from + length; at++) {
+    if (bytes[at]! >= 0x80) return undefined;
+    codes.push(bytes[at]!);
+  }
   texts[slot] = String.fromCharCode(...codes);
   return texts[slot];
 }

@@ -3,7 +3,7 @@
 // timeline-report.ts.
 
 import type { Histogram } from './histogram.ts';
-import { createHistogram } from './histogram.ts';
+import { createHistogram, release } from './histogram.ts';
 import type { TimelineReport } from './summary-types.ts';
 import { addTrendCell, type Point, type Timeline } from './timeline.ts';
 
@@ -20,6 +20,15 @@ export function mergedTrend(point: Point | undefined, rollups: readonly string[]
     addTrendCell(merged, cell);
   }
   return merged;
+}
+
+/** What `read` finds in `mergedTrend`, which it must not keep. A report reads one for each metric and second. */
+export function readTrend<T>(point: Point | undefined, rollups: readonly string[], read: (histogram: Histogram) => T): T | null {
+  const histogram = mergedTrend(point, rollups);
+  if (histogram === null) return null;
+  const found = read(histogram);
+  release(histogram);
+  return found;
 }
 
 /** One rate of one point over these rollups; null where none has a sample. */

@@ -2,11 +2,11 @@
 // merged histogram.
 
 import type { Aggregate } from './aggregate.ts';
-import { forEachCount, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import { forEachCount, type Histogram, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { hostColumns } from './summary-hosts.ts';
 import type { TimelineReport } from './summary-types.ts';
 import type { Point, PointCell } from './timeline.ts';
-import { ALL_GROUPS, causeColumns, mergedRate, mergedTrend, sharedMetrics } from './timeline-merged.ts';
+import { ALL_GROUPS, causeColumns, mergedRate, readTrend, sharedMetrics } from './timeline-merged.ts';
 
 type MetricColumns = TimelineReport['metrics'][number];
 type Points = readonly (Point | undefined)[];
@@ -25,12 +25,11 @@ function metricColumns(
   const kind = first(points.find((point) => first(point) !== undefined))?.kind ?? 'counter';
   if (kind === 'trend') {
     // One histogram at a time: an hour of them takes hundreds of megabytes.
-    const rows = points.map((point) => {
-      const one = mergedTrend(point, rollups);
-      if (one === null) return null;
+    const figuresOf = (one: Histogram) => {
       const [p50, p95, p99] = [50, 95, 99].map((percentile) => valueAtPercentile(one, percentile));
       return { perS: one.count / stepS, p50, p95, p99, max: one.maxUnits / UNITS_PER_VALUE };
-    });
+    };
+    const rows = points.map((point) => readTrend(point, rollups, figuresOf));
     const column = (figure: 'perS' | 'p50' | 'p95' | 'p99' | 'max'): (number | null)[] => rows.map((row) => row?.[figure] ?? null);
     return { ...name, kind, perS: column('perS'), p50: column('p50'), p95: column('p95'), p99: column('p99'), max: column('max') };
   }
@@ -118,14 +117,13 @@ export function heatColumns(aggregate: Aggregate, metrics: readonly string[], t0
       metric,
       group: rollup.slice(metric.length + 1),
       boundsMs: HEAT_BOUNDS_MS,
-      rows: points.map((point) => bandsOf(point, rollup)),
+      rows: points.map((point) => readTrend(point, [rollup], bandsOf) ?? []),
     }));
   });
 }
 
-function bandsOf(point: Point | undefined, rollup: string): number[] {
-  const histogram = mergedTrend(point, [rollup]);
-  if (histogram === null || histogram.count === 0) return [];
+function bandsOf(histogram: Histogram): number[] {
+  if (histogram.count === 0) return [];
   const bands = new Array<number>(HEAT_BOUNDS_MS.length + 1).fill(0);
   let band = 0;
   forEachCount(histogram, (units, count) => {

@@ -4,7 +4,7 @@
 // order in which windows arrive never shows. Points that are no longer written to are kept encoded; a late window opens
 // its point again.
 
-import { createHistogram, type Extremes, encode, extremesOf, type Histogram, merge, mergeEncoded } from './histogram.ts';
+import { createHistogram, type Extremes, encode, extremesOf, type Histogram, merge, mergeEncoded, release } from './histogram.ts';
 import { rememberedKeys } from './series.ts';
 import { joinMeetings, type MeetingBits } from './session-rows.ts';
 import type { ErrorCount, GroupLoad, SeriesData } from './stats-types.ts';
@@ -100,6 +100,7 @@ function packPoint(point: Point): void {
     const histogram = openHistogram(cell);
     cell.packed = [{ bytes: encode(histogram), extremes: extremesOf(histogram) }];
     cell.open = null;
+    release(histogram);
   }
   point.isPacked = true;
 }

@@ -13,6 +13,7 @@ import {
   mergeEncoded,
   record,
   recordFinely,
+  release,
   reset,
   splitLayers,
   valueAtPercentile,
@@ -156,6 +157,17 @@ describe('the encoding', () => {
     merge(left, right);
     expect(encode(fromBytes)).toEqual(encode(left));
     expect(extremesOf(fromBytes)).toEqual(extremesOf(left));
+  });
+
+  it('passes its pages on empty when it is released, and shares none afterward', () => {
+    const [first, second] = [createHistogram(), createHistogram()];
+    record(first, 5);
+    const pages = first.pages.filter((page) => page !== undefined);
+    release(first);
+    record(second, 7);
+    expect(second.pages.find((page) => page !== undefined)).toBe(pages[0]);
+    record(first, 9);
+    expect([encodedCount(encode(first)), encodedCount(encode(second))]).toEqual([1, 1]);
   });
 
   it('starts again after a reset', () => {

@@ -7,7 +7,7 @@ import { requestName, requestRules } from '../request-tally.ts';
 import type { TypeMetrics, Window } from '../stats-types.ts';
 import type { TimelineMetric, TimelineReport } from '../summary-types.ts';
 import { addToTimeline, createTimeline, packTimeline, type Timeline } from '../timeline.ts';
-import { mergedTrend } from '../timeline-merged.ts';
+import { readTrend } from '../timeline-merged.ts';
 
 /** Each costs a histogram a point. The first that are seen count. */
 export const REQUESTS_WATCHED_MAX = 50;
@@ -28,10 +28,7 @@ function mediansOf({ points, rollups, stepS }: Timeline, t0SwarmMs: number): Req
   const keys = [...points.keys()].sort((left, right) => left - right);
   const columns = [...rollups].sort().map((rollup) => {
     const [metric = '', request = ''] = rollup.split('\u001f');
-    const p50 = keys.map((key) => {
-      const histogram = mergedTrend(points.get(key), [rollup]);
-      return histogram && valueAtPercentile(histogram, 50);
-    });
+    const p50 = keys.map((key) => readTrend(points.get(key), [rollup], (histogram) => valueAtPercentile(histogram, 50)));
     return { metric, request, p50 };
   });
   return { stepMs: stepS * 1000, atMs: keys.map((key) => Math.round(key * stepS * 1000 - t0SwarmMs)), columns };

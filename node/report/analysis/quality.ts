@@ -6,7 +6,7 @@ import { UNITS_PER_VALUE } from '../histogram.ts';
 import { sum } from '../numbers.ts';
 import type { MetricSummary } from '../summary-types.ts';
 import { type Point, rollupKey, type Timeline } from '../timeline.ts';
-import { mergedRate, mergedTrend } from '../timeline-merged.ts';
+import { mergedRate, readTrend } from '../timeline-merged.ts';
 import type { OutsideSeries } from './types.ts';
 
 /** A score tells of so long before it. */
@@ -20,7 +20,7 @@ export const isMedia = ({ metric, unit }: Measured): boolean => unit === 'mos' |
 
 /** The mean of a trend, the share of a rate. */
 function meanOver(points: readonly (Point | undefined)[], rollup: string): number | null {
-  const trends = points.flatMap((point) => mergedTrend(point, [rollup]) ?? []);
+  const trends = points.flatMap((point) => readTrend(point, [rollup], ({ count, sumUnits }) => ({ count, sumUnits })) ?? []);
   const rates = points.flatMap((point) => mergedRate(point, [rollup]) ?? []);
   const samples = sum([...trends.map(({ count }) => count), ...rates.map(({ total }) => total)]);
   const amount = sum([...trends.map(({ sumUnits }) => sumUnits / UNITS_PER_VALUE), ...rates.map(({ pass }) => pass)]);
