@@ -66,17 +66,11 @@ describe('an observer that hears nobody', () => {
     expect(givenUp).toMatchObject([{ exit: 'quorumLost' }]);
   });
 
-  it('warns once, and gives up after 15 minutes in which the providers answered without a break', async () => {
-    const { clock, world, warnings, givenUp } = observing();
-    await clock.advance(14 * 60_000);
-    expect(warnings).toEqual([expect.stringContaining('terminated within 15 min')]);
-    world.isOnline = false;
-    await clock.advance(60_000);
-    world.isOnline = true;
-    await clock.advance(14 * 60_000);
+  it('warns once and lets the run go on while only the providers answer and the committee is up', async () => {
+    const { clock, warnings, givenUp } = observing();
+    await clock.advance(50 * 60_000);
+    expect(warnings).toEqual([expect.stringContaining('the run may be going on')]);
     expect(givenUp).toEqual([]);
-    await clock.advance(60_000);
-    expect(givenUp).toEqual([{ exit: 'quorumLost', message: expect.stringContaining('no node of the run was reachable for 15 min') }]);
   });
 
   it('gives up after 2 minutes if a majority of the committee is gone while load instances stay on', async () => {

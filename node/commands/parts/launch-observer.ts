@@ -25,10 +25,12 @@ import { summaryText } from './run-report.ts';
 
 const POLL_MS = { local: 1000, remote: 15_000 };
 /**
- * Consecutive polls without contact after which the launcher warns or gives up: 2 minutes at remote providers if a majority of
- * the committee's instances is gone, otherwise 15. Load instances may have replaced those members, and need time to be found.
+ * Consecutive polls without contact after which the launcher warns, and after which it gives up if a majority of the committee's
+ * instances is gone: 2 minutes at remote providers. Load instances may have replaced those members, and need time to be found.
  */
-const SILENT_POLLS = { warning: 2, majorityGone: 8, unreachable: 60 };
+const SILENT_POLLS = { warning: 2, majorityGone: 8 };
+/** A network that allows only HTTPS looks like a dead swarm, so silence alone never terminates a run. */
+const UNREACHABLE = 'no node of the run is reachable, although the providers are; the run may be going on, and Ctrl-C terminates it';
 
 /** Whether the coordinator confirms at this moment that the swarm is still forming. */
 export async function isConfirmedForming(node: Pick<NodeProcess, 'control'>): Promise<boolean> {
@@ -70,7 +72,6 @@ async function askProviders({ fleet, record: { runId, places }, committee }: End
 async function awaitRunOver(watch: EndWatch): Promise<string | null> {
   const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
-  const limit = `${(SILENT_POLLS.unreachable * pollMs) / 60_000} min`;
   let silentPolls = 0;
   for (;;) {
     await fleet.sleep(pollMs);
@@ -86,9 +87,7 @@ async function awaitRunOver(watch: EndWatch): Promise<string | null> {
     silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
     if (silentPolls >= SILENT_POLLS.majorityGone && committee.length - membersGone < majorityOf(committee.length))
       return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;
-    if (silentPolls >= SILENT_POLLS.unreachable) return `no node of the run was reachable for ${limit}, although the providers were`;
-    if (silentPolls === SILENT_POLLS.warning)
-      warn(`no node of the run is reachable, although the providers are; if this lasts, all instances are terminated within ${limit}`);
+    if (silentPolls === SILENT_POLLS.warning) warn(UNREACHABLE);
   }
 }
 
