@@ -5,14 +5,17 @@
 //   the coordinator is killed: the operator must have the whole report within 30 s, and every node must exit with 112;
 // - under `reelect`: the coordinator is killed, no load may be lost, and the run must pass.
 // Load is judged at the target. The quick form is one repetition with ten minutes of windows and without the stalls.
-// Sizes: QUILT_WAN_REPETITIONS, QUILT_WAN_SIDE_BY_SIDE, QUILT_WAN_VOTERS, QUILT_WAN_LOAD_NODES.
+// The history crosses the network before it is impaired. It lies before T0, so it is in the totals but not in the charts.
+// Sizes: QUILT_WAN_REPETITIONS, QUILT_WAN_SIDE_BY_SIDE, QUILT_WAN_VOTERS, QUILT_WAN_LOAD_NODES. The windows of the history
+// have 1 kB, and 11 kB in the last QUILT_WAN_LARGE_REPETITIONS, which take far more CPU time.
 
+import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { environmentVariable } from '../../node/adapters/environment.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { missingForNetwork } from '../lab/network.ts';
 import { sleep, withSwarmKit } from './kit/swarm-kit.ts';
-import { makeHistory } from './wan-failover/history.ts';
+import { type History, makeHistory, type WindowSize } from './wan-failover/history.ts';
 import { type RecordMs, runWithReelect, runWithTerminate } from './wan-failover/runs.ts';
 import { type SwarmInit, WanSwarm } from './wan-failover/swarm.ts';
 
@@ -24,21 +27,36 @@ const HISTORY_WINDOWS = { full: 3 * 3600, quick: 600 };
 /** Swarms start this far apart, because starting is most of what they cost. */
 const STAGGER_MS = 10_000;
 
-function sizeOf(name: string, otherwise: number): number {
+function sizeOf(name: string, otherwise: number, min = 1): number {
   const size = Number(environmentVariable(name) ?? otherwise);
-  if (!Number.isInteger(size) || size < 1 || size > 100) throw new Error(`${name} must be a whole number from 1 to 100`);
+  if (!Number.isInteger(size) || size < min || size > 100) throw new Error(`${name} must be a whole number from ${min} to 100`);
   return size;
 }
 
-async function passes(init: SwarmInit, run: (swarm: WanSwarm) => Promise<void>): Promise<boolean> {
-  const name = `run ${init.number + 1} (${init.policy})`;
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+/** Prints the result of the run with its measurements, and adds those to `times`. */
+async function passes(
+  init: SwarmInit,
+  times: Map<string, number[]>,
+  run: (swarm: WanSwarm, record: RecordMs) => Promise<void>,
+): Promise<boolean> {
+  const name = `repetition ${(init.number >> 1) + 1} (${init.policy})`;
+  const startMs = monotonicNowMs();
+  const lines: string[] = [];
+  const record: RecordMs = (what, ms) => {
+    times.set(what, [...(times.get(what) ?? []), ms]);
+    lines.push(`  ${what}: ${seconds(ms)}`);
+  };
+  const tell = (result: string): void => out([`${name} ${result} after ${seconds(monotonicNowMs() - startMs)}`, ...lines].join('\n'));
   return WanSwarm.with(init, async (swarm) => {
     try {
-      await run(swarm);
-      out(`${name} passed`);
+      await run(swarm, record);
+      tell('passed');
       return true;
     } catch (error) {
-      out(`${name} failed: ${(error as Error).message}\n${swarm.logs()}`);
+      lines.push(`  ${(error as Error).message}`, swarm.logs());
+      tell('failed');
       return false;
     }
   });
@@ -57,25 +75,36 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const repetitions = sizeOf('QUILT_WAN_REPETITIONS', quick ? 1 : 20);
   const sideBySide = Math.min(2 * repetitions, sizeOf('QUILT_WAN_SIDE_BY_SIDE', 5));
   const [voters, loadNodes] = [sizeOf('QUILT_WAN_VOTERS', 3), sizeOf('QUILT_WAN_LOAD_NODES', 2)];
+  const largeRepetitions = Math.min(repetitions, sizeOf('QUILT_WAN_LARGE_REPETITIONS', 0, 0));
+  const windowSizeOf = (repetition: number): WindowSize => (repetition < repetitions - largeRepetitions ? 'small' : 'large');
   const times = new Map<string, number[]>();
-  const record: RecordMs = (what, ms) => void times.set(what, [...(times.get(what) ?? []), ms]);
   const failed = new Set<number>();
+  let endedRuns = 0;
+  out(`an operator, ${voters} voters and ${loadNodes} load nodes`);
   await withSwarmKit(async (kit) => {
-    const history = await makeHistory(kit, loadNodes, quick ? HISTORY_WINDOWS.quick : HISTORY_WINDOWS.full);
-    out(
-      `an operator, ${voters} voters and ${loadNodes} load nodes with ${history.windowsPerNode} windows of ${history.windowBytes} bytes each`,
-    );
+    const histories = new Map<WindowSize, History>();
+    for (let repetition = 0; repetition < repetitions; repetition++) {
+      const size = windowSizeOf(repetition);
+      if (histories.has(size)) continue;
+      const history = await makeHistory(kit, loadNodes, quick ? HISTORY_WINDOWS.quick : HISTORY_WINDOWS.full, size);
+      histories.set(size, history);
+      out(`from repetition ${repetition + 1}: ${history.windowsPerNode} windows of ${history.windowBytes} bytes on each load node`);
+    }
     const play = (number: number): Promise<boolean> => {
       const init = { kit, number, voters, loadNodes };
-      if (number % 2 === 1) return passes({ ...init, policy: 'reelect' }, (swarm) => runWithReelect(swarm, record));
-      return passes({ ...init, policy: 'terminate', historyFolders: history.folders }, (swarm) =>
+      if (number % 2 === 1) return passes({ ...init, policy: 'reelect' }, times, runWithReelect);
+      const history = histories.get(windowSizeOf(number >> 1))!;
+      return passes({ ...init, policy: 'terminate', historyFolders: history.folders }, times, (swarm, record) =>
         runWithTerminate(swarm, record, history, !quick),
       );
     };
     const numbers = Array.from({ length: 2 * repetitions }, (_, number) => number).values();
     const lanes = Array.from({ length: sideBySide }, async (_, lane) => {
       await sleep(lane * STAGGER_MS);
-      for (const number of numbers) if (!(await play(number))) failed.add(number >> 1);
+      for (const number of numbers) {
+        if (!(await play(number))) failed.add(number >> 1);
+        out(`${++endedRuns} of ${2 * repetitions} runs have ended, and ${failed.size} of ${repetitions} repetitions have failed`);
+      }
     });
     await Promise.all(lanes);
   });

@@ -4,7 +4,7 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/report/summary-types.ts';
 import { kill, sleep } from '../kit/swarm-kit.ts';
-import type { History } from './history.ts';
+import { HISTORY_REQUEST_PREFIX, type History } from './history.ts';
 import type { Member, WanSwarm } from './swarm.ts';
 import { publicAddressOf } from './wan.ts';
 
@@ -55,6 +55,12 @@ function expectWholeReport({ integrity }: Summary, windowsMin: number): void {
   expectThat(integrity.windows >= windowsMin, `the report has ${integrity.windows} of at least ${windowsMin} windows`);
 }
 
+function expectHistoryOnce({ requests }: Summary, history: History): void {
+  const rows = requests?.rows.filter(({ name }) => name.startsWith(HISTORY_REQUEST_PREFIX)) ?? [];
+  const count = rows.reduce((sum, row) => sum + row.count, 0);
+  expectThat(count === history.requests, `the report counts ${count} of the history's ${history.requests} requests`);
+}
+
 async function expectExits(swarm: WanSwarm, members: readonly Member[], code: number): Promise<void> {
   await swarm.until('the nodes exit', () => members.every(({ process }) => !process.isRunning()) || null, WAIT_MS_MAX);
   const codes = members.map(({ process }) => process.exitCode());
@@ -99,7 +105,7 @@ async function stallCoordinators(swarm: WanSwarm, record: RecordMs): Promise<voi
 /** The default policy: the run outlasts four stalls while the operator is away, and ends when its coordinator is killed. */
 export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, history: History, hasStalls: boolean): Promise<void> {
   await swarm.start();
-  await untilHistoryIsDelivered(swarm, history);
+  record('history delivered to every voter', await timeOf(untilHistoryIsDelivered(swarm, history)));
   await swarm.wan.ask(IMPAIRMENT);
   if (hasStalls) await Promise.all([sendOperatorAway(swarm, record), stallCoordinators(swarm, record)]);
   const killed = await swarm.coordinator(swarm.members, WAIT_MS_MAX);
@@ -111,6 +117,7 @@ export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, histor
   record('from the kill to the report under terminate', reportMs);
   expectThat(report.run.end === 'coordinator-lost', `the run ended as ${report.run.end}`);
   expectWholeReport(report, history.folders.length * history.windowsPerNode);
+  expectHistoryOnce(report, history);
   // The raw windows follow the report, and would take minutes on this network.
   if (swarm.operator.process.isRunning()) kill(swarm.operator.process.pid);
   const survivors = swarm.members.slice(1).filter((member) => member !== killed);

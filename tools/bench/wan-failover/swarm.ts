@@ -34,18 +34,21 @@ const MESH_PORT = 4001;
 const ENDPOINTS_PER_NODE = 4;
 /** The benchmark ends each run itself, long before this. */
 const HOLD_S = 900;
+/** An endpoint goes through all its requests in this time. */
+const ITERATION_MS = 500;
 const POLL_MS = 200;
 const FORM_MS_MAX = 180_000;
+const REPORT_FILES = [RUN_FILES.summary, RUN_FILES.facts, RUN_FILES.timeline, RUN_FILES.heat];
 const OPERATOR_ENTRY = fileURLToPath(new URL('operator.ts', import.meta.url));
 
-export const scenarioOf = (targetUrl: string, endpoints: number, holdS: number): string => `
+export const scenarioOf = (targetUrl: string, endpoints: number, holdS: number, requestNames = ['page']): string => `
 name: wan-failover
 targets: { api: '${targetUrl}' }
 groups:
   users:
     type: http
     load: { endpoints: ${endpoints}, shape: [{ step: 100%, for: ${holdS}s }] }
-    behavior: { baseUrl: '\${targets.api}', think: 500ms, requests: [{ name: page, url: /page }] }
+    behavior: { baseUrl: '\${targets.api}', think: ${Math.round(ITERATION_MS / requestNames.length)}ms, requests: ${JSON.stringify(requestNames.map((name) => ({ name, url: '/page' })))} }
 shards: { endpoints: 1 }
 `;
 
@@ -160,10 +163,10 @@ export class WanSwarm {
     return Math.max(...clients.map(({ lastMs, gapMsMax }) => Math.max(gapMsMax, isOver ? 0 : monotonicNowMs() - lastMs)));
   }
 
-  /** The operator's summary, once the timeline is there too. */
+  /** The operator's summary, once the other files of the report are there too. */
   report(): Summary | null {
     const pathOf = (name: string): string => join(this.operator.folder, 'report', name);
-    if (![RUN_FILES.summary, RUN_FILES.timeline].map(pathOf).every(existsSync)) return null;
+    if (!REPORT_FILES.map(pathOf).every(existsSync)) return null;
     return JSON.parse(readFileSync(pathOf(RUN_FILES.summary), 'utf8')) as Summary;
   }
 
