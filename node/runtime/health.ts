@@ -65,11 +65,11 @@ export function createHealthMonitor(
   };
 
   const ownCores = (nowMs: number): number => {
-    const spent = process.cpuUsage(cpu);
+    const before = cpu;
     cpu = process.cpuUsage();
     const elapsedMs = Math.max(1, nowMs - takenAtMs);
     takenAtMs = nowMs;
-    return (spent.user + spent.system) / US_PER_MS / elapsedMs;
+    return (cpu.user - before.user + cpu.system - before.system) / US_PER_MS / elapsedMs;
   };
 
   return {

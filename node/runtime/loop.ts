@@ -27,8 +27,8 @@ export interface LoopInit {
   readonly perform: (effects: Effects) => Promise<void>;
   /** Messages of voters are stepped before those of other peers. */
   readonly isVoter: (peer: NodeId) => boolean;
-  /** Left out: TICK_MS_MAX. */
-  readonly tickMsMax?: number | undefined;
+  /** While this is true, the loop ticks only when the core asks for it, and at least every RELAXED_TICK_MS_MAX. */
+  readonly isRelaxed?: () => boolean;
   readonly onFault: (error: unknown) => void;
 }
 
@@ -45,6 +45,7 @@ export interface Loop {
 
 /** The core is promised a tick at least this often. */
 const TICK_MS_MAX = 50;
+const RELAXED_TICK_MS_MAX = 250;
 /** Never tighter than this, so that a wake-up time in the past cannot become a busy loop. */
 const TICK_MS_MIN = 2;
 /** After stepping for this long, the loop lets the process read its sockets, where a heartbeat may be waiting. */
@@ -83,7 +84,8 @@ function watchWallClock(clock: RuntimeClock): () => EventDraft[] {
 }
 
 export function createLoop(init: LoopInit): Loop {
-  const { clock, tickMsMax = TICK_MS_MAX } = init;
+  const { clock, isRelaxed } = init;
+  const tickMsMax = (): number => (isRelaxed?.() === true ? RELAXED_TICK_MS_MAX : TICK_MS_MAX);
   const inbox = new Inbox<Decode>(init.isVoter);
   const own: EventDraft[] = [];
   let isTurnAwaited = false;
@@ -107,7 +109,7 @@ export function createLoop(init: LoopInit): Loop {
 
   const scheduleTick = (): void => {
     cancelTick();
-    const waitMs = Math.min(tickMsMax, Math.max(TICK_MS_MIN, init.wakeAtMs() - clock.nowMs()));
+    const waitMs = Math.min(tickMsMax(), Math.max(TICK_MS_MIN, init.wakeAtMs() - clock.nowMs()));
     cancelTick = clock.after(waitMs, () => {
       own.push(...clockJump(), { type: 'tick' });
       pump();
@@ -123,7 +125,7 @@ export function createLoop(init: LoopInit): Loop {
   };
 
   /** Under a flood the timer's tick would wait behind the flood, and leases with it. */
-  const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > tickMsMax;
+  const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > tickMsMax();
 
   const drain = async (): Promise<void> => {
     let yieldAtMs = clock.nowMs() + TURN_MS;

@@ -4,7 +4,7 @@
 // when the core never would, and so does an end that does not come to its end.
 
 import type { ExitName, Result } from '../base/errors.ts';
-import { isObserver } from '../core/config.ts';
+import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { Departure, Report, SignalMode, Start } from '../core/events.ts';
 import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
@@ -54,8 +54,10 @@ const LEAVE_MS_MAX = 5_000;
 /** For a voter's checkpoint, or its own report if it ends alone. Either may cover hours of a large swarm. */
 const REPORT_MS_MAX = 60_000;
 const REPORT_ATTEMPTS_MAX = 3;
-/** A scout has no load to stop on time, and each waking is paid by a host under test. */
-const SCOUT_TICK_MS_MAX = 250;
+
+/** A scout has no load to start or stop on time, and neither has a large swarm while it forms. Every tick costs CPU time. */
+const needsFewTicks = ({ config, chain: { phase } }: NodeState): boolean =>
+  config.role === 'scout' || (isLargeSwarm(config) && (phase === 'forming' || phase === 'claiming'));
 
 /** Why a run ended, for a node that leaves without a sealed verdict. */
 const END_REASON_OF: Partial<Record<ExitName, EndReason>> = {
@@ -122,7 +124,7 @@ class Running {
       wakeAtMs: () => this.#state.wakeAtMs,
       perform: (effects) => perform(effects).then(() => this.#delivery.update()),
       isVoter: (peer) => this.#state.chain.voters.has(peer),
-      tickMsMax: config.role === 'scout' ? SCOUT_TICK_MS_MAX : undefined,
+      isRelaxed: () => needsFewTicks(this.#state),
       onFault: (error) => this.#onFault(error),
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });

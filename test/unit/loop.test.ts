@@ -13,7 +13,7 @@ const heartbeat: EventDraft = { type: 'gossip', from: 'a', gossip: { type: 'hear
 
 const MIB = 1024 * 1024;
 
-function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step?: (event: NodeEvent) => Effects) {
+function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step?: (event: NodeEvent) => Effects, isRelaxed = () => false) {
   const clock = createHandClock();
   const events: NodeEvent[] = [];
   const faults: unknown[] = [];
@@ -26,6 +26,7 @@ function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step
     wakeAtMs: () => clock.nowMs() + 1000,
     step: step ?? record,
     perform,
+    isRelaxed,
     isVoter: (peer) => peer === 'voter',
     onFault: (error) => faults.push(error),
   });
@@ -38,6 +39,16 @@ describe('the loop', () => {
     await clock.advance(500);
     expect(typesSeen().length).toBeGreaterThanOrEqual(9);
     expect(new Set(typesSeen())).toEqual(new Set(['tick']));
+  });
+
+  it('ticks each 250 ms while it is relaxed', async () => {
+    let isRelaxed = true;
+    const { clock, events } = lab(undefined, undefined, () => isRelaxed);
+    await clock.advance(1000);
+    expect(events).toHaveLength(4);
+    isRelaxed = false;
+    await clock.advance(500);
+    expect(events).toHaveLength(10);
   });
 
   it('takes the next event only when the effects of the last are handed over', async () => {
