@@ -153,6 +153,12 @@ describe('a seed', () => {
     expect(large / small).toBeLessThan(1.5);
   });
 
+  it('is not a neighbor of every joiner once the swarm has formed', () => {
+    const net = joined(100);
+    net.run(8 * IDLE_MS);
+    expect(net.states.get('node-0')?.sync.peers.size).toBeLessThanOrEqual(3 * BOUNDS.neighboursMax);
+  });
+
   it('serves joiners that reach nobody else', () => {
     const net = joined(30);
     net.run(5 * IDLE_MS, (from, to) => from !== 'node-0' && to !== 'node-0');
