@@ -12,6 +12,7 @@ import type { Window } from '../../../node/report/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/report/window-codec.ts';
 import { readWindows } from '../../../node/runtime/run-folder.ts';
 import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
+import { CHECKED_METRIC, record } from '../ingest-1000/recording.ts';
 import { startRecordingTarget } from '../kit/recording-target.ts';
 import type { SwarmKit } from '../kit/swarm-kit.ts';
 import { scenarioOf } from './swarm.ts';
@@ -25,22 +26,19 @@ export interface History {
   readonly requests: number;
 }
 
-export const HISTORY_REQUEST_PREFIX = 'history-';
-/** One request name makes windows of about 1 kB. The large ones have the 11 kB of a node that runs calls. */
-const REQUEST_NAMES = { small: 1, large: 24 } as const;
-const ENDPOINTS = 4;
-export type WindowSize = keyof typeof REQUEST_NAMES;
+/** A small window (1 kB) is of a node that sends HTTP requests, a large one (11 kB) of one that also runs calls. */
+export type WindowSize = 'small' | 'large';
+const CALLS_SECONDS = 8;
 
 function valueOrThrow<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(result.problems.map(({ message }) => message).join('; '));
   return result.value;
 }
 
-async function recordWindow(kit: SwarmKit, size: WindowSize): Promise<Window> {
+async function recordSmallWindow(kit: SwarmKit): Promise<Uint8Array> {
   const target = await startRecordingTarget();
-  const runs = join(kit.folder, `sample-${size}`);
-  const names = Array.from({ length: REQUEST_NAMES[size] }, (_, index) => `${HISTORY_REQUEST_PREFIX}${index}`);
-  const scenario = scenarioOf(target.url, ENDPOINTS, 3, names);
+  const runs = join(kit.folder, 'sample');
+  const scenario = scenarioOf(target.url, 4, 3, 'history');
   const run = kit.start(['run', kit.writeScenario(scenario), '--nodes', '1', '--run-folder', runs, '--quiet']);
   await run.ended;
   await target.stop();
@@ -48,7 +46,12 @@ async function recordWindow(kit: SwarmKit, size: WindowSize): Promise<Window> {
   const folder = join(runs, readdirSync(runs, { withFileTypes: true }).find((entry) => entry.isDirectory())?.name ?? '');
   const [largest] = [...readWindows(folder)].sort((a, b) => b.frame.payload.byteLength - a.frame.payload.byteLength);
   if (largest === undefined) throw new Error(`the sample run has no windows:\n${run.text()}`);
-  const window = valueOrThrow(decodeWindow(largest.frame.payload));
+  return largest.frame.payload;
+}
+
+async function recordWindow(kit: SwarmKit, size: WindowSize): Promise<Window> {
+  const payload = size === 'small' ? await recordSmallWindow(kit) : (await record(kit, CALLS_SECONDS)).replay(0, 1, 0, []).frame.payload;
+  const window = valueOrThrow(decodeWindow(payload));
   return { ...window, durationMs: 1000, errors: [], load: [], health: { ...window.health, tainted: [] } };
 }
 
@@ -68,7 +71,7 @@ export async function makeHistory(kit: SwarmKit, loadNodes: number, windowsPerNo
     await store.putWindows(nodeId, frames);
     await store.close();
   }
-  const sums = window.series.map(({ metric, data }) => (metric === 'http_reqs' && data.kind === 'counter' ? data.sum : 0));
+  const sums = window.series.map(({ metric, data }) => (metric === CHECKED_METRIC && data.kind === 'counter' ? data.sum : 0));
   const requests = loadNodes * windowsPerNode * sums.reduce((sum, each) => sum + each, 0);
   return { folders, windowsPerNode, windowBytes: frames[0]?.payload.byteLength ?? 0, requests };
 }

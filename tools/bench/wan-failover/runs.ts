@@ -4,8 +4,8 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/report/summary-types.ts';
 import { kill, sleep } from '../kit/swarm-kit.ts';
-import { HISTORY_REQUEST_PREFIX, type History } from './history.ts';
-import type { Member, WanSwarm } from './swarm.ts';
+import type { History } from './history.ts';
+import { type Member, REQUEST_NAME, type WanSwarm } from './swarm.ts';
 import { publicAddressOf } from './wan.ts';
 
 export type RecordMs = (what: string, ms: number) => void;
@@ -56,7 +56,7 @@ function expectWholeReport({ integrity }: Summary, windowsMin: number): void {
 }
 
 function expectHistoryOnce({ requests }: Summary, history: History): void {
-  const rows = requests?.rows.filter(({ name }) => name.startsWith(HISTORY_REQUEST_PREFIX)) ?? [];
+  const rows = requests?.rows.filter(({ name, type }) => type === 'http' && name !== REQUEST_NAME) ?? [];
   const count = rows.reduce((sum, row) => sum + row.count, 0);
   expectThat(count === history.requests, `the report counts ${count} of the history's ${history.requests} requests`);
 }

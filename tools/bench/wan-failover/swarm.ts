@@ -34,21 +34,20 @@ const MESH_PORT = 4001;
 const ENDPOINTS_PER_NODE = 4;
 /** The benchmark ends each run itself, long before this. */
 const HOLD_S = 900;
-/** An endpoint goes through all its requests in this time. */
-const ITERATION_MS = 500;
+export const REQUEST_NAME = 'page';
 const POLL_MS = 200;
 const FORM_MS_MAX = 180_000;
 const REPORT_FILES = [RUN_FILES.summary, RUN_FILES.facts, RUN_FILES.timeline, RUN_FILES.heat];
 const OPERATOR_ENTRY = fileURLToPath(new URL('operator.ts', import.meta.url));
 
-export const scenarioOf = (targetUrl: string, endpoints: number, holdS: number, requestNames = ['page']): string => `
+export const scenarioOf = (targetUrl: string, endpoints: number, holdS: number, requestName = REQUEST_NAME): string => `
 name: wan-failover
 targets: { api: '${targetUrl}' }
 groups:
   users:
     type: http
     load: { endpoints: ${endpoints}, shape: [{ step: 100%, for: ${holdS}s }] }
-    behavior: { baseUrl: '\${targets.api}', think: ${Math.round(ITERATION_MS / requestNames.length)}ms, requests: ${JSON.stringify(requestNames.map((name) => ({ name, url: '/page' })))} }
+    behavior: { baseUrl: '\${targets.api}', think: 500ms, requests: [{ name: ${requestName}, url: /page }] }
 shards: { endpoints: 1 }
 `;
 
