@@ -1,4 +1,4 @@
-// Admission control for inbound handshakes. One costs about 13 ms of CPU time, and a new voter gets one from every node in
+// Admission control for inbound handshakes. One costs several milliseconds of CPU time, and a new voter gets one from every node in
 // the same second. Run all at once, they would block its event loop and then time out together. So a few run at a time,
 // in the order of arrival. Only peers that hold the swarm key get this far, so strangers cannot occupy the slots.
 

@@ -19,7 +19,7 @@ export interface IdentifyInit {
 
 type Components = Parameters<ReturnType<typeof identify>>[0];
 
-/** The private members of gossipsub that its topology uses. mesh-scale.test.ts fails if they change. */
+/** The private members of gossipsub that are needed here. mesh-scale.test.ts fails if they change. */
 interface Gossipsub {
   readonly protocols: string[];
   onPeerDisconnected(peer: PeerId): void;
