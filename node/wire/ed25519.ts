@@ -33,12 +33,12 @@ export function publicKeyObject(publicKey: Uint8Array): KeyObject | null {
 const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
 /** A libp2p PeerId of an Ed25519 key: in base 58, a zero byte, the rest of a fixed header, and the key. */
 const PEER_ID = /^1[1-9A-HJ-NP-Za-km-z]{51}$/;
-const PEER_ID_HEADER = '2408011220';
+const PEER_ID_HEX = /^2408011220([0-9a-f]{64})$/;
 
 /** The key that a node's name contains. Empty for any other name. */
 export function publicKeyOfNode(node: string): Uint8Array {
   const hex = PEER_ID.test(node) ? [...node].reduce((value, digit) => value * 58n + BigInt(BASE58.indexOf(digit)), 0n).toString(16) : '';
-  return Buffer.from(hex.startsWith(PEER_ID_HEADER) ? hex.slice(PEER_ID_HEADER.length) : '', 'hex');
+  return Buffer.from(PEER_ID_HEX.exec(hex)?.[1] ?? '', 'hex');
 }
 
 export function isSignedWith(key: KeyObject | null, bytes: Uint8Array, signature: Uint8Array): boolean {

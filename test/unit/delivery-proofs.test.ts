@@ -26,6 +26,12 @@ it('finds the public key in the name of a node', () => {
   for (const name of ['', 'seed', `1${'z'.repeat(51)}`, `1${author.nodeId}`]) expect(publicKeyOfNode(name)).toHaveLength(0);
 });
 
+it('gives a key only one name, so that a voter cannot repeat a window under another', () => {
+  // The number of the author's name, with one more hexadecimal digit.
+  const alias = '1LKeBuq61FLwpzGrcoYzW23Lrs2vN7zjNDexLZGsgjjkY62Y59S7';
+  expect(proofsOf().checkWindow({ ...startAuthor()(1, null), node: alias }, voter.nodeId)).toBeNull();
+});
+
 describe.each([
   ['signed', null],
   ['entrusted', voter.nodeId],
