@@ -68,7 +68,10 @@ export async function findSurvivingReport({ state, clock, ask, isCancelled }: Su
     await wait(clock, POLL_MS);
     if (!isOrphaned()) continue;
     const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self);
-    const answers = await Promise.all(voters.map(async (voter) => ({ voter, answer: await ask(voter) })));
+    const first = await Promise.all(voters.map(ask));
+    if (!first.some((answer) => answer?.ok)) continue;
+    // This machine's network may have returned after the other dials had failed.
+    const answers = await Promise.all(voters.map(async (voter, index) => ({ voter, answer: first[index] ?? (await ask(voter)) })));
     if (!isOrphaned() || answers.some(({ answer }) => answer?.ok === false)) continue;
     const found = answers.flatMap(({ voter, answer }) => (answer?.ok ? { voter, report: answer.value as RunReport } : []));
     const [best] = found.sort((one, other) => windowsOf(other) - windowsOf(one));

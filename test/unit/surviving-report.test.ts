@@ -9,7 +9,7 @@ const reportOf = (windows: number): ControlAnswer => ({ ok: true, value: { summa
 const NO_REPORT: ControlAnswer = { ok: false, code: 'QUILT_NO_REPORT', message: 'there is no report yet' };
 
 /** Of the voters a, b and c, those without an answer are unreachable. */
-function searching(answers: Record<string, ControlAnswer>, orphanMs: number) {
+function searching(answers: Record<string, ControlAnswer | null>, orphanMs: number) {
   const clock = createHandClock();
   const chain = { phase: 'running', voters: new Set(['a', 'b', 'c']) };
   const state = { chain, config: { self: 'observer', timing: { graceMs: 16_000 } }, nowMs: orphanMs, orphanSinceMs: 0 };
@@ -31,6 +31,19 @@ it('takes the most complete report once every reachable voter has one', async ()
   answers.b = reportOf(7);
   await clock.advance(2000);
   expect(results).toEqual(['b']);
+});
+
+it('asks unreachable voters again, because the network may have returned only in time for the voter that gave up', async () => {
+  let askedCount = 0;
+  const answers = {
+    a: reportOf(5),
+    get b() {
+      return askedCount++ === 0 ? null : NO_REPORT;
+    },
+  };
+  const { clock, results } = searching(answers, 60_000);
+  await clock.advance(60_000);
+  expect(results).toEqual([]);
 });
 
 it('ignores a voter that gave up while the run has a coordinator', async () => {
