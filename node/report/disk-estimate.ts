@@ -40,8 +40,8 @@ const FIXED_BYTES = { loadNode: 200e6, voter: 1e9 } as const;
 const MARGIN = 1.5;
 /** Even if one node uses this up at each of five voters, it fits in the fixed part of a voter's disk. */
 const BUDGET_FIXED_BYTES = 64e6;
-/** About 1,000 series with samples in every second, and eight times the usual size for each group. */
-const BUDGET_BYTES_PER_S = { node: 128_000, group: 8 * RAW_BYTES_PER_GROUP } as const;
+/** The 2,000 series of a worker with a few samples in every second, and eight times the usual size for each group. */
+const BUDGET_BYTES_PER_S = { node: 256_000, group: 8 * RAW_BYTES_PER_GROUP } as const;
 
 /** How much one voter takes from one node in the whole run (P7). It follows from the manifest alone, so all voters agree. */
 export function windowBudgetBytes(manifest: Pick<Manifest, 'wallMsMax' | 'stripes'> | null): number {
