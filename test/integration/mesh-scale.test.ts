@@ -2,9 +2,10 @@
 // spread over the seeds, and a clear refusal of another wire version.
 
 import { randomBytes } from 'node:crypto';
-import { Socket } from 'node:net';
+import { connect, Server, Socket } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SMALL_SWARM_CONNECTIONS } from '../../node/adapters/mesh/accept.ts';
 import { HANDSHAKES_MAX, limitHandshakes } from '../../node/adapters/mesh/handshakes.ts';
 import { createHost } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
@@ -131,6 +132,22 @@ it('spreads joiners over the seeds that answer, three for each', async () => {
     expect(connected.size).toBe(3);
   }
   expect(Math.max(...joiners.values())).toBeLessThan(360);
+});
+
+it.runIf(process.platform === 'linux')('accepts many waiting connections in one turn of the event loop, and serves them', async () => {
+  const seed = await startMesh();
+  const emit = vi.spyOn(Server.prototype, 'emit');
+  onTestFinished(() => emit.mockRestore());
+  const accepted = (): number => emit.mock.calls.filter(([event]) => String(event) === 'connection').length;
+  const port = Number(seed.mesh.addresses()[0]?.split('/')[4]);
+  const joiners = await Promise.all([startMesh(), startMesh()]);
+  const sockets = Array.from({ length: SMALL_SWARM_CONNECTIONS + 60 }, () => connect(port, '127.0.0.1').on('error', () => {}));
+  const dials = joiners.map(({ mesh }) => mesh.dial(seed.mesh.self, seed.mesh.addresses()));
+  let turns = 0;
+  for (; accepted() < sockets.length; turns++) await new Promise(setImmediate);
+  expect(turns).toBeLessThan(SMALL_SWARM_CONNECTIONS + 20);
+  expect((await Promise.all(dials)).map(({ ok }) => ok)).toEqual([true, true]);
+  for (const socket of sockets) socket.destroy();
 });
 
 describe('a connection between members', () => {

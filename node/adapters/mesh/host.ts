@@ -20,6 +20,7 @@ import { tcp } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import { privateKeyObject, publicKeyOf } from '../../wire/ed25519.ts';
+import { acceptService } from './accept.ts';
 import { type GossipService, gossipService } from './gossip.ts';
 import { limitHandshakes } from './handshakes.ts';
 import { type IdentifyInit, identifyService } from './identify.ts';
@@ -51,6 +52,7 @@ export async function createHost(
     transports: ({ transportManager }: { transportManager: Transports }): Transports => ({
       dial: (address, options) => transportManager.dial(address, options),
     }),
+    accept: acceptService,
     ...(init.relay === true ? { relay: relayServer(limits) } : {}),
   };
   return createLibp2p({
