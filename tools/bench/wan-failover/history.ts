@@ -8,7 +8,7 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { loadOrMakeIdentity } from '../../../node/adapters/identity.ts';
 import { openStore } from '../../../node/adapters/store.ts';
 import type { Result } from '../../../node/base/errors.ts';
-import type { Window } from '../../../node/report/stats-types.ts';
+import type { ErrorCount, Window } from '../../../node/report/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/report/window-codec.ts';
 import { readWindows } from '../../../node/runtime/run-folder.ts';
 import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
@@ -29,6 +29,8 @@ export interface History {
 /** A small window (1 kB) is of a node that sends HTTP requests, a large one (11 kB) of one that also runs calls. */
 export type WindowSize = 'small' | 'large';
 const CALLS_SECONDS = 8;
+/** Each window has one error, because a voter's status shows the sum of each node's errors. */
+const MARKER: ErrorCount = { side: 'target', group: 'users', cause: 'status-503', count: 1, example: 'a window of the history' };
 
 function valueOrThrow<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(result.problems.map(({ message }) => message).join('; '));
@@ -52,7 +54,7 @@ async function recordSmallWindow(kit: SwarmKit): Promise<Uint8Array> {
 async function recordWindow(kit: SwarmKit, size: WindowSize): Promise<Window> {
   const payload = size === 'small' ? await recordSmallWindow(kit) : (await record(kit, CALLS_SECONDS)).replay(0, 1, 0, []).frame.payload;
   const window = valueOrThrow(decodeWindow(payload));
-  return { ...window, durationMs: 1000, errors: [], load: [], health: { ...window.health, tainted: [] } };
+  return { ...window, durationMs: 1000, errors: [MARKER], load: [], health: { ...window.health, tainted: [] } };
 }
 
 export async function makeHistory(kit: SwarmKit, loadNodes: number, windowsPerNode: number, size: WindowSize): Promise<History> {

@@ -3,7 +3,7 @@
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Summary } from '../../../node/report/summary-types.ts';
-import { kill, sleep } from '../kit/swarm-kit.ts';
+import { kill, sleep, statusOf } from '../kit/swarm-kit.ts';
 import type { History } from './history.ts';
 import { type Member, REQUEST_NAME, type WanSwarm } from './swarm.ts';
 import { publicAddressOf } from './wan.ts';
@@ -71,15 +71,18 @@ async function expectExits(swarm: WanSwarm, members: readonly Member[], code: nu
 }
 
 /** Hours of windows would have crossed the network over hours, so they cross it before it is impaired. */
-async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNode, windowBytes }: History): Promise<void> {
-  const copiesBytes = folders.length * windowsPerNode * windowBytes * swarm.voterCount;
+async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNode }: History): Promise<void> {
+  const hasHistory = async ({ folder }: Member): Promise<boolean> => {
+    const nodes = (await statusOf(folder))?.nodes ?? [];
+    return nodes.filter(({ health }) => (health?.errors ?? 0) >= windowsPerNode).length === folders.length;
+  };
   let [beforeBytes, quietSeconds] = [0, 0];
   const isDelivered = async (): Promise<true | null> => {
     await sleep(1000);
     const { forwardedBytes } = await swarm.wan.ask({ type: 'state' });
     quietSeconds = forwardedBytes - beforeBytes < QUIET_BYTES_PER_S ? quietSeconds + 1 : 0;
     beforeBytes = forwardedBytes;
-    return (forwardedBytes >= copiesBytes && quietSeconds >= QUIET_SECONDS) || null;
+    return (quietSeconds >= QUIET_SECONDS && (await Promise.all(swarm.voters.map(hasHistory))).every(Boolean)) || null;
   };
   await swarm.until('every voter has the history', isDelivered, HISTORY_MS_MAX, swarm.members);
 }

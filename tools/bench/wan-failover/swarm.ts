@@ -83,8 +83,8 @@ export class WanSwarm {
     return this.members[0]!;
   }
 
-  get voterCount(): number {
-    return this.#init.voters;
+  get voters(): Member[] {
+    return this.members.slice(1, 1 + this.#init.voters);
   }
 
   get loadNodes(): Member[] {
