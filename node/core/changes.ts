@@ -149,14 +149,16 @@ function reportSilence(state: NodeState, effects: Effects, isNew: boolean): void
   const { told, coordinator, config } = state;
   const sinceMs = Math.max(state.election.heardMs, told.coordinatorSinceMs);
   const silentMs = state.nowMs - sinceMs;
-  const isSilent = coordinator !== null && coordinator.node !== config.self && silentMs > config.timing.leaseMs;
+  // An observer that has handed over to the committee is silent by design.
+  const isExpected = coordinator !== null && coordinator.node !== config.self && state.chain.voters.has(coordinator.node);
+  const isSilent = isExpected && silentMs > config.timing.leaseMs;
   const wasSilent = told.isSilent;
   told.isSilent = isSilent;
   if (coordinator === null || isSilent === wasSilent) return;
   if (isSilent) {
     told.silentSinceMs.set(coordinator.node, sinceMs);
     effects.report.push({ event: 'coordinator-silent', node: coordinator.node, silentMs: Math.round(silentMs) });
-  } else if (!isNew) {
+  } else if (!isNew && isExpected) {
     told.silentSinceMs.delete(coordinator.node);
     effects.report.push({ event: 'coordinator-heard', node: coordinator.node });
   }

@@ -77,6 +77,7 @@ describe('the committee', () => {
     const story = swarmOf({ ...plain(4), seed: { voter: false }, w0: witness, w1: witness, w2: witness });
     expect(votersAfter(story, 5000)).toEqual(['w0', 'w1', 'w2']);
     expect(chainOf(story, 'n0').phase).toBe('running');
+    expect(linesWith(story, 'coordinator-silent')).toEqual([]);
     cutOff(story, 'seed', 5000, 200_000);
     expect([...story.alive]).toEqual(['seed', 'w0']);
     story.until(220_000);
