@@ -9,6 +9,7 @@ import { callNameOf, metricsNamed } from '../node/report/call-names.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 import { HOST_METRICS } from '../node/report/host-metrics.ts';
 import { explainLimit } from '../node/report/percent-limit.ts';
+import { PLACE_LABELS } from '../node/report/places.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 import {
   checkExpression,
@@ -86,7 +87,8 @@ function checkList(
     for (const { code, message, hint } of selector.problems)
       findings.push({ path, part: 'key', code, message, ...(hint === undefined ? {} : { hint }) });
   }
-  const declaration = selector.ok ? checkSelector(selector.value, path, facts, findings) : null;
+  const split = selector.ok ? (section.isLive ? selector.value : splitNodeLabels(selector.value, facts)) : null;
+  const declaration = split === null ? null : checkSelector(split, path, facts, findings);
   const thresholds: Threshold[] = [];
   const list = Array.isArray(written) ? written : [written];
   for (const [index, item] of list.entries()) {
@@ -106,7 +108,7 @@ function checkList(
         message: wrong.message,
         ...(wrong.hint === undefined ? {} : { hint: wrong.hint }),
       });
-    if (!expression.ok || !selector.ok) continue;
+    if (!expression.ok || split === null) continue;
     const empty = declaration === null || wrong ? null : emptyPromise(declaration, expression.value);
     if (empty !== null) {
       const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'write the limit that you mean';
@@ -116,7 +118,7 @@ function checkList(
     if (reading !== null)
       remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', ...reading, message: `${own.threshold}: ${reading.message}` });
     const behaviour = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
-    thresholds.push({ ...selector.value, ...expression.value, selectorText, expressionText: own.threshold, ...behaviour });
+    thresholds.push({ ...split, ...expression.value, selectorText, expressionText: own.threshold, ...behaviour });
   }
   if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
     const message = `${declaration.name} is known only at the end of the run`;
@@ -124,6 +126,21 @@ function checkList(
     findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
   }
   return thresholds;
+}
+
+/**
+ * `vendor` and `region` choose nodes by label, unless the metric or a group has a tag of that name. Levels and the metrics
+ * that are derived from them are not kept by label.
+ */
+function splitNodeLabels(selector: MetricSelector, { emitting }: EmittingFacts): MetricSelector & Pick<Threshold, 'nodeLabels'> {
+  const { metric, tags } = selector;
+  const [declaration] = metricsNamed(metric, [...BUILTIN_METRICS, ...emitting.flatMap(({ metrics }) => metrics)]);
+  if (declaration === undefined || declaration.kind === 'gauge' || DERIVED_METRICS.has(metric)) return selector;
+  const labels = PLACE_LABELS.filter((label) => !declaration.tags?.includes(label) && !emitting.some((group) => label in group.tags));
+  const { label = [], tag = [] } = Object.groupBy(Object.entries(tags), ([name]) =>
+    labels.some((each) => each === name) ? 'label' : 'tag',
+  );
+  return label.length === 0 ? selector : { metric, tags: Object.fromEntries(tag), nodeLabels: Object.fromEntries(label) };
 }
 
 /** The metric's declaration, or null when it is unknown (reported, unless a broken group may have declared it). */

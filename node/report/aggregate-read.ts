@@ -27,7 +27,7 @@ export type Selected =
   | { readonly kind: 'rate'; readonly pass: number; readonly total: number }
   | { readonly kind: 'gauge'; readonly value: number; readonly min: number; readonly max: number };
 
-function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]): Selected | null {
+export function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]): Selected | null {
   const first = folds[0];
   if (first === undefined) return null;
   switch (first.kind) {

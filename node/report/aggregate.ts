@@ -18,7 +18,7 @@ import { absorbPair, isPair, type PairSummary } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
 import { addToPlaces, type PlaceRules, type Places } from './places.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
-import { OVERFLOW_TAGS, rememberedKeys, seriesKey } from './series.ts';
+import { matchesTags, OVERFLOW_TAGS, rememberedKeys, seriesKey } from './series.ts';
 import { isSessionRow, SESSION_ROW } from './session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from './stats-types.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
@@ -112,6 +112,11 @@ export interface Aggregate {
   readonly errors: Map<string, ErrorCount>;
   readonly timeline: Timeline;
   readonly places: Places;
+  /**
+   * By selector, the samples of thresholds that choose nodes by label; null while those nodes have recorded none. A selector
+   * is missing until a node with its labels has had load.
+   */
+  byLabels?: Map<string, SeriesFold | null>;
   /** Null until a scout has told something. */
   hosts: HostTracks | null;
   readonly peaks: Peaks;
@@ -255,14 +260,12 @@ function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))
     return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? ALL_GROUPS, series.data.max);
-  addToTotals(aggregate, node, window, series);
+  addToFold(foldOf(aggregate, series), node, window, series);
   addToTimeline(aggregate.timeline, window.startMs, series.metric, series.tags.group ?? '', series.data);
   if (aggregate.requests !== null) addRecent(aggregate.requests, window.startMs, series);
 }
 
-function addToTotals(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
-  const fold = foldOf(aggregate, series);
-  const { data } = series;
+function addToFold(fold: SeriesFold, node: NodeId, window: Window, { data }: Series): void {
   if (fold.kind === 'trend' && data.kind === 'trend') mergeEncoded(fold.histogram, data.histogram, data);
   else if (fold.kind === 'counter' && data.kind === 'counter') fold.sum += data.sum;
   else if (fold.kind === 'rate' && data.kind === 'rate') {
@@ -353,7 +356,7 @@ function absorbScout(aggregate: Aggregate, node: NodeId, fold: NodeFold, window:
     fold.health = { ...window.health, tainted: [] };
   }
   absorbUsage(fold, window.health);
-  for (const series of window.series) if (isHostSeries(series)) addToTotals(aggregate, node, window, series);
+  for (const series of window.series) if (isHostSeries(series)) addToFold(foldOf(aggregate, series), node, window, series);
   aggregate.hosts ??= createHostTracks();
   addToHostTracks(aggregate.hosts, window);
 }
@@ -363,6 +366,23 @@ function absorbRegion({ init, timeline }: Aggregate, node: NodeId, window: Windo
   if (region === undefined) return;
   const series = window.series.filter(({ metric }) => metric === SESSION_ROW.dropped || init.places?.isKept(metric));
   traceRegion(timeline, region, { ...window, series }, counts);
+}
+
+function absorbByLabels(aggregate: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
+  const { places } = aggregate.init;
+  if (places?.selectors === undefined) return;
+  for (const { selectorText, nodeLabels, metrics, tags } of places.selectors()) {
+    if (!matchesTags(places.labelsOf(node), nodeLabels)) continue;
+    let fold = aggregate.byLabels?.get(selectorText) ?? null;
+    for (const series of window.series) {
+      if (!metrics.includes(series.metric) || !counts(series.tags.group) || !matchesTags(series.tags, tags)) continue;
+      fold ??= createFold(series.metric, tags, series.data.kind);
+      addToFold(fold, node, window, series);
+    }
+    if (fold === null && window.load.length === 0) continue;
+    aggregate.byLabels ??= new Map();
+    aggregate.byLabels.set(selectorText, fold);
+  }
 }
 
 /** Folds one window in. `duplicate` when this (node, number) was there already; then nothing changes but a count. */
@@ -409,6 +429,7 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
   }
   if (aggregate.init.places !== undefined) addToPlaces(aggregate.places, aggregate.init.places, node, window, load, counts);
   absorbRegion(aggregate, node, window, counts);
+  absorbByLabels(aggregate, node, window, counts);
   if (isNewest) {
     fold.health = window.health;
     fold.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));

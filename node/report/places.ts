@@ -5,8 +5,10 @@
 
 import type { NodeId } from '../core/messages.ts';
 import { METRIC } from './builtin-metrics.ts';
+import { recordedNames } from './call-names.ts';
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from './histogram.ts';
 import type { GroupLoad, Series, Tags, TypeMetrics, Window } from './stats-types.ts';
+import type { Threshold } from './threshold-syntax.ts';
 
 export const PLACE_LABELS = ['vendor', 'region'] as const;
 export type PlaceLabel = (typeof PLACE_LABELS)[number];
@@ -38,6 +40,24 @@ export type Places = Map<string, PlaceFold>;
 export interface PlaceRules {
   readonly labelsOf: (node: NodeId) => Tags;
   readonly isKept: (metric: string) => boolean;
+  readonly selectors?: () => readonly LabelSelector[];
+}
+
+/** What a threshold asks of the nodes with certain labels. */
+export interface LabelSelector {
+  readonly selectorText: string;
+  readonly nodeLabels: Tags;
+  /** The names under which the threshold's metric is recorded. */
+  readonly metrics: readonly string[];
+  readonly tags: Tags;
+}
+
+export function labelSelectors(thresholds: readonly Threshold[], types: readonly TypeMetrics[]): LabelSelector[] {
+  const declared = types.flatMap(({ metrics }) => metrics);
+  const distinct = new Map(thresholds.map((threshold) => [threshold.selectorText, threshold]));
+  return [...distinct.values()].flatMap(({ selectorText, nodeLabels, metric, tags }) =>
+    nodeLabels === undefined ? [] : { selectorText, nodeLabels, metrics: recordedNames(metric, declared), tags },
+  );
 }
 
 /** The main latency of each endpoint type, and how long joining took. */

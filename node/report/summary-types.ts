@@ -94,7 +94,7 @@ export interface ThresholdResult {
   readonly limit: number;
   readonly state: 'pass' | 'fail' | 'no-samples';
   readonly abortOnFail: boolean;
-  /** Of a threshold on faults, why nothing was observed: `never recovered`. */
+  /** Of a threshold on faults or on node labels, why nothing was observed: `never recovered`. */
   readonly why?: string;
 }
 

@@ -6,7 +6,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import type { Aggregate } from './aggregate.ts';
-import { type Selected, select } from './aggregate-read.ts';
+import { type Selected, select, selectFolds } from './aggregate-read.ts';
 import { metricsNamed, recordedNames } from './call-names.ts';
 import { FAULT_METRICS } from './fault-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
@@ -81,7 +81,15 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: Evaluati
       why: samples.why,
     };
   }
-  const found = select(aggregate, threshold.metric, threshold.tags, recordedNames(threshold.metric, facts.metrics));
+  const { metric, tags, nodeLabels, selectorText } = threshold;
+  const labeled = aggregate.byLabels?.get(selectorText);
+  // A misspelled region must not pass as a count of 0.
+  if (nodeLabels !== undefined && labeled === undefined)
+    return { ...resultOf(threshold, declared, null, facts), why: 'no node with these labels had load' };
+  const found =
+    nodeLabels === undefined
+      ? select(aggregate, metric, tags, recordedNames(metric, facts.metrics))
+      : selectFolds(aggregate, labeled ? [labeled] : []);
   // Where no scout counted, nobody knows that it was nothing.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
   return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), facts);

@@ -32,6 +32,8 @@ export interface ThresholdExpression {
 export interface Threshold extends MetricSelector, ThresholdExpression {
   /** As the person wrote it: `http_req_duration{group:viewers}` and `p(95)<200`. */
   readonly selectorText: string;
+  /** The part of the selector that chooses nodes by their `vendor` or `region` label. It is not among `tags`. */
+  readonly nodeLabels?: Readonly<Record<string, string>>;
   readonly expressionText: string;
   readonly abortOnFail: boolean;
   /** Not judged for abortOnFail before this time from T0, ms. */

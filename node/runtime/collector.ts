@@ -14,7 +14,15 @@ import { boardView } from '../report/board-view.ts';
 import { createBreaches, noteBreaches, noteFound } from '../report/breaches.ts';
 import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
-import { latencyMetrics, type PlaceLatency, type PlaceRules, placeLatencies, placeMetrics } from '../report/places.ts';
+import {
+  type LabelSelector,
+  labelSelectors,
+  latencyMetrics,
+  type PlaceLatency,
+  type PlaceRules,
+  placeLatencies,
+  placeMetrics,
+} from '../report/places.ts';
 import type { RunFold } from '../report/run-fold.ts';
 import { secretsAmong } from '../report/secrets.ts';
 import { mustEndFor, type Spending, spendingOf, WIND_DOWN_MS } from '../report/spending.ts';
@@ -158,6 +166,7 @@ export class Collector {
   #isWriting = false;
   #hasJudged = false;
   #windowsStored = 0;
+  #labelSelectors: readonly LabelSelector[] | null = null;
   #placeMetrics: ReadonlySet<string> | null = null;
   readonly #breaches = createBreaches();
   #acting: { readonly term: number; readonly sinceMs: number; hasFound: boolean } | null = null;
@@ -200,6 +209,11 @@ export class Collector {
       const run = this.#init.run();
       if (run !== null) this.#placeMetrics ??= new Set(placeMetrics(run.types));
       return this.#placeMetrics?.has(metric) ?? false;
+    },
+    selectors: () => {
+      const run = this.#init.run();
+      if (run !== null) this.#labelSelectors ??= labelSelectors(run.scenario.thresholds, run.types);
+      return this.#labelSelectors ?? [];
     },
   };
 

@@ -57,8 +57,14 @@ const swarmWindows = fc
   .array(fc.tuple(fc.constantFrom(...Object.keys(LABELS)), sketch, fc.integer({ min: 0, max: 150 })), { minLength: 15, maxLength: 50 })
   .map((parts) => parts.map(([node, part, variant], index) => framed(node, fullWindow({ ...part, number: index + 1 }, variant))));
 
+const IN_EUROPE = { selectorText: 'eu', nodeLabels: { region: 'eu' }, metrics: ['http_req_duration'], tags: {} };
+
 function foldOf(windows: readonly NodeWindow[], isWinner = (claimId: string): boolean => claimId !== 'lost.1'): RunFold {
-  const places = { labelsOf: (node: string) => LABELS[node] ?? {}, isKept: (metric: string) => metric === 'http_req_duration' };
+  const places = {
+    labelsOf: (node: string) => LABELS[node] ?? {},
+    isKept: (metric: string) => metric === 'http_req_duration',
+    selectors: () => [IN_EUROPE],
+  };
   const fold = createRunFold(createAggregate({ isWinner, places }));
   const watch = startWatchers(fold, [metricSource]);
   const decoded = [...completeGroups(windows)].flat().sort((left, right) => left.window.number - right.window.number);

@@ -13,7 +13,7 @@ import { type Aggregate, type AggregateInit, claimKey, hasWindow } from '../../r
 import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
 import { CLOCK_SLACK_MS, hasClockFlaws } from '../../report/analysis/missing.ts';
 import type { FoldTerms } from '../../report/fold-premises.ts';
-import { type PlaceRules, placeMetrics } from '../../report/places.ts';
+import { labelSelectors, type PlaceRules, placeMetrics } from '../../report/places.ts';
 import { ANY_TIME, type RunFold } from '../../report/run-fold.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
@@ -35,10 +35,11 @@ export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'w
 /** Beyond the plan's graceful stop, nobody takes this long to leave. */
 const LEAVING_MS_MAX = 60_000;
 
-function placesOf({ nodes, types }: SummaryFacts): PlaceRules {
+function placesOf({ nodes, types, thresholds }: SummaryFacts): PlaceRules {
   const labels = new Map(nodes.map((node) => [node.node, node.labels]));
   const kept = new Set(placeMetrics(types));
-  return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric) };
+  const selectors = labelSelectors(thresholds, types);
+  return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric), selectors: () => selectors };
 }
 
 function rulesOf(known: SavedFacts | null): AggregateInit {

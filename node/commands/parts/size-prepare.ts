@@ -79,7 +79,10 @@ function problemsOf({ from, upTo, holdS, isWhole }: SearchRules, { thresholds }:
 function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, criteria: Criteria): string[] {
   const notes = thresholds
     .filter((each) => !criteria.thresholds.includes(each))
-    .map(({ selectorText, expressionText }) => `Not judged, as it is about a whole run: ${selectorText} ${expressionText}.`);
+    .map(({ selectorText, expressionText, nodeLabels }) => {
+      const subject = nodeLabels === undefined ? 'a whole run' : 'a part of the nodes';
+      return `Not judged, as it is about ${subject}: ${selectorText} ${expressionText}.`;
+    });
   if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is off: a threshold that breaks lowers the load.');
   if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are left out.");
   if (meetings !== null) notes.push(`The number of meetings stays ${meetings.count}: more load makes them larger.`);
@@ -97,7 +100,10 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   const isWhole = groups.some(({ load }) => load.unit === 'endpoints');
   const unit = isWhole ? 'endpoints' : 'rate';
   const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
-  const criteria = { metrics, thresholds: scenario.thresholds.filter((each) => isAboutCapacity(each, metrics)) };
+  const criteria = {
+    metrics,
+    thresholds: scenario.thresholds.filter((each) => each.nodeLabels === undefined && isAboutCapacity(each, metrics)),
+  };
   const { upTo, from = isWhole ? Math.ceil(upTo * FROM_SHARE) : roundLoad(upTo * FROM_SHARE, false), for: lengthMs } = flags;
   const holdS = Math.round(flags.hold / 1000);
   // Arrivals pile up for as long as they stay.

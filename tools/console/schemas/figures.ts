@@ -41,7 +41,7 @@ export const thresholdResult = schemaOf<ThresholdResult>()(
     limit: figure('the bound, in `unit`'),
     state: z.enum(['pass', 'fail', 'no-samples']).describe('how it stands now'),
     abortOnFail: flag('the run ends when it fails'),
-    why: text('of a threshold on faults, why nothing was observed').optional(),
+    why: text('of a threshold on faults or on node labels, why nothing was observed').optional(),
   }),
 );
 
