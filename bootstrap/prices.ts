@@ -101,7 +101,7 @@ export function estimateCost(
 ): CostEstimate {
   const priced = questions.map((question) => priceOf(tables.get(question.cloud), question, wallNowMs));
   const lines = priced.flatMap(({ line }) => (line === null ? [] : [line]));
-  const missing = priced.flatMap((each) => each.missing);
+  const missing = [...new Set(priced.flatMap((each) => each.missing))];
   const sum = (of: (each: Priced) => number): number => roundUsd(priced.reduce((total, each) => total + of(each), 0));
   const totalUsd = sum(({ line }) => (line === null ? 0 : line.machinesUsd + line.disksUsd + line.addressesUsd + line.egressUsd));
   const isKnown = missing.length === 0;
@@ -244,6 +244,18 @@ export function machineRate(
   const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, order.markets))) + besideUsd;
   const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + besideUsd;
   return { usdPerHour, usdPerHourMax, usdPerGB: place.egressUsdPerGB, vcpus: Math.min(...known.map(({ vcpus }) => vcpus)) };
+}
+
+/**
+ * The vCPUs of the smallest type that an order allows, or null if a type is unknown. A type has the same size in every region,
+ * and a type such as `c4` of an own machine names its cores.
+ */
+export function vcpusOf(table: PriceTable | undefined, machineTypes: readonly string[]): number | null {
+  const sizes = machineTypes.map((type) =>
+    Number(table?.isOwn ? /^c(\d+)$/.exec(type)?.[1] : table?.machines.find(({ machineType }) => machineType === type)?.vcpus),
+  );
+  const vcpus = Math.min(...sizes);
+  return Number.isFinite(vcpus) ? vcpus : null;
 }
 
 /** Of a type that has its cores in bursts, what an hour with all of them busy costs beside the machine's price. */

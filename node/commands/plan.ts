@@ -5,7 +5,7 @@
 import { Command } from 'commander';
 import { openFilesMax } from '../adapters/open-files.ts';
 import { columns, err, out, tell } from '../adapters/terminal.ts';
-import { ok, type Problem } from '../base/errors.ts';
+import type { Problem } from '../base/errors.ts';
 import { targetsOf } from '../base/host-port.ts';
 import { makePlan } from '../plan/plan.ts';
 import { openExtras, withOption } from './parts/extras.ts';
@@ -15,11 +15,11 @@ import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '
 import { foreignMachines } from './parts/foreign-machines.ts';
 import { heldLines, heldPlan } from './parts/held-view.ts';
 import { costLines } from './parts/launch-cost.ts';
-import { committeeOf, type LayoutFlags, layoutLines, layoutOptions } from './parts/launch-layout.ts';
+import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from './parts/launch-layout.ts';
 import { type MachineFlags, machineOptions, wordsOf } from './parts/machine-mix.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from './parts/node-options.ts';
 import { PathArgument } from './parts/path-argument.ts';
-import { placeOnMachines, placeOnNodes } from './parts/placed-plan.ts';
+import { placeOnMachines, placeOnMostNodes } from './parts/placed-plan.ts';
 import { renderPlan } from './parts/plan-view.ts';
 import { readScenarioFile } from './parts/read-scenario.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
@@ -63,11 +63,13 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!isRented && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
   const placed = isRented
     ? await placeOnMachines(uncut, flags, flags.cores)
-    : ok(placeOnNodes(uncut, { nodes: nodesHere, cores: flags.cores, labels: flags.label }));
+    : placeOnMostNodes(uncut, { nodes: nodesHere, cores: flags.cores, labels: flags.label }, flags.minNodes);
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
   for (const { message } of await foreignMachines(layout?.requests ?? [])) err(`launch from here refuses this: ${message}`);
+  const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
+  if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
   const targets = targetsOf(scenario);
   const isHere = !isRented && flags.cores === undefined;
   const held = await heldPlan({ ...planned, owners, isHere, openFilesMax: openFilesMax() });

@@ -4,9 +4,11 @@
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import type { Result } from '../../node/base/errors.ts';
-import { misfitOf } from '../../node/commands/parts/launch-capacity.ts';
+import { minEqualNodesProblem, misfitOf } from '../../node/commands/parts/launch-capacity.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../node/commands/parts/launch-cost.ts';
 import { committeeOf, type LayoutFlags, layOut, layoutLines } from '../../node/commands/parts/launch-layout.ts';
+import { membersOf } from '../../node/commands/parts/machine-mix.ts';
+import { placeOnMostNodes } from '../../node/commands/parts/placed-plan.ts';
 import { readScenario } from '../../node/commands/parts/read-scenario.ts';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import { makePlan } from '../../node/plan/plan.ts';
@@ -136,6 +138,14 @@ describe('disks', () => {
     const [small, large] = costOfLaunch(long, requests, false).estimate.lines.map(({ disksUsd, count }) => disksUsd / count);
     expect(large! / small!).toBeCloseTo((requests[1]!.dataGB! + 4) / 8, 2);
   });
+
+  it('do not split the lines of the cost estimate', async () => {
+    const long = await planFor('3h');
+    const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600 aws:ap-southeast-1:c7i.large=100', {}, long));
+    const lines = costLines(costOfLaunch(long, requests, false));
+    expect(lines).toContainEqual(expect.stringContaining('600 x aws us-east-1 c7i.large:'));
+    expect(lines).toEqual([...new Set(lines)]);
+  });
 });
 
 describe('--min-nodes', () => {
@@ -157,7 +167,25 @@ describe('--min-nodes', () => {
     expect(misfitOf(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'))).toContain('region=us-west-2');
   });
 
-  it('does not guess the size of an unknown instance type', async () => {
-    expect(layoutOf('openstack:one:m1=10', { minNodes: { count: 1 } }, await planFor('1m', [{ cores: 500 }])).ok).toBe(true);
+  it('does not guess the size of an unknown instance type, and says so', async () => {
+    const layout = unwrap(layoutOf('openstack:one:m1=10', { minNodes: { count: 1 } }, await planFor('1m', [{ cores: 500 }])));
+    expect(layoutLines(layout).at(-1)).toContain('checked only when nodes join: the number of cores of openstack m1 is unknown');
+  });
+
+  it('knows the size of a type in a region without prices', async () => {
+    const unpriced = 'aws:ap-southeast-1:c7i.xlarge=20';
+    const planned = await planFor('1m', [{ cores: 44 }]);
+    expect(layoutOf(unpriced, { minNodes: { count: 5 } }, planned)).toMatchObject(refusal('QUILT_MIN_NODES', 'at least 11 are required'));
+    const members = membersOf(requestsOf(`${unpriced} local:eu:c3=1 openstack:one:m1=1`), [], 99);
+    expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
+  });
+
+  it('is checked in a plan for equal nodes', async () => {
+    const planned = await planFor('1m', [{ cores: 44 }]);
+    const equal = { nodes: 1, cores: 4 };
+    expect(placeOnMostNodes(planned, equal, { count: 2 })).toMatchObject(refusal('QUILT_MIN_NODES', 'expects only 1'));
+    const node = { labels: {}, millicores: 4000 };
+    expect(minEqualNodesProblem(planned.plan, node, 20, 10)?.message).toContain('10 nodes, but at least 11 are required');
+    expect(minEqualNodesProblem(planned.plan, node, 20, 11)).toBeNull();
   });
 });

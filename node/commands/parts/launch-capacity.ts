@@ -2,7 +2,7 @@
 // when a provider delivers fewer instances or some fail to boot. The swarm checks the same with the nodes that joined.
 
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
-import { machineRate } from '../../../bootstrap/prices.ts';
+import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { canonicalJson } from '../../base/canonical.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { Plan } from '../../plan/plan-types.ts';
@@ -22,11 +22,8 @@ interface Supply {
 
 /** An instance of unknown size is assumed to be large enough, so that nothing is refused on a guess. */
 function suppliesOf(load: readonly LaunchRequest[]): Supply[] {
-  return load.flatMap((request) => {
-    const { cloud, region, count, machineTypes } = request;
-    const named = currentPrices().get(cloud)?.isOwn ? /^c(\d+)$/.exec(machineTypes[0] ?? '')?.[1] : undefined;
-    const rate = machineRate(currentPrices(), { cloud, order: { ...request, address: 'none' } });
-    const cores = rate?.vcpus ?? Number(named ?? Number.POSITIVE_INFINITY);
+  return load.flatMap(({ cloud, region, count, machineTypes }) => {
+    const cores = vcpusOf(currentPrices().get(cloud), machineTypes) ?? Number.POSITIVE_INFINITY;
     return Array<Supply>(count).fill({ labels: { vendor: cloud, region }, millicores: cores * 1000 });
   });
 }
@@ -46,8 +43,8 @@ function demandsOf({ shards }: Plan): Demand[] {
 }
 
 /** The fewest instances that meet all demands if the largest ones join, or the first demand that all of them cannot meet. */
-function instancesNeeded(plan: Plan, load: readonly LaunchRequest[]): number | Demand {
-  const supplies = suppliesOf(load).map((supply) => ({ ...supply, isTaken: false }));
+function instancesNeeded(plan: Plan, available: readonly Supply[]): number | Demand {
+  const supplies = available.map((supply) => ({ ...supply, isTaken: false }));
   supplies.sort((one, other) => other.millicores - one.millicores || 0);
   for (const demand of demandsOf(plan)) {
     const eligible = supplies.filter(({ labels }) => satisfies(labels, demand));
@@ -70,22 +67,32 @@ function describe({ constraints, millicores }: Demand): string {
 
 /** Why the plan cannot fit on these instances, or null if it may. */
 export function misfitOf(plan: Plan, load: readonly LaunchRequest[]): string | null {
-  const needed = instancesNeeded(plan, load);
+  const needed = instancesNeeded(plan, suppliesOf(load));
   return typeof needed === 'number' ? null : describe(needed);
 }
 
 /** QUILT_MIN_NODES if no `minNodes` of the instances can generate the load. */
 export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minNodes: number): Problem | null {
-  const needed = instancesNeeded(plan, load);
+  const needed = instancesNeeded(plan, suppliesOf(load));
   if (typeof needed !== 'number') {
     const message = `--min-nodes allows a start with ${plural(minNodes, 'instance')}, but not even all of them suffice: ${describe(needed)}`;
     return { code: 'QUILT_MIN_NODES', message, hint: 'add instances with --on; quilt-swarm plan shows what each group needs' };
   }
+  return tooFewProblem(plan, { needed, minNodes, noun: 'instance' });
+}
+
+/** The same for equal nodes. If not even all of them suffice, the plan itself says so. */
+export function minEqualNodesProblem(plan: Plan, node: Supply, count: number, minNodes: number): Problem | null {
+  const needed = instancesNeeded(plan, Array<Supply>(count).fill(node));
+  return typeof needed === 'number' ? tooFewProblem(plan, { needed, minNodes, noun: 'node' }) : null;
+}
+
+function tooFewProblem(plan: Plan, { needed, minNodes, noun }: { needed: number; minNodes: number; noun: string }): Problem | null {
   if (needed <= minNodes) return null;
   const demands = demandsOf(plan).map(describe).reverse().join('; ');
   return {
     code: 'QUILT_MIN_NODES',
-    message: `--min-nodes allows a start with ${plural(minNodes, 'instance')}, but at least ${needed} are required: ${demands}`,
-    hint: `set --min-nodes to ${needed} or more, or use larger instances`,
+    message: `--min-nodes allows a start with ${plural(minNodes, noun)}, but at least ${needed} are required: ${demands}`,
+    hint: `set --min-nodes to ${needed} or more, or use larger ${noun}s`,
   };
 }

@@ -154,9 +154,13 @@ const partUsd = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 US
 export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
   if (isFree(estimate)) return ['cost        nothing: nobody is paid for these machines'];
-  const rows = lines.map(({ cloud, region, machineType, count, machinesUsd, disksUsd, addressesUsd, egressUsd, isCommittee }) => {
-    const parts = `machines ${partUsd(machinesUsd)}, disks ${partUsd(disksUsd)}, addresses ${partUsd(addressesUsd)}`;
-    return `  ${count} x ${cloud} ${region} ${machineType}${isCommittee ? ' (committee)' : ''}: ${parts}, traffic ${partUsd(egressUsd)}`;
+  // Instances that differ only in their disks are ordered separately, and share a row.
+  const byKind = Map.groupBy(lines, (line) => `${line.cloud} ${line.region} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`);
+  const rows = [...byKind].map(([kind, alike]) => {
+    const sum = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
+      alike.reduce((total, line) => total + line[field], 0);
+    const parts = `machines ${partUsd(sum('machinesUsd'))}, disks ${partUsd(sum('disksUsd'))}, addresses ${partUsd(sum('addressesUsd'))}`;
+    return `  ${sum('count')} x ${kind}: ${parts}, traffic ${partUsd(sum('egressUsd'))}`;
   });
   const time = `for ${formatDuration(runMs)} of each machine, waiting included`;
   const rate = `${formatUsd(usdPerHour)} an hour`;

@@ -5,6 +5,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
 import { INSTANCES_MAX, type LaunchRequest, type MachineRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../report/disk-estimate.ts';
 import { plural } from '../../report/units.ts';
@@ -160,12 +161,23 @@ function diskLine(requests: readonly MachineRequest[]): string[] {
   return sizes.length === 0 ? [] : [`disks       room for the run's data: ${sizes.join(', ')}`];
 }
 
+/** The instance types whose number of cores is not known before they boot. */
+export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
+  const names = requests.flatMap(({ cloud, machineTypes }) =>
+    machineTypes.filter((type) => vcpusOf(currentPrices().get(cloud), [type]) === null).map((type) => `${cloud} ${type}`),
+  );
+  return [...new Set(names)];
+}
+
+export const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
+
 /** What `plan` and `launch` print about the layout, above the cost. */
 export function layoutLines({ requests, minNodes }: Layout): string[] {
   const committee = committeeOf(requests);
   const loadCount = countOf(loadOf(requests));
   const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
   const warning = concentrationWarning(committee);
+  const unsized = unsizedTypes(loadOf(requests));
   const isMissing = committee.length === 0 && loadCount > LARGE_LAUNCH;
   return [
     ...(committee.length === 0 ? [] : [`committee   ${members.join(', ')}; on demand, without load`]),
@@ -173,5 +185,6 @@ export function layoutLines({ requests, minNodes }: Layout): string[] {
     ...(isMissing ? ['committee   none: this machine votes and must stay online and reachable; --committee 5 is advised'] : []),
     ...diskLine(requests),
     ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
+    ...(minNodes < loadCount && unsized.length > 0 ? [`  this minimum is checked only when nodes join: ${unsizedText(unsized)}`] : []),
   ];
 }

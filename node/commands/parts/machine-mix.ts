@@ -6,7 +6,7 @@
 import { Option } from 'commander';
 import { cheapestMix, type Mix, type MixArea, offersOf } from '../../../bootstrap/cheapest-mix.ts';
 import { INSTANCES_MAX, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
-import { machineRate } from '../../../bootstrap/prices.ts';
+import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { solveIntegerProgram } from '../../adapters/integer-program.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { RosterMember } from '../../core/messages.ts';
@@ -133,7 +133,7 @@ function areasOf({ plan }: LaunchedPlan, places: readonly string[], coresOf: (sh
 /** The machines as members of a swarm, for the plan's placing; where a type's cores are not known, `coresElse`. */
 export function membersOf(requests: readonly LaunchRequest[], types: readonly string[], coresElse: number): RosterMember[] {
   return requests.flatMap((request) => {
-    const cores = machineRate(currentPrices(), { cloud: request.cloud, order: { ...request, address: 'none' } })?.vcpus ?? coresElse;
+    const cores = vcpusOf(currentPrices().get(request.cloud), request.machineTypes) ?? coresElse;
     const labels = { vendor: request.cloud, region: request.region };
     const capabilities = { types, cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
     return Array.from({ length: request.count }, (_, index) => {

@@ -4,16 +4,18 @@
 
 import { availableParallelism } from 'node:os';
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
-import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
 import type { RosterMember } from '../../core/messages.ts';
 import { cutForNodes } from '../../plan/cut-for-nodes.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { minEqualNodesProblem } from './launch-capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from './launch-cost.ts';
 import { type Layout, type LayoutFlags, layOut } from './launch-layout.ts';
 import { type MachineFlags, machinesFor, membersOf } from './machine-mix.ts';
 import type { NodeShare } from './plan-view.ts';
+import { type MinNodes, resolveMinNodes } from './swarm-options.ts';
 
 export interface PlacedPlan {
   readonly plan: Plan;
@@ -48,6 +50,16 @@ export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, l
     capabilities,
   }));
   return { ...placed(plan, members), machines: [], layout: null, cost: null };
+}
+
+/** As `placeOnNodes`, for a swarm that may start with fewer nodes. Problem: QUILT_MIN_NODES. */
+export function placeOnMostNodes(planned: LaunchedPlan, equal: EqualNodes, atLeast: MinNodes | undefined): Result<PlacedPlan> {
+  const minNodes = resolveMinNodes(atLeast, equal.nodes);
+  if (!minNodes.ok) return minNodes;
+  const all = placeOnNodes(planned, equal);
+  const node = { labels: equal.labels ?? {}, millicores: all.nodes[0]?.capacityMillicores ?? 0 };
+  const tooFew = minEqualNodesProblem(all.plan, node, equal.nodes, minNodes.value);
+  return tooFew === null ? ok(all) : fail(tooFew);
 }
 
 /**
