@@ -94,6 +94,13 @@ export interface StatusInit {
 /** The newest; the answer to `timeline` has all that are kept. */
 const NOTES_SHOWN = 50;
 
+/** A node without a coordinator shows the last figures that it has, although the load may have stopped since. */
+export function withSilenceWarning(board: BoardView, silentMs: number): BoardView {
+  if (silentMs === 0) return board;
+  const text = `no contact with a coordinator for ${Math.round(silentMs / 1000)} s; these figures may be out of date`;
+  return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
+}
+
 export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
@@ -127,7 +134,7 @@ export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids
     ),
     shards: state.plan?.shards.length ?? 0,
     shardsOwned: (assignment?.owners ?? []).filter((owner) => owner !== null).length,
-    board,
+    board: withSilenceWarning(board, silentMs),
     thresholds: live.thresholds,
     latencyByPlace: live.latencyByPlace,
     shardMap: shardMapOf(state, nowMs),

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 import type { NodeSummary } from '../../node/report/summary-types.ts';
-import type { StatusNode } from '../../node/runtime/node-status.ts';
+import { type StatusNode, withSilenceWarning } from '../../node/runtime/node-status.ts';
 import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
 import { findNodes, roleText, sortNodes } from '../../tools/console/page/src/node-rows.ts';
-import { renderBoard } from '../../tools/scoreboard/board.ts';
+import { renderBoard, renderPlain } from '../../tools/scoreboard/board.ts';
 import { statusNodeLines } from '../../tools/scoreboard/status-nodes.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
@@ -62,6 +62,15 @@ it('status lists a small swarm in full', () => {
      node-1  lost  0 shards               aws eu-north-1
      node-2  live  5 shards               aws us-east-1"
   `);
+});
+
+it('the live view warns that its figures may be old while no coordinator is reachable', () => {
+  const { board } = feed.state(300, 0, 1);
+  const silent = withSilenceWarning(board, 41_600);
+  const warning = '! no contact with a coordinator for 42 s; these figures may be out of date';
+  expect(renderBoard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
+  expect(renderPlain(silent)).toContain(warning);
+  expect(withSilenceWarning(board, 0)).toBe(board);
 });
 
 it('the live view names the voters and marks a lost one', () => {
