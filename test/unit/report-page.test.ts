@@ -8,6 +8,7 @@ import { table } from '../../node/report/page/parts.ts';
 import { reportPage } from '../../node/report/page/report-page.ts';
 import { viewOf } from '../../node/report/page/run-view.ts';
 import { COLUMNS, thinned } from '../../node/report/page/thin.ts';
+import type { MetricValues } from '../../node/report/summary-types.ts';
 import { analysisOf } from '../support/page-analysis.ts';
 
 describe('the page of a run', () => {
@@ -39,6 +40,17 @@ describe('the page of a run', () => {
     expect(page).toContain('Target: <b>shop.test:443</b>');
     expect(page).toMatch(/ · 1 node\b/);
     expect(page.match(/(?<=<dt>)[^<]+/g)?.slice(0, 3)).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
+  });
+
+  it('shows the results of each region', () => {
+    const analysis = analysisOf();
+    const values = { kind: 'trend', p50: 20, p95: 150 } as MetricValues;
+    const counts = { nodes: 120, nodesLost: 2, started: 900, finished: 897, failed: 3, errorsTarget: 7, errorsGenerator: 0, windows: 99 };
+    const metrics = [{ metric: 'http_req_duration', unit: 'ms' as const, values }];
+    const places = [{ label: 'region' as const, value: 'eu', ...counts, windowsTainted: 5, metrics }];
+    const page = reportPage({ ...analysis, summary: { ...analysis.summary, places } });
+    const cells = page.slice(page.indexOf('<h2>Locations')).match(/(?<=<td[^>]*>)[^<]+/g);
+    expect(cells?.slice(0, 9)).toEqual(['region', 'eu', '120', '2', '900', '3', '7', '5', '20.0 ms / 150 ms']);
   });
 
   it('leaves out a section of which the run has nothing', () => {

@@ -2,19 +2,14 @@
 // main figures side by side.
 
 import { clean } from '../../node/base/clean-text.ts';
-import type { MetricValues, PlaceSummary, Summary } from '../../node/report/summary-types.ts';
-import { formatCount, formatPercent, formatValue, plural } from '../../node/report/units.ts';
+import { placeFigure } from '../../node/report/page/run-places.ts';
+import type { PlaceSummary, Summary } from '../../node/report/summary-types.ts';
+import { formatCount, plural } from '../../node/report/units.ts';
 import { heading, type Page } from './page.ts';
 import { type Cell, renderTable } from './table.ts';
 import { truncate } from './text.ts';
 
 const PLACES_SHOWN = 16;
-
-function figure(unit: PlaceSummary['metrics'][number]['unit'], values: MetricValues): string {
-  if (values.kind === 'trend')
-    return unit === 'mos' ? formatValue(values.avg, unit) : `${formatValue(values.p50, unit)} / ${formatValue(values.p95, unit)}`;
-  return values.kind === 'rate' ? formatPercent(values.pass / Math.max(1, values.total)) : '';
-}
 
 function placeRow(place: PlaceSummary, metrics: readonly string[], { style }: Page): Cell[] {
   const byName = new Map(place.metrics.map((each) => [each.metric, each]));
@@ -30,7 +25,7 @@ function placeRow(place: PlaceSummary, metrics: readonly string[], { style }: Pa
     { text: failures === 0 ? '' : formatCount(failures), paint: style.bad },
     ...metrics.map((metric): Cell => {
       const found = byName.get(metric);
-      return { text: found === undefined ? '' : figure(found.unit, found.values) };
+      return { text: found === undefined ? '' : placeFigure(found.unit, found.values) };
     }),
     { text: place.windowsTainted === 0 ? '' : plural(place.windowsTainted, 'window'), paint: style.warn },
   ];

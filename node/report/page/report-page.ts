@@ -12,6 +12,7 @@ import { latencySection } from './run-latency.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
+import { placesSection } from './run-places.ts';
 import { requestsSection } from './run-requests.ts';
 import { clock, viewOf } from './run-view.ts';
 
@@ -67,6 +68,7 @@ export function reportPage(analysis: Analysis): string {
       { title: 'Impact of faults', body: faultsSection(view) },
       { title: 'Latency', body: latencySection(view) },
       { title: 'Failures', body: failuresSection(view) },
+      { title: 'Locations', body: placesSection(view) },
       { title: 'Media quality', body: mediaSection(view) },
       { title: 'Meetings', body: meetingsSection(view) },
       { title: 'Generator health', body: generatorSection(view) },
