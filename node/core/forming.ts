@@ -26,15 +26,16 @@ export function formingObstacle(state: NodeState, leader: LeaderState, members: 
   const { config, nowMs, plan } = state;
   const { expectNodes, expectWitnesses, minNodes = expectNodes } = config;
   const count = members.filter(({ role }) => role === 'load').length;
-  if (count !== leader.joined.count) leader.joined = { count, sinceMs: nowMs, fitsPlan: null };
+  if (count !== leader.joined.count) leader.joined = { count, sinceMs: nowMs, unplaceable: null };
   const { joined } = leader;
   const isLastChance = nowMs - state.bootedMs > config.timing.formMsMax;
   const shortfall = `${count} of ${expectNodes} expected nodes joined`;
   if (count < minNodes) return minNodes < expectNodes ? `${shortfall}, and the minimum is ${minNodes}` : shortfall;
   if (count < expectNodes) {
     if (plan === null || (nowMs - joined.sinceMs < JOIN_PAUSE_MS && !isLastChance)) return shortfall;
-    joined.fitsPlan ??= assign(plan, members).unplaceable.length === 0;
-    if (!joined.fitsPlan) return `${shortfall}, and the load does not fit on them`;
+    joined.unplaceable ??= assign(plan, members).unplaceable;
+    const [misfit] = joined.unplaceable;
+    if (misfit !== undefined) return `${shortfall}, and the load does not fit on them: ${misfit.reason}`;
   }
   const seeds = members.filter(({ role }) => role === 'witness').length;
   const hasSeeds = seeds >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isLastChance;

@@ -69,7 +69,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     abort: null,
     judge: 'no',
     judged: null,
-    joined: { count: 0, sinceMs: nowMs, fitsPlan: null },
+    joined: { count: 0, sinceMs: nowMs, unplaceable: null },
     claimingSinceMs: Number.POSITIVE_INFINITY,
     probe: null,
     sealedMs: Number.POSITIVE_INFINITY,

@@ -156,8 +156,8 @@ export interface LeaderState {
   abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
   judge: 'no' | 'asked' | 'done';
   judged: { exit: ExitName; message: string } | null;
-  /** forming.ts: how many load nodes have joined, since when, and whether the plan fits on them (null = not checked). */
-  joined: { readonly count: number; readonly sinceMs: number; fitsPlan: boolean | null };
+  /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
+  joined: { readonly count: number; readonly sinceMs: number; unplaceable: Assignment['unplaceable'] | null };
   /** The latest heartbeat that measures the lead before T0 (start-lead.ts); null while a node is not ready. */
   probe: { readonly sentMs: number; readonly round: number } | null;
   /** Since when this coordinator has been waiting for everything to be ready. */

@@ -208,7 +208,7 @@ describe('a run with a minimum of nodes', () => {
 
   it.each([
     [4, 2000, '3 of 5 expected nodes joined, and the minimum is 4'],
-    [3, 30, '3 of 5 expected nodes joined, and the load does not fit on them'],
+    [3, 30, expect.stringMatching(/^3 of 5 expected nodes joined, and the load does not fit on them: needs 20 millicores/)],
   ])('of %i does not start on three nodes of %i millicores', (minNodes, capacityMillicores, endMessage) => {
     const story = partial(minNodes, { capabilities: { ...configOf('n0', 0).capabilities, capacityMillicores } });
     story.until(DEFAULT_TIMING.formMsMax + 1000);
