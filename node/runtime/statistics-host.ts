@@ -96,7 +96,8 @@ export class StatisticsHost {
       merge: (windows) => mergeWindows(windows, mergeRulesOf(this.state)),
       proofs: createProofs(setup.swarmId, ed25519Keys(setup.privateKey)),
       isMember: (node) => this.state.facts.hellos.has(node),
-      budgetBytes: () => windowBudgetBytes(this.state.chain.manifest),
+      // The nodes of a seed-led run are the operator's own processes.
+      budgetBytes: () => (this.state.config.isLedBySeed === true ? Number.POSITIVE_INFINITY : windowBudgetBytes(this.state.chain.manifest)),
       onOffense: (offense) => post({ type: 'note', note: offenseNote(offense, this.state) }),
       count: (groups) => this.collector.add(groups),
       isReady: () => this.collector.isReady(),
