@@ -97,7 +97,7 @@ const NOTES_SHOWN = 50;
 /** A node without a coordinator shows the last figures that it has, although the load may have stopped since. */
 export function withSilenceWarning(board: BoardView, silentMs: number): BoardView {
   if (silentMs === 0) return board;
-  const text = `no contact with a coordinator for ${Math.round(silentMs / 1000)} s; these figures may be out of date`;
+  const text = 'no coordinator with a majority is reachable; these figures may be out of date';
   return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
 }
 

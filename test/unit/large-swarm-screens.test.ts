@@ -67,7 +67,7 @@ it('status lists a small swarm in full', () => {
 it('the live view warns that its figures may be old while no coordinator is reachable', () => {
   const { board } = feed.state(300, 0, 1);
   const silent = withSilenceWarning(board, 41_600);
-  const warning = '! no contact with a coordinator for 42 s; these figures may be out of date';
+  const warning = '! no coordinator with a majority is reachable; these figures may be out of date';
   expect(renderBoard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
   expect(renderPlain(silent)).toContain(warning);
   expect(withSilenceWarning(board, 0)).toBe(board);
