@@ -7,6 +7,7 @@
 import type { Aggregate } from './aggregate.ts';
 import type { Gap } from './aggregate-read.ts';
 import type { Span } from './impact/departures.ts';
+import { LOST_PART } from './lost-parts.ts';
 import type { NodeFacts, SummaryFacts } from './summary-facts.ts';
 
 export interface MissingLoad {
@@ -69,6 +70,17 @@ export function missingLoad(
 export function hasGapsOfLiving(gaps: readonly Gap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
   const living = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
   return gaps.some(({ node, isPart }) => !isPart && living.has(node));
+}
+
+/** Whether a node that had load was restarted, or one of the `lost` nodes sent its last window before the load ended. */
+export function hasDiedUnderLoad(
+  { nodes, tainted }: Pick<Aggregate, 'nodes' | 'tainted'>,
+  lost: readonly Pick<NodeFacts, 'node'>[],
+  endSwarmMs: number | null,
+): boolean {
+  const endedEarly = ({ node }: Pick<NodeFacts, 'node'>): boolean =>
+    (nodes.get(node)?.newestStartMs ?? Number.NEGATIVE_INFINITY) + BLUR_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
+  return lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0);
 }
 
 /** Less than half an endpoint is the edge of a window. */

@@ -12,7 +12,7 @@ import { measurePlays } from './impact/measure.ts';
 import { attributed, faultReasons, lossesOf } from './impact/reasons.ts';
 import { faultsSummary } from './impact/summary-faults.ts';
 import { mishapEvents } from './mishaps.ts';
-import { hasGapsOfLiving, missingLoad } from './missing-load.ts';
+import { hasDiedUnderLoad, hasGapsOfLiving, missingLoad } from './missing-load.ts';
 import { ordersText } from './order-words.ts';
 import { outagesOf } from './outages.ts';
 import { remarksOf } from './remarks.ts';
@@ -301,6 +301,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
     nodesLost: lostLoad.length,
     nodesLostUnderLoad: lostLoad.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
+    hasNodeDied: hasDiedUnderLoad(aggregate, lostLoad, facts.endSwarmMs),
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
     taintCause: commonestTaintCause(integrity.taintedReasons),

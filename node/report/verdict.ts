@@ -65,6 +65,8 @@ export interface VerdictFacts {
   readonly nodesLost: number;
   /** Of these, counted out before the load had ended. */
   readonly nodesLostUnderLoad: number;
+  /** A node died under load, even if it was restarted or declared lost only after the load had ended. */
+  readonly hasNodeDied?: boolean;
   readonly windows: number;
   readonly taintedShare: number;
   /** The most frequent cause of the tainted windows, if the nodes measured one. */
@@ -104,8 +106,8 @@ interface Row {
 
 const because = (cause: TaintCause | undefined): string => (cause === undefined ? '' : `: ${TAINT_CAUSES[cause].reason}`);
 
-const shortfallCause = ({ nodesLostUnderLoad, taintCause }: VerdictFacts): TaintCause | undefined =>
-  nodesLostUnderLoad > 0 ? 'node-lost' : taintCause;
+const shortfallCause = ({ nodesLostUnderLoad, hasNodeDied, taintCause }: VerdictFacts): TaintCause | undefined =>
+  nodesLostUnderLoad > 0 || hasNodeDied === true ? 'node-lost' : taintCause;
 
 const endedBy =
   (...reasons: EndReason[]) =>

@@ -5,6 +5,9 @@ import { expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
 import { missingLoad } from '../../node/report/missing-load.ts';
 import type { Window } from '../../node/report/stats-types.ts';
+import { summarize } from '../../node/report/summary.ts';
+import { sampleFacts } from '../support/sample-run.ts';
+import { makeWindow } from '../support/windows.ts';
 
 const T0_MS = 1_000_400;
 const SECONDS = 30;
@@ -59,4 +62,30 @@ it('is a share of what could be judged: a short group has much at its edges', ()
   const short = (second: number): number => (second >= 0 && second < 12 ? 12 : 0);
   const third = missingIn(short, (second) => (short(second) === 0 ? [0] : second < 6 ? [6, 6] : [8]));
   expect(Math.abs((third?.share ?? 0) - 1 / 6)).toBeLessThan(0.03);
+});
+
+it.each([
+  ['declared lost only after the load had ended', 'lost', SECONDS, 'node-lost'],
+  ['restarted before it was declared lost', 'finished', 25, 'node-lost'],
+  ['alive throughout', 'finished', 18, 'other-programs'],
+] as const)('has the right cause when its node was %s', (_what, state, backAtS, cause) => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const seconds = Array.from({ length: SECONDS }, (_, second) => second).filter((second) => second < 18 || second >= backAtS);
+  for (const [index, second] of seconds.entries()) {
+    const tainted = second === 3 ? ['other programs used the CPU'] : second === backAtS && backAtS > 18 ? ['node restarted'] : [];
+    const load = [{ owned: second < 18 ? 10 : 0, started: second === 0 ? 10 : 0 }];
+    absorb(aggregate, 'n0', makeWindow({ number: index + 1, startMs: T0_MS + second * 1000, load, tainted }));
+  }
+  const active = Array.from({ length: SECONDS + 1 }, () => 10);
+  const endSwarmMs = T0_MS + SECONDS * 1000;
+  const node = { node: 'n0', name: 'n0', role: 'load', isCoordinator: false, labels: {}, cores: 1, windowLast: 0 } as const;
+  const facts = sampleFacts({
+    t0SwarmMs: T0_MS,
+    endSwarmMs,
+    groups: [{ group: 'viewers', type: 'http', livesDue: 10, activePeakPlanned: 10 }],
+    plannedCurve: { stepMs: 1000, total: active, groups: [{ name: 'viewers', active }] },
+    nodes: [{ ...node, state, lostAtSwarmMs: state === 'lost' ? endSwarmMs + 3000 : null }],
+    missing: [],
+  });
+  expect(summarize(aggregate, facts).verdict.reasons.find(({ code }) => code === 'load-missing')).toMatchObject({ cause });
 });
