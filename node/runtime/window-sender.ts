@@ -64,6 +64,13 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
     view: (view) => step({ type: 'view', view }),
     closed: (frame) => step({ type: 'window-closed', number: frame.number }, frame),
     ack(from, ack) {
+      if (from === state.view.coordinator && ack.upTo > state.last) {
+        // The voters would discard this node's next windows as duplicates, and no gap would show it.
+        const counts = `it has ${state.last} windows of statistics, and the swarm has ${ack.upTo} from this node`;
+        return init.onFailure(
+          `the data folder is an old copy, or another machine uses a copy of it: ${counts}; join with a new --data folder`,
+        );
+      }
       step({ type: 'ack', from, ack });
       if (from === state.view.coordinator) init.onConfirmed(from, state.confirmed);
     },

@@ -10,7 +10,7 @@ import { createHandClock } from '../support/hand-clock.ts';
 const VIEW = { ...EMPTY_VIEW, coordinator: 'seed', aggregators: ['voter'], isMerging: true };
 const frameOf = (number: number, bytes = 10): WindowFrame => ({ number, payload: new Uint8Array(bytes) });
 
-function startSender(spool: readonly WindowFrame[], windowLast: number) {
+function startSender(spool: readonly WindowFrame[], windowLast: number, onFailure: (message: string) => void = expect.fail) {
   const clock = createHandClock();
   const sent: WindowsMessage[] = [];
   const sender = createWindowSender({
@@ -20,7 +20,7 @@ function startSender(spool: readonly WindowFrame[], windowLast: number) {
     prove: (_frame, aggregator) => new TextEncoder().encode(aggregator ?? 'signed'),
     send: (_to, bytes) => sent.push(decodeDelivery(bytes) as WindowsMessage),
     onConfirmed() {},
-    onFailure: (message) => expect.fail(message),
+    onFailure,
   });
   return { clock, sent, sender };
 }
@@ -58,4 +58,16 @@ it.each([
   expect(sent).toEqual([]);
   await clock.advance(600);
   expect(sent).toMatchObject([{ frames: [] }]);
+});
+
+it('fails when the coordinator has more windows of this node than its spool', () => {
+  const failures: string[] = [];
+  const { sender } = startSender([frameOf(1)], 1, (message) => failures.push(message));
+  sender.view(VIEW);
+  const ack = { type: 'ack', serial: 0, upTo: 12, missing: [], credit: 0 } as const;
+  sender.ack('another voter', ack);
+  sender.ack(VIEW.coordinator!, { ...ack, upTo: 1 });
+  expect(failures).toEqual([]);
+  sender.ack(VIEW.coordinator!, ack);
+  expect(failures).toEqual([expect.stringContaining('the data folder is an old copy')]);
 });
