@@ -80,7 +80,9 @@ export function hasDiedUnderLoad(
 ): boolean {
   const endedEarly = ({ node }: Pick<NodeFacts, 'node'>): boolean =>
     (nodes.get(node)?.newestStartMs ?? Number.NEGATIVE_INFINITY) + BLUR_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
-  return lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0);
+  return (
+    lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0)
+  );
 }
 
 /** Less than half an endpoint is the edge of a window. */

@@ -4,6 +4,7 @@
 
 import { join } from 'node:path';
 import { assert } from '../base/assert.ts';
+import type { ExitName } from '../base/errors.ts';
 import { highestNumber } from '../base/number-set.ts';
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId } from '../core/messages.ts';
@@ -127,6 +128,8 @@ export interface JudgeInput {
   readonly missing: readonly MissingWindows[];
   /** Of a node whose run ended without a coordinator. Whatever it has not counted of the others is then missing. */
   readonly madeAloneBy?: string;
+  /** The verdict of a coordinator whose report did not arrive. A report that contradicts it is not written. */
+  readonly sealedExit?: ExitName;
 }
 
 export interface JudgeRequest extends JudgeInput {
@@ -373,7 +376,7 @@ export class Collector {
     return written;
   }
 
-  async #write({ reason, message, missing, madeAloneBy, notes, lostAtMs }: JudgeRequest): Promise<Judgement> {
+  async #write({ reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs }: JudgeRequest): Promise<Judgement> {
     const { state, clock, version, runFolder, renderSummary } = this.#init;
     const run = this.#init.run();
     assert(run !== null, 'a report needs the scenario');
@@ -390,6 +393,8 @@ export class Collector {
       ...(hasMisjudgedClaims && { hasMisjudgedClaims }),
     };
     const summary = summarize(aggregate, facts);
+    if (sealedExit !== undefined && sealedExit !== summary.verdict.exit)
+      throw new Error("this node's windows do not lead to the coordinator's verdict, so it writes no report");
     const [report, saved] = [{ summary, text: renderSummary(summary) }, savedFacts(facts, aggregate)];
     runFolder.flush();
     runFolder.writeSummary(summary, report.text);
@@ -427,8 +432,9 @@ export class Collector {
   }
 
   #missingOfOthers(): MissingWindows[] {
-    const { chain, config } = this.#init.state;
-    const others = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && node !== config.self);
+    const { chain, config, facts } = this.#init.state;
+    // A node that is done has named its last window, which tells the summary exactly what is missing.
+    const others = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && node !== config.self && !facts.done.has(node));
     return others.map(({ node }) => {
       const numbers = this.#aggregate.nodes.get(node)?.numbers;
       return { node, from: (numbers === undefined ? 0 : highestNumber(numbers)) + 1, to: null };

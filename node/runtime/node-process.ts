@@ -41,7 +41,7 @@ import { COMPLETE_MS_MAX } from './output-files.ts';
 import { createPerformer } from './perform.ts';
 import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
 import { Statistics } from './statistics.ts';
-import { awaitedObserver, fetchingWitnesses, findSurvivingReport, reportAsker } from './surviving-report.ts';
+import { awaitedObserver, fetchingWitnesses, findSurvivingReport, reportAsker, substituteReportInput } from './surviving-report.ts';
 import { createSwarmHands } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
@@ -574,7 +574,11 @@ class Running {
   /** A run that lost its coordinator has no report unless its nodes write what they have (P6). */
   async #reportAlone(exit: NodeExit): Promise<void> {
     const { endReason, phase } = this.#state.chain;
-    if (phase === 'sealed') return;
+    if (phase === 'sealed') {
+      const input = this.#isSignaled ? null : substituteReportInput(this.#state);
+      if (input !== null && this.#statistics.isStarted()) await this.#statistics.judgeAlone(input, async () => []);
+      return;
+    }
     const reason = endReason === null || endReason === 'completed' ? (END_REASON_OF[exit.exit] ?? 'coordinator-lost') : endReason;
     await this.#statistics.judgeAlone({ reason, message: exit.message }, () => this.#spooledWindows());
   }

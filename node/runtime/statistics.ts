@@ -302,8 +302,11 @@ export class Statistics {
     );
   }
 
-  /** For a run that ended without a coordinator: writes a report of what this node has counted, and of `stored`. */
-  async judgeAlone(input: Pick<JudgeInput, 'reason' | 'message'>, stored: () => Promise<readonly WindowGroup[]>): Promise<void> {
+  /** For a run that ended without a coordinator's report: writes a report of what this node has counted, and of `stored`. */
+  async judgeAlone(
+    input: Pick<JudgeInput, 'reason' | 'message' | 'sealedExit'>,
+    stored: () => Promise<readonly WindowGroup[]>,
+  ): Promise<void> {
     const { state } = this.#init;
     await this.#judging;
     if (this.#report !== null || this.#run === null) return;

@@ -3,11 +3,11 @@
 // coordinator asks the voters for these reports.
 
 import type { ExitName } from '../base/errors.ts';
-import { isObserver } from '../core/config.ts';
+import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { sum } from '../report/numbers.ts';
-import type { RunReport } from './collector.ts';
+import type { JudgeInput, RunReport } from './collector.ts';
 import type { RuntimeClock } from './components.ts';
 import type { ControlAnswer, ControlRequest } from './control.ts';
 import type { NodeProcessInit } from './node-contract.ts';
@@ -32,6 +32,18 @@ export function fetchingWitnesses(state: NodeState): NodeId[] {
   const { coordinator, chain, facts, config } = state;
   if (chain.phase !== 'sealed') return isObserver(config) ? [config.self] : [observerServedBy(state) ?? []].flat();
   return [...facts.hellos.values()].flatMap(({ author, body }) => (body.role === 'witness' && author !== coordinator?.node ? author : []));
+}
+
+/**
+ * How a sealed run ended, for a witness that has counted the windows itself. It writes its own report if the coordinator
+ * died before handing one over. Null for any other node.
+ */
+export function substituteReportInput({ chain, config }: NodeState): Pick<JudgeInput, 'reason' | 'message' | 'sealedExit'> | null {
+  const hasWindows = config.role === 'witness' && (chain.voters.has(config.self) || !isLargeSwarm(config));
+  // The seal's own message is the verdict.
+  const drain = chain.decisions.find((decision) => decision.kind === 'phase' && decision.body.phase === 'draining');
+  if (!hasWindows || drain?.kind !== 'phase' || chain.endReason === null || chain.exit === null) return null;
+  return { reason: chain.endReason, message: drain.body.message, sealedExit: chain.exit };
 }
 
 export function reportAsker(mesh: NodeProcessInit['mesh']): SurvivorSearch['ask'] {

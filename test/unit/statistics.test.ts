@@ -26,6 +26,7 @@ import { createNoteList } from '../../node/runtime/note-list.ts';
 import { openRunFolder, RUN_FILES, type RunFolder, readWindows } from '../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../node/runtime/runtime-clock.ts';
 import { Statistics } from '../../node/runtime/statistics.ts';
+import { substituteReportInput } from '../../node/runtime/surviving-report.ts';
 import { encodeDelivery } from '../../node/wire/delivery-codec.ts';
 import { simulate } from '../../tools/bench/report-long/simulated.ts';
 import { scenarioOf } from '../../tools/sim/final-report.ts';
@@ -246,6 +247,30 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(whole.ok).toBe(true);
     expect(await reportHtmlOf(runFolder.path)).toEqual(whole);
     expect(await rebuildReport(runFolder.path)).toMatchObject({ problems: [{ code: 'QUILT_NO_WINDOWS' }] });
+  });
+
+  it("writes a witness's own report of a sealed run, unless that contradicts the coordinator's verdict", async () => {
+    const coordinator = startStatistics(undefined);
+    coordinator.statistics.add(alone(raw));
+    coordinator.statistics.judge(end);
+    await coordinator.judged;
+    const { verdict, load } = coordinator.statistics.report()!.summary;
+    const stateAs = (role: 'witness' | 'load'): NodeState => ({
+      ...simulated.state,
+      config: { ...simulated.state.config, role },
+      chain: { ...simulated.state.chain, exit: verdict.exit },
+    });
+    expect(substituteReportInput(stateAs('load'))).toBeNull();
+    const input = substituteReportInput(stateAs('witness'))!;
+
+    const { statistics, runFolder } = startStatistics(undefined);
+    statistics.add(alone(raw));
+    await expect(statistics.judgeAlone({ ...input, sealedExit: 'stoppedByOperator' }, async () => [])).rejects.toThrow('verdict');
+    expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);
+    await statistics.judgeAlone(input, async () => []);
+    const { summary } = statistics.report()!;
+    expect(summary).toMatchObject({ load, verdict: { exit: verdict.exit } });
+    expect(summary.integrity.gaps.filter(({ node }) => simulated.state.facts.done.has(node))).toEqual([]);
   });
 
   it('names in the report a node that has used up its budget', async () => {
