@@ -15,7 +15,8 @@ export const coordinatorOf = (state: NodeState): { node: NodeId; term: number } 
 export function coordinatorSilentMs(state: NodeState, nowMs: number): number {
   const { chain, election, config } = state;
   if (chain.phase === 'forming' || chain.phase === 'sealed' || isActing(state, nowMs)) return 0;
-  const silentMs = nowMs - Math.max(election.heardMs, state.bootedMs);
+  // A former coordinator has heard no heartbeat, but it had a majority until one lease before it was orphaned.
+  const silentMs = nowMs - Math.max(election.heardMs, state.bootedMs, state.orphanSinceMs - config.timing.leaseMs);
   return silentMs < config.timing.leaseMs ? 0 : silentMs;
 }
 

@@ -152,12 +152,17 @@ export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts
 
 const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretsAmong(bundle.variables));
 
+/** Without a coordinator nobody decides to drain, and the load ends with the last leases. */
+export function loadEndMs(state: NodeState): number {
+  const leasesEndMs = state.orphanSinceMs + state.config.timing.ownerLeaseMs + state.clock.offsetMs;
+  return phaseAtMs(state, 'draining') ?? Math.min(swarmNow(state), leasesEndMs);
+}
+
 export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const { state, run, aggregate } = init;
   const { scenario, plan, manifest } = run;
   const { t0SwarmMs } = state.chain;
-  const drainedMs = phaseAtMs(state, 'draining');
-  const endSwarmMs = t0SwarmMs === null ? null : Math.max(t0SwarmMs, drainedMs ?? swarmNow(state));
+  const endSwarmMs = t0SwarmMs === null ? null : Math.max(t0SwarmMs, loadEndMs(state));
   const isWhole = init.end === 'completed' || t0SwarmMs === null || endSwarmMs === null;
   const endMs = isWhole ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
   const scales = scalesOf(state);

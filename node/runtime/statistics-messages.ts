@@ -33,7 +33,7 @@ export interface HostSetup {
 /** What the log says. It is large, so it is sent only when the log has changed. */
 export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'fold'>;
 /** What changes without the log. */
-export type MomentSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'hold'> & {
+export type MomentSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'hold' | 'orphanSinceMs'> & {
   /** The term in which this node acts as coordinator; null while it does not. */
   readonly actingTerm: number | null;
 };

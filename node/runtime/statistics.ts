@@ -196,7 +196,8 @@ export class Statistics {
     const { facts, chain, coordinator, fold } = state;
     const nowMs = clock.nowMs();
     const actingTerm = isActing(state, nowMs) ? (coordinator?.term ?? null) : null;
-    this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, hold: state.hold, actingTerm } });
+    const { nowMs, clock, hold, orphanSinceMs } = state;
+    this.send({ type: 'moment', snapshot: { nowMs, clock, hold, orphanSinceMs, actingTerm } });
     const version = `${state.log.size} ${fold?.count}`;
     if (version === this.#logSent.version || (nowMs < this.#logSent.nextMs && !isUrgent)) return;
     if (this.#link?.localHost) this.#link.localHost.collector.foldWaiting();

@@ -4,6 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING, type NodeConfig, timingFor } from '../../node/core/config.ts';
 import type { Manifest, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
+import { swarmNow } from '../../node/core/state.ts';
+import { coordinatorSilentMs } from '../../node/core/view.ts';
+import { loadEndMs } from '../../node/runtime/run-facts.ts';
 import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTests } from '../support/story.ts';
 
 const LONG_PLAN = { ...STORY_PLAN, durationMs: 90_000 };
@@ -82,6 +85,17 @@ describe('the committee', () => {
     expect([...story.alive]).toEqual(['seed', 'w0']);
     story.until(220_000);
     expect(linesWith(story, 'exits pass')).toHaveLength(8);
+  });
+
+  it('dates the silence and the end of the load from the loss of the majority', () => {
+    const story = swarmOf(plain(2), {}, { onCoordinatorLoss: 'reelect' });
+    story.until(30_000);
+    for (const voter of ['n0', 'n1']) story.kill(voter);
+    story.until(40_000);
+    const seed = story.nodes.get('seed')!;
+    expect(coordinatorSilentMs(seed, seed.nowMs)).toSatisfy((ms: number) => ms > 9000 && ms < 12_000);
+    const anHourLater = { ...seed, nowMs: seed.nowMs + 3_600_000 };
+    expect(loadEndMs(anHourLater) - swarmNow(seed)).toSatisfy((ms: number) => ms > 0 && ms < DEFAULT_TIMING.ownerLeaseMs);
   });
 
   it('lets a run survive the loss of every original node, one after another', () => {
