@@ -193,11 +193,10 @@ export class Statistics {
 
   #sendState({ isUrgent = false } = {}): void {
     const { state, clock } = this.#init;
-    const { facts, chain, coordinator, fold } = state;
+    const { facts, chain, coordinator, fold, hold, orphanSinceMs } = state;
     const nowMs = clock.nowMs();
     const actingTerm = isActing(state, nowMs) ? (coordinator?.term ?? null) : null;
-    const { nowMs, clock, hold, orphanSinceMs } = state;
-    this.send({ type: 'moment', snapshot: { nowMs, clock, hold, orphanSinceMs, actingTerm } });
+    this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, hold, orphanSinceMs, actingTerm } });
     const version = `${state.log.size} ${fold?.count}`;
     if (version === this.#logSent.version || (nowMs < this.#logSent.nextMs && !isUrgent)) return;
     if (this.#link?.localHost) this.#link.localHost.collector.foldWaiting();
