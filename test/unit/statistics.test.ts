@@ -157,7 +157,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     chain = simulated.state.chain,
     outputFiles: RowFile[] = [],
   ) {
-    const config = { ...simulated.state.config, expectWitnesses: 2, version: programVersion() };
+    const config = { ...simulated.state.config, expectWitnesses: 2, isLedBySeed: false, version: programVersion() };
     const clock: RuntimeClock = createRuntimeClock(monotonicNowMs, wallNowMs);
     // The last window has just ended.
     const swarmClock = { ...simulated.state.clock, offsetMs: lastStartMs + 1000 - clock.nowMs() };
