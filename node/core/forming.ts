@@ -2,7 +2,7 @@
 // the plan fits on them, and joins have paused. Nodes that come later are admitted as joiners.
 
 import { assign } from './assign.ts';
-import { hasLeft } from './leader.ts';
+import { hasLeft, isResponsive } from './leader.ts';
 import type { RosterMember } from './messages.ts';
 import type { LeaderState, NodeState } from './state.ts';
 
@@ -37,7 +37,9 @@ export function formingObstacle(state: NodeState, leader: LeaderState, members: 
     const [misfit] = joined.unplaceable;
     if (misfit !== undefined) return `${shortfall}, and the load does not fit on them: ${misfit.reason}`;
   }
-  const seeds = members.filter(({ role }) => role === 'witness').length;
+  // Only a node that answers can be given a seat. Without this wait, a load node would take the seat of a seed and keep it.
+  const isReady = ({ node, voter }: RosterMember): boolean => !voter || state.chain.voters.has(node) || isResponsive(state, leader, node);
+  const seeds = members.filter((member) => member.role === 'witness' && isReady(member)).length;
   const hasSeeds = seeds >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isLastChance;
   return hasSeeds ? null : `${seeds} of ${expectWitnesses} expected seeds joined`;
 }

@@ -87,6 +87,15 @@ describe('the committee', () => {
     expect(linesWith(story, 'exits pass')).toHaveLength(8);
   });
 
+  it('keeps the seat of a seed that has joined but does not answer yet', () => {
+    const witness = { role: 'witness' } as const;
+    const story = swarmOf({ ...plain(1), seed: { voter: false }, w1: witness, w2: witness }, { expectWitnesses: 4 });
+    story.join('w0', { ...witness, expectNodes: 1, expectWitnesses: 4, addresses: ['/ip4/w0'] });
+    while (!story.nodes.get('seed')!.facts.hellos.has('w0')) story.until(story.nowMs() + 1);
+    cutOff(story, 'w0', story.nowMs(), 8000);
+    expect(votersAfter(story, 15_000).sort()).toEqual(['w0', 'w1', 'w2']);
+  });
+
   it('dates the silence and the end of the load from the loss of the majority', () => {
     const story = swarmOf(plain(2), {}, { onCoordinatorLoss: 'reelect' });
     story.until(30_000);
