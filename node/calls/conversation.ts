@@ -1,6 +1,6 @@
-// One call as its participant lives it: the answer, the PIN, the steps of the scenario one after another, and the end,
-// whoever brings it about. Driven by what the call tells and by due times of the worker's clock; nothing polls. What
-// the peer does wrong is told once, with one cause.
+// Drives one call for a participant: the answer, the PIN, the scenario's steps in order, and the hang-up by either
+// side. It reacts to call events and to timers on the worker's clock, and never polls. A failed call is reported once,
+// with one cause.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
@@ -12,28 +12,28 @@ import type { CallBehavior, CallStep } from './options.ts';
 import { silenceOf, tell, textOf, UNANSWERED_MS } from './telling.ts';
 import type { Call, CallFailure, CallListener } from './types.ts';
 
-/** What the participants of a group share. */
+/** State shared by the participants of a group. */
 export interface CallGroup<C extends Call> {
   readonly behavior: CallBehavior<C>;
   readonly series: CallSeries;
   readonly clock: Clock;
 }
 
-/** `failed` has been told through the context already. */
+/** How a call ended. A `failed` outcome has already been reported through the endpoint context. */
 export type ConversationEnd =
-  /** As planned, or by the peer where that is normal. */
+  /** Ended as planned, or by the peer when the scenario allows that. */
   | { readonly kind: 'left' | 'hung-up' }
   | { readonly kind: 'rejoin'; readonly waitMs: number }
   | { readonly kind: 'failed'; readonly retryAfterMs: number | null };
 
 /**
- * A step's request ends when the peer answers it, or the signalling gives up on it; this is only the bound for peers
- * that never let it end.
+ * A step's request normally ends with a response or a signaling timeout. This limit only covers peers that keep a
+ * request pending forever.
  */
 const REQUEST_MS_MAX = 40_000;
-/** With a goodbye a call is over for who said it; what the peer still sends until it hears that is let pass. */
+/** How long a rejoining participant waits for the peer to confirm the hang-up. Media that is still in flight is accepted meanwhile. */
 const GOODBYE_MS = 1_000;
-/** A key by signalling, with the pause after it. */
+/** Duration of a DTMF digit sent through signaling, including the pause after it. */
 const KEY_MS = 250;
 
 export class Conversation<C extends Call> implements CallListener {
@@ -41,11 +41,11 @@ export class Conversation<C extends Call> implements CallListener {
   readonly #context: EndpointContext;
   readonly #call: C;
   readonly #onEnd: (end: ConversationEnd) => void;
-  /** The next thing to do: the end of a step, or of the patience with a request. */
+  /** Fires when the current step ends or its request times out. */
   #timer: TimerEntry | null = null;
   #watch: TimerEntry | null = null;
   #answerTimer: TimerEntry | null = null;
-  /** Counts requests of steps, so that the answer to one that was given up starts nothing. */
+  /** Sequence number of step requests, so that a late response to an abandoned request is ignored. */
   #requests = 0;
   #step = 0;
   #answeredMs = Number.NaN;
@@ -53,14 +53,14 @@ export class Conversation<C extends Call> implements CallListener {
   #isUnderWay = false;
   #hasRung = false;
   #isOpened = false;
-  /** One that could not be pressed before the answer is pressed after it. */
+  /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
   #earlyPin: 'none' | 'due' | 'pressed' = 'none';
   #received = 0;
-  /** How it will be told when the call is over; set by whoever hangs up. */
+  /** The outcome to report when the call is over. It is set by the code that hangs up. */
   #end: ConversationEnd | null = null;
   #isOver = false;
 
-  /** With a call that was just made or came in. */
+  /** Takes a call that has just been placed or received. */
   constructor(group: CallGroup<C>, context: EndpointContext, call: C, onEnd: (end: ConversationEnd) => void) {
     this.#group = group;
     this.#context = context;
@@ -78,7 +78,7 @@ export class Conversation<C extends Call> implements CallListener {
     });
   }
 
-  /** Hangs up; onEnd comes when the peer has answered that. */
+  /** Hangs up. `onEnd` is called once the peer has responded. */
   leave(end: ConversationEnd = { kind: 'left' }): void {
     if (this.#isOver) return;
     this.#end ??= end;
@@ -87,14 +87,14 @@ export class Conversation<C extends Call> implements CallListener {
     if (end.kind === 'rejoin') this.#after(GOODBYE_MS, () => this.#over());
   }
 
-  /** Leaves without waiting for anything. */
+  /** Hangs up without waiting for the peer. */
   abandon(): void {
     if (this.#isOver) return;
     this.leave();
     this.#over();
   }
 
-  /** Media first: what a peer gets after its answer to our goodbye is from nobody it knows. */
+  /** Stops media first, because packets that arrive after the peer has confirmed the hang-up belong to no call. */
   #hangUp(): void {
     this.#call.media.leave();
     this.#call.hangUp();
@@ -104,7 +104,7 @@ export class Conversation<C extends Call> implements CallListener {
     this.#isUnderWay = true;
   }
 
-  /** By the first phone that rings, and its first word of it. */
+  /** Only the first ringing indication is measured, even if the call forks to several phones. */
   ringing(responseMs: number): void {
     this.#isUnderWay = true;
     if (this.#isOver || this.#hasRung) return;
@@ -192,18 +192,24 @@ export class Conversation<C extends Call> implements CallListener {
     this.#over();
   }
 
-  /** A peer that answers and sends nothing is the commonest fault of bridges, and no signalling tells it. */
+  /**
+   * Fails the call if no media arrives within `withinMs`. Answering and then sending nothing is the most common fault
+   * of conference bridges, and signaling does not reveal it.
+   */
   #watchMedia(withinMs: number, cause: string): void {
     const { clock, behavior } = this.#group;
     const { media } = this.#call;
-    // A hold may end a moment before the next look.
+    // A hold may end just before the next check.
     const wasExpecting = media.expectsPackets();
     this.#watch = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (wasExpecting && media.expectsPackets() && received === this.#received) {
-        // Before the last look but one the call was alive: sound that was silent then had paused.
+        // The call was alive two checks ago, so any earlier silence was a pause and not part of the outage.
         media.markLost(2 * withinMs);
-        this.#fail(cause, silenceOf(withinMs, this.#isOpened ? media.silenceClue() : 'answered, but signalling has not opened the media'));
+        this.#fail(
+          cause,
+          silenceOf(withinMs, this.#isOpened ? media.silenceClue() : 'the call was answered, but signaling has not opened the media'),
+        );
         return this.#hangUp();
       }
       this.#received = received;
@@ -255,7 +261,7 @@ export class Conversation<C extends Call> implements CallListener {
     }
   }
 
-  /** A state that the peer has to agree to, and to its end; `ms` lie between the two. */
+  /** Enters a state that needs the peer's agreement, stays in it for `ms`, and then asks to leave it. */
   #during(ms: number, turn: (isOn: boolean, done: () => void) => void): void {
     const end = (): void =>
       turn(
@@ -276,10 +282,10 @@ export class Conversation<C extends Call> implements CallListener {
     else this.#pressBySignalling(digits, 0);
   }
 
-  /** One after another, each when the peer has the one before. */
+  /** Sends the digits one at a time, each after the previous one is acknowledged. */
   #pressBySignalling(digits: string, index: number): void {
     const digit = digits[index];
-    // By the clock: a text without a key in it, again and again, must not hold up everybody else.
+    // Yields through the clock, so that a repeated step with no digits cannot block the event loop.
     if (digit === undefined) return this.#after(0, () => this.#act());
     const { clock } = this.#group;
     const pressedMs = clock.nowMs();
@@ -289,7 +295,7 @@ export class Conversation<C extends Call> implements CallListener {
     );
   }
 
-  /** What the signalling calls when a request of the current step is through. */
+  /** Returns the callback that signaling invokes when the current step's request completes. */
   #awaiting(then: () => void): () => void {
     const request = ++this.#requests;
     const go = (): void => {
@@ -302,7 +308,7 @@ export class Conversation<C extends Call> implements CallListener {
     return go;
   }
 
-  /** The one failure of this call; what follows from it is not told again. */
+  /** Reports the first failure of this call. Follow-on failures are ignored. */
   #fail(
     cause: string,
     detail: string,
@@ -315,7 +321,7 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   #over(): void {
-    // Hanging up may end the call at once, and whoever hung up goes on here.
+    // A hang-up may end the call synchronously, in which case this method is entered twice.
     if (this.#isOver) return;
     this.#isOver = true;
     const { series, clock } = this.#group;
@@ -332,11 +338,11 @@ export class Conversation<C extends Call> implements CallListener {
       this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
     }
     const end = this.#end ?? { kind: 'left' };
-    // Who leaves while it rings, or before its media are open, does not know how the call would have gone.
+    // A call that is left while ringing, or before its media opens, counts as neither successful nor failed.
     const isUndecided = isUnanswered || (this.#call.direction === 'out' && !this.#isOpened);
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
     else series.callFailed[this.#call.direction].add(end.kind === 'failed');
-    // Who was called does not call back.
+    // A callee does not redial, so its session ends even after a failure.
     if (end.kind !== 'failed' || this.#call.direction === 'in') this.#context.session?.('over');
     this.#onEnd(end);
   }

@@ -1,6 +1,6 @@
-// What the calls of a group share of media: the packet engine and the address that it is reached at, the scripts that
-// they send, the series that they measure, and local ports, one pair for all or a pair for each participant. Made once
-// before the run and closed after it.
+// Media resources shared by the calls of a group: the packet engine, the local address, packet scripts, metric series
+// and local ports (one pair for the group, or one per participant). They are created before the run and closed after
+// it.
 
 import { lookup } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
@@ -15,9 +15,9 @@ import { acquireEngine } from '../media/shared-engine.ts';
 import { codecsOf, type ScriptChoice, scriptChoice } from '../media/stream-scripts.ts';
 import { MEDIA_KINDS, type MediaKind, type Streams } from './media-options.ts';
 
-/** One kind of media of a group. */
+/** A group's codecs, packet scripts and series for one media kind. */
 export interface KindMedia {
-  /** By preference. */
+  /** In order of preference. */
   readonly codecs: ReturnType<typeof codecsOf>;
   readonly scriptFor: ScriptChoice;
   readonly series: MediaSeries;
@@ -31,25 +31,25 @@ export interface MediaPorts {
 }
 
 export interface MediaGroup {
-  /** That of all groups in the worker. */
+  /** Shared by all groups in the worker. */
   readonly engine: MediaEngine;
   readonly nowMs: () => number;
-  /** 0 <= x < 1: for tags, keys and waits of the group's signalling. */
+  /** Returns a number in [0, 1), for signaling tags, keys and delays. */
   readonly random: () => number;
-  /** Local address that the server, and so media, reach us at. */
+  /** Local address on the route to the server. Media uses it too. */
   readonly host: string;
   readonly audio: KindMedia | null;
   readonly video: KindMedia | null;
   readonly content: KindMedia | null;
-  /** Throws for where nobody invited us. */
+  /** Throws if the URL is not an allowed target of the run. */
   readonly admitTarget: (url: string) => void;
-  /** For one participant, who closes them. */
+  /** Opens the ports of one participant. The caller must close them. */
   readonly openPorts: () => Promise<MediaPorts>;
   readonly close: () => void;
 }
 
 export interface MediaGroupInit {
-  /** With which the names of the type's metrics begin. */
+  /** Prefix of the endpoint type's metric names. */
   readonly prefix: string;
   readonly server: { readonly host: string; readonly port: number };
   /** RTCP on the RTP port (RFC 5761). */
@@ -57,15 +57,15 @@ export interface MediaGroupInit {
   readonly media: Streams & { readonly ports: 'shared' | 'own' };
 }
 
-/** Name or literal to IP literal. */
+/** Resolves a hostname to an IP address. An IP literal is returned unchanged. */
 export const addressOf = async (host: string): Promise<string> => (isIP(host) === 0 ? (await lookup(host)).address : host);
 
-/** Rejects with the network's error, or in words for a file that cannot be played. */
+/** Creates the group's media resources. Rejects with a network error, or with a descriptive error if a media file cannot be played. */
 export async function prepareMedia(context: GroupContext<unknown>, init: MediaGroupInit): Promise<MediaGroup> {
   const { clock, health, admitTarget } = context;
   const { server, isMuxed, media } = init;
   const host = await localAddressToward(await addressOf(server.host), server.port);
-  // By time and process: two workers of a node must not draw the same.
+  // Seeded with the time and the process ID, so that two workers on a node draw different values.
   const random = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid).float;
   const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
   try {
@@ -101,7 +101,8 @@ function kindOf(kind: MediaKind, { recorder, scenarioFolder }: GroupContext<unkn
   if (written === false) return null;
   const scriptFor = scriptChoice(written, (path) => readFileSync(join(scenarioFolder, path)));
   const series = createMediaSeries(recorder, prefix, kind);
-  // A slide stands still for minutes, and a channel may stay open while nobody presents.
+  // Gaps and bitrate are not measured for content: a slide can be static for minutes, and the channel may stay open
+  // with no presenter.
   const pauses = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
   return { codecs: codecsOf(written), scriptFor, series: { ...series, ...pauses } };
 }

@@ -1,5 +1,5 @@
-// What a person writes under `media:` of a calling endpoint type, and what follows from it before anything runs: what is
-// wrong with it, and what one participant costs. A type adds the keys that only its protocol has.
+// Schema, validation and resource estimates for the `media:` key of SIP and H.323 endpoints. Each endpoint type adds
+// its protocol-specific keys.
 
 import { z } from 'zod';
 import type { Problem } from '../base/errors.ts';
@@ -10,12 +10,17 @@ import { durationShape } from '../plan/option-shapes.ts';
 export const callMediaOptions = {
   audio: audioShape.default('audio-80k'),
   video: videoShape.default(false),
-  ports: z.enum(['shared', 'own']).default('shared').describe('One local port for all endpoints of a worker, or a pair for each.'),
-  firstPacketWithin: durationShape.default(5000).describe('No packet for this long after the answer is the failure media-silent.'),
-  silenceMax: durationShape.default(10_000).describe('Nothing received for this long during a call is the failure media-lost.'),
+  ports: z
+    .enum(['shared', 'own'])
+    .default('shared')
+    .describe('Use one local port for all endpoints of a worker (shared), or a port pair per endpoint (own).'),
+  firstPacketWithin: durationShape
+    .default(5000)
+    .describe('The call fails with media-silent if no packet arrives within this time after the answer.'),
+  silenceMax: durationShape.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
 };
 
-/** `content` is a presentation beside the camera's video; it comes and goes within a call. */
+/** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */
 export const MEDIA_KINDS = ['audio', 'video', 'content'] as const;
 export type MediaKind = (typeof MEDIA_KINDS)[number];
 
@@ -28,7 +33,7 @@ export interface Streams {
 export function checkCallMedia(media: Streams, facts: MediaFacts, code: Problem['code']): Problem[] {
   const problems: Problem[] = [];
   if (media.audio === false && media.video === false) {
-    const hint = 'leave audio out for the default';
+    const hint = 'omit audio to use the default';
     problems.push({ code, message: 'a call needs audio or video', key: 'media', hint });
   }
   for (const kind of MEDIA_KINDS) problems.push(...checkStreamFiles(media[kind] ?? false, `media.${kind}`, facts));
@@ -36,15 +41,15 @@ export function checkCallMedia(media: Streams, facts: MediaFacts, code: Problem[
 }
 
 /**
- * Measured with `npm run bench -- media-density`: thousandths of a core for one packet a second sent and one received,
- * and for a silent call.
+ * CPU cost in millicores of one packet per second in each direction, and of an idle call. Measured with `npm run bench
+ * -- media-density`.
  */
 const MILLICORES_PER_PACKET = 0.009;
 const MILLICORES_IDLE = 0.05;
-/** Signalling is a kilobyte now and then. */
+/** Estimate for signaling, which sends about a kilobyte occasionally. */
 const SIGNALLING_BPS = 1000;
 
-/** Of a participant whose packets the engine of node/media sends and receives. */
+/** Estimates the CPU cost of one participant whose media runs on the packet engine. */
 export function callMillicores({ audio, video, content = false }: Streams): number {
   const packets = streamPacketsPerSecond(audio) + streamPacketsPerSecond(video) + streamPacketsPerSecond(content);
   return MILLICORES_IDLE + packets * MILLICORES_PER_PACKET;

@@ -1,86 +1,92 @@
-// What every calling endpoint type measures of its calls, under its own prefix: `callMetrics` declares the metrics,
-// `createCallSeries` resolves them once a group. Times count from when a thing was due: the life's start, or the end of
-// the wait before it. Media have metrics of their own (node/media/metrics.ts).
+// Call metrics common to the calling endpoint types, each under its own prefix. `callMetrics` declares them, and
+// `createCallSeries` resolves the series once per group. To avoid coordinated omission, latency is measured from the
+// scheduled time: the session start or the end of the preceding wait. Media metrics are declared with the packet
+// engine.
 
 import type { MetricDeclaration, Recorder } from '../report/stats-types.ts';
 
-/** How the protocol calls what is waited for, to stand after 'until'. */
+/** Protocol-specific names of call events. `answer` and `ringing` follow the word "until" in help texts. */
 export interface CallWords {
   readonly answer: string;
   readonly ringing: string;
-  /** The request that begins a call, as people call it. */
+  /** Usual name of the request that starts a call. */
   readonly request: string;
 }
 
-/** `prefix`: with which the names of the type's metrics begin. */
+/** Declares the call metrics. `prefix` starts every metric name. */
 export function callMetrics(prefix: string, { answer, ringing, request }: CallWords): MetricDeclaration[] {
   return [
-    { name: `${prefix}_calls`, kind: 'counter', unit: 'count', help: 'calls begun, in either direction', tags: ['direction'] },
+    { name: `${prefix}_calls`, kind: 'counter', unit: 'count', help: 'calls started, incoming and outgoing', tags: ['direction'] },
     {
       name: `${prefix}_call_failed`,
       kind: 'rate',
       unit: 'percent',
-      help: 'share of calls that were not answered or did not end as we wished',
+      help: 'rate of calls that were not answered or ended abnormally',
       tags: ['direction'],
     },
     {
       name: `${prefix}_calls_unanswered`,
       kind: 'counter',
       unit: 'count',
-      help: 'calls that had no answer or no open media yet when they were left; they are neither failed nor good',
+      help: 'calls left before they were answered or their media opened; counted as neither failed nor successful',
     },
-    { name: `${prefix}_ringing`, kind: 'trend', unit: 'ms', help: `post-dial delay: from when a call was due until ${ringing}` },
+    {
+      name: `${prefix}_ringing`,
+      kind: 'trend',
+      unit: 'ms',
+      help: `post-dial delay: time from the scheduled start of a call until ${ringing}`,
+    },
     {
       name: `${prefix}_early_media`,
       kind: 'trend',
       unit: 'ms',
-      help: 'from when a call was due until the first packet of media that came before the answer',
+      help: 'time from the scheduled start of a call until the first packet of early media',
     },
     {
       name: `${prefix}_call_setup`,
       kind: 'trend',
       unit: 'ms',
-      help: `from when a call was due until ${answer}`,
+      help: `time from the scheduled start of a call until ${answer}`,
       requests: { name: request, count: `${prefix}_calls`, failed: `${prefix}_call_failed`, where: { direction: 'out' } },
     },
-    { name: `${prefix}_call_duration`, kind: 'trend', unit: 'ms', help: 'from the answer to the end' },
-    { name: `${prefix}_calls_active`, kind: 'gauge', unit: 'count', help: 'calls in conversation now, over all nodes' },
-    { name: `${prefix}_failures`, kind: 'counter', unit: 'count', help: 'registrations and calls that went wrong', tags: ['cause'] },
+    { name: `${prefix}_call_duration`, kind: 'trend', unit: 'ms', help: 'time from the answer to the end of the call' },
+    { name: `${prefix}_calls_active`, kind: 'gauge', unit: 'count', help: 'established calls, across all nodes' },
+    { name: `${prefix}_failures`, kind: 'counter', unit: 'count', help: 'failed registrations and calls', tags: ['cause'] },
     {
       name: `${prefix}_unexpected`,
       kind: 'counter',
       unit: 'count',
-      help: 'messages that were malformed, for nobody, forged or out of order',
+      help: 'messages that were malformed, unmatched, forged or out of order',
       tags: ['kind'],
     },
   ];
 }
 
-/** Of a type whose participants register. */
+/** Declares the metrics of an endpoint type that registers. */
 export const registerMetrics = (prefix: string, { answer, request }: Omit<CallWords, 'ringing'>): MetricDeclaration[] => [
   {
     name: `${prefix}_register_duration`,
     kind: 'trend',
     unit: 'ms',
-    help: `from when a registration was due until ${answer}`,
+    help: `time from the scheduled start of a registration until ${answer}`,
     requests: { name: request, failed: `${prefix}_register_failed` },
   },
-  { name: `${prefix}_register_failed`, kind: 'rate', unit: 'percent', help: 'share of registrations that were refused or not answered' },
+  { name: `${prefix}_register_failed`, kind: 'rate', unit: 'percent', help: 'rate of registrations that were rejected or got no response' },
   {
     name: `${prefix}_register_recovery`,
     kind: 'trend',
     unit: 'ms',
-    help: 'from when a registration that failed was due until its endpoint was registered again',
+    help: 'time from the scheduled start of a failed registration until the endpoint was registered again',
   },
 ];
 
-/** Of requests that neither register nor begin a call. */
+/** Declares the metrics of requests other than registration and call setup. */
 export const requestMetrics = (prefix: string): MetricDeclaration[] => [
   {
     name: `${prefix}_request_duration`,
     kind: 'trend',
     unit: 'ms',
-    help: 'from request to final answer',
+    help: 'time from request to final response',
     tags: ['method'],
     requests: { by: 'method', failed: `${prefix}_request_failed` },
   },
@@ -88,10 +94,10 @@ export const requestMetrics = (prefix: string): MetricDeclaration[] => [
     name: `${prefix}_request_failed`,
     kind: 'rate',
     unit: 'percent',
-    help: 'share of requests within calls that were refused or not answered',
+    help: 'rate of in-call requests that were rejected or got no response',
     tags: ['method'],
   },
-  { name: `${prefix}_retransmissions`, kind: 'counter', unit: 'count', help: 'messages sent again because no answer came in time' },
+  { name: `${prefix}_retransmissions`, kind: 'counter', unit: 'count', help: 'messages retransmitted because no response arrived in time' },
 ];
 
 type Rate = ReturnType<Recorder['rate']>;
@@ -112,7 +118,7 @@ export interface CallSeries {
   readonly unexpected: (kind: string, count: number) => void;
 }
 
-/** Series by one tag, each made when first needed. */
+/** Creates one series per tag value, on first use. */
 function byTag<T>(make: (value: string) => T): (value: string) => T {
   const made = new Map<string, T>();
   return (value) => {
@@ -146,7 +152,7 @@ export function createCallSeries(recorder: Recorder, prefix: string): CallSeries
   };
 }
 
-/** Of `registerMetrics` and `requestMetrics`. */
+/** Series for `registerMetrics` and `requestMetrics`. */
 export interface RequestSeries {
   readonly registerDuration: Trend;
   readonly registerFailed: Rate;
@@ -165,7 +171,7 @@ export const createRequestSeries = (recorder: Recorder, prefix: string): Request
   retransmissions: recorder.counter(`${prefix}_retransmissions`),
 });
 
-/** What a signalling stack counts, into the series that it belongs to. */
+/** Adds a count from a signaling stack to the matching series. */
 export function countOfStack(series: CallSeries & RequestSeries, kind: string, count: number): void {
   if (kind === 'retransmission-sent') series.retransmissions.add(count);
   else series.unexpected(kind, count);

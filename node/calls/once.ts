@@ -29,7 +29,7 @@ export function callOnce<Options extends CallerOptions>(options: Options, stayMs
     return {
       options: { ...options, answer: answer && { ...answer, after: shortWait(answer.after) } },
       headStartMs: REGISTRATION_MS_MAX,
-      requires: register === undefined ? { metric: `${prefix}_call_duration`, problem: 'it answered no call' } : undefined,
+      requires: register === undefined ? { metric: `${prefix}_call_duration`, problem: 'it did not answer any call' } : undefined,
     };
   }
   const hangUp = options.do.findIndex((step) => 'leave' in step || 'rejoin' in step);

@@ -1,6 +1,6 @@
-// What a person writes about a participant's calls, the same for every calling endpoint type: the steps of `do:`, the
-// PIN, when it counts as joined, how it answers and redials. A type puts `callOptions` among its own keys and gives its
-// own steps to `stepsShape`; `compileCalls` makes of both what a conversation carries out.
+// Scenario options common to the calling endpoint types: the steps under `do:`, the PIN, the join condition, answering
+// and redialing. A type spreads `callOptions` into its schema and passes its own steps to `stepsSchema`. `compileCalls`
+// turns both into the behavior that a `Conversation` executes.
 
 import { z } from 'zod';
 import { durationShape, type Think, thinkShape } from '../plan/option-shapes.ts';
@@ -9,62 +9,67 @@ import type { Call } from './types.ts';
 
 const digitsShape = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d])+$/, 'expected digits 0-9 * # A-D, or ${...}');
 
-/** Things to do in a call. Each is a map of one key, so that a list reads like a script. */
+/** In-call steps. Each is a map with a single key, so that a list reads like a script. */
 const commonSteps = [
-  z.strictObject({ talk: thinkShape.describe('Send and receive.') }),
-  z.strictObject({ mute: thinkShape.describe('Stop sending, go on receiving.') }),
-  z.strictObject({ hold: thinkShape.describe('Both sides pause, then go on.') }),
-  z.strictObject({ dtmf: digitsShape.describe('Press keys: RFC 4733 events, or by signalling where the peer cannot.') }),
-  z.strictObject({ rejoin: thinkShape.describe('Hang up, wait, call again.') }),
-  z.strictObject({ leave: z.literal(true).describe('Hang up; the life is over.') }),
+  z.strictObject({ talk: thinkShape.describe('Send and receive media for this long.') }),
+  z.strictObject({ mute: thinkShape.describe('Stop sending for this long, but keep receiving.') }),
+  z.strictObject({ hold: thinkShape.describe('Put the call on hold for this long, then resume.') }),
+  z.strictObject({
+    dtmf: digitsShape.describe('Send DTMF digits as RFC 4733 events, or through signaling if the peer does not support them.'),
+  }),
+  z.strictObject({ rejoin: thinkShape.describe('Hang up, wait this long, and call again.') }),
+  z.strictObject({ leave: z.literal(true).describe('Hang up and end the session.') }),
 ] as const;
 type CommonStep = z.output<(typeof commonSteps)[number]>;
 
 const STEPS_MAX = 100;
 
-/** The list under `do:`, with the steps that only this type knows. */
+/** Builds the schema of `do:` from the common steps and the type's own. */
 export const stepsShape = <Own extends readonly z.ZodType[]>(...own: Own) =>
   z
     .array(z.union([...commonSteps, ...own]))
     .min(1)
     .max(STEPS_MAX);
 
-/** Default of `do:`: whoever says nothing stays and talks. */
+/** Default for `do:`: stay in the call and talk. */
 export const TALK_ON: [CommonStep] = [{ talk: { distribution: 'fixed', ms: 3_600_000 } }];
 
 export const callOptions = {
   answer: z
     .strictObject({ after: thinkShape.default({ distribution: 'fixed', ms: 0 }), ring: z.boolean().default(true) })
     .optional()
-    .describe('How an endpoint that waits answers.'),
+    .describe('How the endpoint answers incoming calls.'),
   pin: z
     .strictObject({
       digits: digitsShape,
       after: durationShape.default(500),
-      early: z.boolean().optional().describe('Already into the menu that is heard before the answer.'),
+      early: z.boolean().optional().describe('Send the PIN during early media, for a menu that plays before the answer.'),
     })
     .optional()
-    .describe('Keys pressed after the answer, e.g. ${meeting.passcode}#.'),
-  joinedWhen: z.enum(['answered', 'media']).default('answered').describe('The endpoint is in: with the answer, or with the first packet.'),
-  repeat: z.boolean().default(false).describe('The steps start again when they are through; otherwise the last state stays.'),
+    .describe('DTMF digits to send after the answer, e.g. ${meeting.passcode}#.'),
+  joinedWhen: z
+    .enum(['answered', 'media'])
+    .default('answered')
+    .describe('When the endpoint counts as joined: at the answer, or at the first media packet.'),
+  repeat: z.boolean().default(false).describe('Repeat the steps after the last one. Otherwise the call stays in its final state.'),
   redial: z
     .strictObject({ attempts: z.int().min(0).max(1000).default(3), wait: thinkShape, factor: z.number().min(1).max(10).default(2) })
     .optional()
-    .describe('After a call that failed or was dropped; what the target asks to wait is honoured. Default: the life ends.'),
+    .describe('Redial after a failed or dropped call, honoring any delay that the target requests. By default the session ends.'),
   peerHangUp: z
     .enum(['failure', 'normal'])
     .optional()
-    .describe('What it is when the other side hangs up. Default: failure for who called, normal for who answered.'),
-  answerTimeout: durationShape.default(60_000).describe('A call that nobody answers for this long is taken back.'),
+    .describe('How a hang-up by the peer counts. Default: failure for a caller, normal for a callee.'),
+  answerTimeout: durationShape.default(60_000).describe('Cancel a call that is not answered within this time.'),
 };
 
 const callShape = z.object(callOptions);
-/** With what a conversation has to know of `media:` (media-options.ts). */
+/** The call options, plus the `media:` timeouts that a conversation needs (media-options.ts). */
 export type CallOptions = z.output<typeof callShape> & {
   readonly media: { readonly firstPacketWithin: number; readonly silenceMax: number };
 };
 
-/** A step of a type's own: a request, whose `text` is rendered anew each time, or a state that lasts for a while. */
+/** A protocol-specific step: either a request, whose `text` is rendered on each execution, or a state that is held for some time. */
 export type OwnStep<C extends Call> =
   | { readonly text: Template | null; readonly perform: (call: C, text: string, done: () => void) => void }
   | { readonly think: Think; readonly turn: (call: C, isOn: boolean, done: () => void) => void };
@@ -76,16 +81,16 @@ type CommonCallStep =
 
 export type CallStep<C extends Call> = CommonCallStep | { readonly kind: 'own'; readonly own: OwnStep<C> };
 
-/** What all calls of a group's participants are like. */
+/** Compiled call behavior, shared by the participants of a group. */
 export interface CallBehavior<C extends Call> {
   readonly options: CallOptions;
-  /** False: they wait for calls. */
+  /** False if the participants only wait for incoming calls. */
   readonly isCalling: boolean;
   readonly pin: { readonly digits: Template; readonly afterMs: number; readonly isEarly: boolean } | null;
   readonly steps: readonly CallStep<C>[];
 }
 
-/** `compileOwn`: what becomes of the steps that `stepsShape` was given; absent where it was given none. */
+/** Compiles the call options. `compileOwn` compiles the steps passed to `stepsSchema`, and may be omitted if there are none. */
 export function compileCalls<C extends Call, Own extends object>(
   options: CallOptions & { readonly do: readonly (CommonStep | Own)[] },
   isCalling: boolean,
@@ -100,12 +105,12 @@ export function compileCalls<C extends Call, Own extends object>(
   };
 }
 
-/** Invitations print a PIN as `123 456 789`, and no telephone has a key for the blanks. */
+/** Strips separators, because invitations print a PIN as `123 456 789` and spaces are not DTMF digits. */
 const compileKeys = (digits: string): Template =>
   joinTemplates([compileTemplate(digits)], ([text = '']) => text.replace(/[\s\p{Cf}.-]+/gu, ''));
 
 function unknownStep(step: object): never {
-  throw new Error(`no step: ${JSON.stringify(step)}`);
+  throw new Error(`unknown step: ${JSON.stringify(step)}`);
 }
 
 function compileStep(step: CommonStep): CommonCallStep | null {

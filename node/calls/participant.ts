@@ -1,6 +1,6 @@
-// One participant's life, whatever it calls with: it gets ready, registers where that is wanted, makes calls (again
-// after failures, as the scenario says) or answers them, and leaves politely: it hangs up, then ends its registration.
-// What happens within a call is conversation.ts.
+// Runs one participant's session, independent of the protocol. The participant opens its signaling, registers if
+// configured, and then places calls (redialing as the scenario specifies) or answers them. On a graceful stop it hangs
+// up and then unregisters. conversation.ts handles each call.
 
 import { networkCause } from '../base/network-cause.ts';
 import type { Endpoint, EndpointContext } from '../endpoints/endpoint.ts';
@@ -9,13 +9,10 @@ import { type CallGroup, Conversation, type ConversationEnd } from './conversati
 import { tell } from './telling.ts';
 import type { Call, CallTaker, IncomingCall, Signalling } from './types.ts';
 
-/** Of the grace, what a hang-up may take, and what the end of a registration may take after it. */
+/** Fractions of the grace period allowed for hanging up and for unregistering afterwards. */
 const HANG_UP_SHARE = 0.6;
 const UNREGISTER_SHARE = 0.3;
-/**
- * Between two calls of a life, whatever the scenario says: a peer that refuses at once must not be called in a tight
- * loop.
- */
+/** Minimum delay between calls, regardless of the scenario, so that a peer that rejects immediately is not called in a tight loop. */
 const REDIAL_MS_MIN = 10;
 
 export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
@@ -23,7 +20,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
   readonly #context: EndpointContext;
   readonly #signalling: Signalling<C>;
   #conversation: Conversation<C> | null = null;
-  /** Tells who waits for calls that one is over. */
+  /** Notifies `#waitForCalls` that a call has ended. */
   #onCallEnd: () => void = () => {};
 
   constructor(group: CallGroup<C>, context: EndpointContext, signalling: Signalling<C>) {
@@ -42,7 +39,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
       if (signal.aborted) return;
       if (!isReady) return this.#context.session?.('lost');
       if (!behavior.isCalling) await this.#waitForCalls();
-      // Without a registration the call was due when the life was; else as soon as that was done.
+      // The first call is scheduled for the session start, or for the end of registration if there is one.
       else await this.#makeCalls(registration === null ? dueMs : clock.nowMs());
     } finally {
       signal.removeEventListener('abort', this);
@@ -51,7 +48,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     }
   }
 
-  /** As a listener of the context's signal. */
+  /** Handles the abort event of the context's signal. */
   handleEvent(): void {
     const { signal, graceMs } = this.#context;
     const { clock } = this.#group;
@@ -96,7 +93,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     }
   }
 
-  /** How long to wait before the next attempt; null: no further one. */
+  /** Returns the delay before the next attempt, or null if there are no more attempts. */
   #redialMs({ retryAfterMs }: Extract<ConversationEnd, { kind: 'failed' }>, failures: number): number | null {
     const { redial } = this.#group.behavior.options;
     if (redial === undefined || failures >= redial.attempts) return null;

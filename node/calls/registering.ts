@@ -1,6 +1,6 @@
-// A participant's registration, with a registrar or a gatekeeper: each attempt is measured, one that fails is told and
-// followed by another as telephones do it, unless it could only fail again. The requests themselves, and their renewal
-// in time, are the protocol's stack's.
+// Manages a participant's registration with a SIP registrar or an H.323 gatekeeper. Each attempt is measured. A failed
+// attempt is reported and, unless the failure is permanent, retried with backoff as a phone would. The protocol stack
+// sends the requests and the periodic refreshes.
 
 import type { Clock } from '../base/clock.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
@@ -8,11 +8,11 @@ import type { CallSeries, RequestSeries } from './metrics.ts';
 import { tell, UNANSWERED_MS } from './telling.ts';
 import type { CallFailure, CallRegistration } from './types.ts';
 
-/** Between attempts to register (RFC 5626, 4.5): doubled each time, and shortened by chance by up to a half. */
+/** Exponential backoff between attempts (RFC 5626, 4.5). Jitter shortens each delay by up to half. */
 const RETRY_MS_FIRST = 30_000;
 const RETRY_MS_MAX = 1_800_000;
 
-/** A registration as a stack keeps it. */
+/** A registration as maintained by the protocol stack. */
 export interface Binding {
   state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
   refresh(): void;
@@ -20,13 +20,13 @@ export interface Binding {
 }
 
 export interface Binder {
-  /** Begins to register, and tells `registering` what comes of it. Null: it cannot, and that has been told. */
+  /** Starts registering and reports the results to `manager`. Returns null, after reporting the error, if it cannot start. */
   bind(registering: Registering): Binding | null;
 }
 
 interface Answer {
   readonly atMs: number;
-  /** Since the attempt was due. */
+  /** Measured from the scheduled time of the attempt. */
   readonly responseMs: number;
 }
 
@@ -40,7 +40,7 @@ export class Registering implements CallRegistration {
   readonly #context: EndpointContext;
   readonly #binder: Binder;
   #binding: Binding | null = null;
-  /** Attempts in a row that failed, and when the first of them was due. */
+  /** Number of consecutive failed attempts, and the scheduled time of the first of them. */
   #failures = 0;
   #failedMs = 0;
   #onSettled: ((isRegistered: boolean) => void) | null = null;
@@ -59,7 +59,7 @@ export class Registering implements CallRegistration {
     return settled;
   }
 
-  /** Null unless the last attempt has failed, and another follows. Resolves like `register`. */
+  /** Returns a promise like that of `register` while a retry is pending after a failed attempt, and null otherwise. */
   recovery(): Promise<boolean> | null {
     return this.#failures === 0 || this.#context.signal.aborted ? null : this.#settled();
   }
@@ -73,7 +73,7 @@ export class Registering implements CallRegistration {
 
   unregister(): Promise<void> {
     const binding = this.#binding;
-    // A request that is not answered yet may have arrived, and would keep the name from the next who wants it.
+    // A pending request may have reached the server, where it would block the name for the next endpoint.
     if (binding?.state() === 'registering') binding.unregister();
     if (binding?.state() !== 'registered') return Promise.resolve();
     return new Promise((resolve) => {
@@ -82,11 +82,11 @@ export class Registering implements CallRegistration {
     });
   }
 
-  /** As a listener of the context's signal, while somebody waits for an attempt. */
+  /** Handles the abort event of the context's signal while an attempt is awaited. */
   handleEvent(): void {
     const { series, clock } = this.#group;
     const context = this.#context;
-    // Nothing came, good or bad, though an answer takes milliseconds.
+    // A response normally takes milliseconds, so a long wait without one counts as a failure.
     const waitedMs = clock.nowMs() - context.dueMs;
     if (this.#binding?.state() === 'registering' && this.#failures === 0 && waitedMs > UNANSWERED_MS) {
       series.registerFailed.add(true);
@@ -104,7 +104,7 @@ export class Registering implements CallRegistration {
     this.#settle(true);
   }
 
-  /** `isPassing`: another attempt may go well. */
+  /** Records a failed attempt. `isTransient` means that a retry may succeed. */
   failed(failure: CallFailure, isPassing: boolean, { atMs, responseMs }: Answer): void {
     const { series, clock } = this.#group;
     const context = this.#context;

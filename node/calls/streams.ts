@@ -1,6 +1,6 @@
-// The media of one call as streams of the packet engine, one for each kind that was agreed on: opened when the call
-// opens, moved and closed as agreements change, directed by hold and mute. How an agreement comes about is the type's
-// signalling. RTP goes only where the run's targets allow, whatever a peer says.
+// Maps the negotiated media of one call to streams of the packet engine, one per media kind. Streams open with the
+// call, follow renegotiation, and obey hold and mute. Negotiation itself belongs to the endpoint type's signaling. RTP
+// is sent only to the run's allowed targets, whatever address the peer signals.
 
 import { uriHost } from '../base/host-port.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
@@ -10,26 +10,26 @@ import type { KindMedia, MediaGroup, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
 import type { CallMedia } from './types.ts';
 
-/** What was agreed on with the peer for one kind of media. */
+/** The negotiated parameters for one media kind. */
 export interface AgreedStream {
   readonly kind: MediaKind;
-  /** Ours: may we send, may we expect to receive. */
+  /** Directions from the local point of view. */
   readonly isSending: boolean;
   readonly isReceiving: boolean;
   readonly codec: { readonly name: string; readonly clockRateHz: number };
-  /** Where each direction is agreed on by itself: what comes in, and the codec whose figures its MOS takes. */
+  /** Set if each direction is negotiated separately (H.323): the incoming codec, and the codec whose parameters are used for its MOS. */
   readonly incoming?: { readonly codec: AgreedStream['codec']; readonly scoredAs: string };
   readonly sendPayloadType: number;
   readonly receivePayloadTypes: readonly number[];
-  /** Of telephone-event (RFC 4733); null: the peer does not take it. */
+  /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
   readonly dtmfPayloadType: number | null;
   readonly remote: RemoteMedia;
-  /** How long the peer wants our packets to be; null: it does not say. */
+  /** Packet duration requested by the peer, or null if unspecified. */
   readonly ptimeMs: number | null;
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
 }
 
-/** The endpoint whose call it is. */
+/** The endpoint that owns the call. */
 export type Caller = Pick<EndpointContext, 'rng' | 'mile' | 'scored'>;
 
 interface OpenStream {
@@ -38,16 +38,19 @@ interface OpenStream {
 }
 
 export class CallStreams implements CallMedia {
-  /** What peers may be told of our streams beforehand. */
+  /** Stream identifiers that can be signaled to the peer in advance. */
   readonly cname: string;
   readonly ssrcs: Readonly<Record<'audio' | 'video', number>>;
   readonly #group: MediaGroup;
   readonly #ports: MediaPorts;
   readonly #caller: Caller;
   readonly #streams = new Map<MediaKind, OpenStream>();
-  /** Null before anything was agreed on. */
+  /** Null until the first negotiation completes. */
   #agreed: readonly AgreedStream[] | null = null;
-  /** Kinds that went both ways once: when the peer then only sends, it holds, and need not even do that. */
+  /**
+   * Media kinds that have been bidirectional. If the peer later switches one to send-only, it has put the call on hold
+   * and need not send at all.
+   */
   readonly #wasTwoWay = new Set<MediaKind>();
   #isMuted = false;
   #isHeld = false;
@@ -65,8 +68,8 @@ export class CallStreams implements CallMedia {
   }
 
   /**
-   * Takes over what was agreed, first or again, each kind once; or says why RTP may not go where the peer wants it.
-   * Streams that are new in a running call begin at `atMs`.
+   * Applies the result of a negotiation, with at most one entry per media kind. Streams added to a running call start
+   * at `atMs`. Returns an error message if a remote address is not an allowed target, and null otherwise.
    */
   agree(agreed: readonly AgreedStream[], atMs = this.#group.nowMs()): string | null {
     for (const { isSending, remote } of agreed) {
@@ -95,7 +98,7 @@ export class CallStreams implements CallMedia {
     this.#openStreams();
   }
 
-  /** Of whichever stream is first. */
+  /** Reports the first packet of any stream, once. */
   #heard(atMs: number): void {
     const tell = this.#onFirstPacket;
     this.#onFirstPacket = () => {};
@@ -111,7 +114,7 @@ export class CallStreams implements CallMedia {
     return this.#isHeld;
   }
 
-  /** Held by us: nothing is sent, and what comes in is neither measured nor missed. */
+  /** Sets local hold: nothing is sent, and incoming media is neither measured nor expected. */
   setHeld(isHeld: boolean): void {
     this.#isHeld = isHeld;
     this.#direct();
@@ -126,7 +129,7 @@ export class CallStreams implements CallMedia {
     this.#streams.get(kind)?.stream.sendKeyframe();
   }
 
-  /** Content is never missed. */
+  /** Content streams are never required to deliver packets. */
   expectsPackets(): boolean {
     return !this.#isHeld && (this.#agreed === null || this.#expects('audio') || this.#expects('video'));
   }
@@ -135,12 +138,12 @@ export class CallStreams implements CallMedia {
     return this.#agreed?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
   }
 
-  /** Where each direction is agreed on by itself, the end of ours says nothing of the other. */
+  /** If each direction is negotiated separately, closing the outgoing one does not imply a hold. */
   #isHeldByPeer({ kind, isSending, incoming }: AgreedStream): boolean {
     return !isSending && incoming === undefined && this.#wasTwoWay.has(kind);
   }
 
-  /** Pictures do not make up for sound: an overloaded bridge may forward them while its mixer is dead. */
+  /** Video does not substitute for audio, because an overloaded bridge may forward video while its audio mixer is dead. */
   packetsReceived(): number {
     return this.#receivedOf(this.#expects('audio') ? 'audio' : 'video');
   }
@@ -155,7 +158,7 @@ export class CallStreams implements CallMedia {
 
   silenceClue(): string | null {
     const stranger = this.#ports.audio?.stranger() ?? this.#ports.video?.stranger() ?? null;
-    return stranger ?? (this.#expects('audio') && this.#receivedOf('video') > 0 ? 'it is the audio that is missed' : null);
+    return stranger ?? (this.#expects('audio') && this.#receivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
   }
 
   leave(): void {
@@ -169,13 +172,13 @@ export class CallStreams implements CallMedia {
 
   #end(end: (stream: MediaStream) => void): void {
     for (const { stream, agreed } of this.#streams.values()) {
-      // Whoever holds the call to its end did not fall silent.
+      // Silence from a peer that keeps the call on hold until the end is not an outage.
       if (this.#isHeldByPeer(agreed)) stream.setReceiving(false);
       end(stream);
     }
   }
 
-  /** Opens what is new or coded otherwise than before, moves what has moved, closes what is gone. */
+  /** Opens streams that are new or have a different encoding, retargets those whose address changed, and closes those that were removed. */
   #openStreams(): void {
     const agreed = this.#agreed ?? [];
     for (const [kind, { stream, agreed: before }] of this.#streams) {
@@ -187,10 +190,10 @@ export class CallStreams implements CallMedia {
       const open = this.#streams.get(each.kind);
       if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), agreed: each });
       else {
-        // Who holds by SDP may name no address; a direction that is agreed on by itself always has one.
+        // An SDP hold may carry no address. A separately negotiated direction always has one.
         if (each.isSending || each.incoming !== undefined) open.stream.retarget(each.remote);
         if (!isReceivedAs(each, open.agreed)) open.stream.recode(this.#receiveOf(each), each.dtmfPayloadType);
-        // The silence of a peer that held is no gap.
+        // Silence during the peer's hold does not count as a gap.
         if (this.#isHeldByPeer(open.agreed) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
         open.agreed = each;
       }
@@ -205,7 +208,7 @@ export class CallStreams implements CallMedia {
       payloadTypes: receivePayloadTypes,
       clockRateHz,
       codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
-      // What a peer makes of opus is its own choice.
+      // An Opus sender chooses its own bitrate.
       expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
       expectedPacketsPerSecond: script !== null && kind === 'audio' ? scriptPacketsPerSecond(script) : undefined,
     };
@@ -220,14 +223,14 @@ export class CallStreams implements CallMedia {
     return this.#group.engine.openStream({
       port: this.#ports[kind] as MediaPort,
       remote,
-      // Each presentation is a source of its own: the one before has said goodbye.
+      // Each presentation needs a new SSRC, because the previous one has sent an RTCP BYE.
       ssrc: kind === 'content' ? rng.uint32() : this.ssrcs[kind],
       firstSequence: rng.below(0x10000),
       firstTimestamp: rng.uint32(),
       cname: this.cname,
       script,
       sendPayloadType,
-      // Calls that were answered in the same millisecond must not send in the same millisecond for ever.
+      // A random phase keeps calls that were answered in the same millisecond from sending in lockstep.
       startAtMs: this.#startMs + rng.float() * spacingMs,
       receive: this.#receiveOf(agreed),
       dtmfPayloadType,
@@ -239,7 +242,7 @@ export class CallStreams implements CallMedia {
     });
   }
 
-  /** What every stream sends and measures now. */
+  /** Applies the negotiated direction, mute and hold to every stream. */
   #direct(): void {
     for (const { stream, agreed } of this.#streams.values()) {
       stream.setSending(agreed.isSending && !this.#isMuted && !this.#isHeld);
@@ -248,7 +251,7 @@ export class CallStreams implements CallMedia {
   }
 }
 
-/** Another codec, number or key makes it another stream. */
+/** A change of codec, payload type or SRTP key requires a new stream. */
 const isCodedAs = (one: AgreedStream, other: AgreedStream): boolean =>
   one.codec.name === other.codec.name && one.sendPayloadType === other.sendPayloadType && keysOf(one) === keysOf(other);
 

@@ -1,12 +1,15 @@
-// How what goes wrong in a participant's life is told: counted in the type's own series, and with its cause and an
-// example in the error table.
+// Reports a participant's errors. Each is counted in the endpoint type's series and added to the error table with its
+// cause and an example.
 
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { missingNames, type Template } from '../plan/template.ts';
 import type { CallSeries } from './metrics.ts';
 import type { Trouble } from './types.ts';
 
-/** An answer takes milliseconds: who leaves within this time has not been kept waiting. */
+/**
+ * A participant that leaves after waiting longer than this without any response reports a failure. A response normally
+ * takes milliseconds.
+ */
 export const UNANSWERED_MS = 2_000;
 
 export function tell({ cause, detail, fields, side }: Trouble, series: CallSeries, context: EndpointContext): void {
@@ -15,7 +18,7 @@ export function tell({ cause, detail, fields, side }: Trouble, series: CallSerie
   else context.fail(cause, detail, fields);
 }
 
-/** The template's text; null, and told, when a name in it has no value. */
+/** Renders a template. If a variable has no value, reports the error and returns null. */
 export function textOf(template: Template, context: EndpointContext): string | null {
   const text = template.render(context.values);
   if (text !== undefined) return text;
@@ -23,6 +26,6 @@ export function textOf(template: Template, context: EndpointContext): string | n
   return null;
 }
 
-/** What silence is told as: somebody may have sent from where nobody expected it. */
+/** Describes a media timeout. `hint` may explain it, for example packets from an unexpected address. */
 export const silenceOf = (ms: number, stranger: string | null): string =>
   `no packet within ${ms} ms${stranger === null ? '' : `; ${stranger}`}`;

@@ -1,123 +1,131 @@
-// What a participant of a conference needs of a protocol: signalling that gets it into calls, and media that are heard
-// and seen in one. participant.ts and conversation.ts live on these interfaces and know no protocol; an endpoint type
-// implements them. Everything is told by plain calls of `CallListener`, with the clock time of the packet that caused
-// it. A call has a moment when somebody takes it (`answered`) and one when media can flow (`opened`). Often they are
-// the same; but there may be channels to open in between (H.323), or paths to check and keys to agree on (WebRTC).
+// Interfaces between a conference participant and a protocol: signaling to set up calls, and the media within a call.
+// participant.ts and conversation.ts depend only on these, and each endpoint type implements them. Events are delivered
+// through `CallListener`, with the clock time of the packet that caused them.
+//
+// A call is first `answered` and then `opened` (media can flow). The two often coincide, but H.323 may have to open
+// logical channels in between, and WebRTC runs ICE and DTLS.
 
 import type { ErrorFields } from '../base/error-fields.ts';
 
-/** What a participant calls and is called with: a phone, a terminal, a browser's tab. */
+/** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
 export interface Signalling<C extends Call = Call> {
-  /** Null: nobody has to know where the participant is before it calls. */
+  /** Null if the participant does not register. */
   readonly registration: CallRegistration | null;
   /**
-   * Gets what calls need: ports, sockets, a login. `taker`: gets calls that come in; null: there is nobody to take them.
-   * False: it could not, and that has been told. Rejects with a network's error, which the participant tells.
+   * Acquires the resources for calls: ports, sockets, a login. `handler` receives incoming calls, and is null if none
+   * are accepted. Resolves to false after reporting a failure, or rejects with a network error for the participant to
+   * report.
    */
   open(taker: CallTaker<C> | null): Promise<boolean>;
-  /** A new call; its times count from `dueMs`. Null: there is none to make, and that has been told. */
+  /** Places a call whose latencies are measured from `dueMs`. Returns null, after reporting the error, if it cannot be placed. */
   dial(dueMs: number): C | null;
-  /** Null: a call can be made now. Else it resolves when one can, or with false when none will. */
+  /**
+   * Returns null if a call can be placed immediately. Otherwise the promise resolves to true once one can, or to false
+   * if none ever will.
+   */
   blocked?(): Promise<boolean> | null;
-  /** The network is gone for a moment: calls end without a word to the peer. */
+  /** Simulates a brief network outage: calls end without notifying the peer. */
   cut?(): void;
-  /** Drops all without a word to anybody; also when `open` has failed half way. */
+  /** Releases everything without notifying the peer. Safe to call after `open` failed partway. */
   close(): void;
 }
 
 export interface CallRegistration {
-  /** False: it did not come about, and that has been told, or the life is over. */
+  /** Resolves to false if registration failed (already reported) or the session ended. */
   register(): Promise<boolean>;
-  /** Resolves when the answer is there; at once when nothing was confirmed. */
+  /** Resolves when the response arrives, or immediately if the registration was never confirmed. */
   unregister(): Promise<void>;
 }
 
 export interface CallTaker<C extends Call = Call> {
-  /** Who is in a call takes no second one: the signalling says so to the caller. */
+  /** True during a call. Signaling then rejects further calls as busy. */
   isBusy(): boolean;
-  /** A call whose media we can talk with. It is listened to before this returns. */
+  /** Takes an incoming call with compatible media. A listener is attached before this returns. */
   take(call: C & IncomingCall): void;
 }
 
-/** A `done` that it is given is called at most once, and never within the same call. */
+/** One call. Every `done` callback is invoked at most once, and never synchronously. */
 export interface Call {
   readonly direction: 'out' | 'in';
   readonly media: CallMedia;
-  /** At once after the call was made or came in. Nothing is told within a call of ours. */
+  /** Must be called immediately after the call is placed or received. Events are never emitted synchronously from a method call. */
   listen(listener: CallListener): void;
-  /** Both sides pause, or go on; `done` when the peer has agreed, or will not. */
+  /** Holds or resumes the call. `done` is called when the peer has accepted or rejected the request. */
   hold(isHeld: boolean, done: () => void): void;
-  /** One key, where media cannot carry it. */
+  /** Sends one DTMF digit through signaling, for calls whose media cannot carry it. */
   key(digit: string, done: () => void): void;
-  /** Keys before the answer, where signalling can carry them then. */
+  /** Sends DTMF digits before the answer if signaling can carry them. Returns whether they were sent. */
   maybeKeyEarly?(digits: string): boolean;
-  /** Takes back what was not answered, ends what was. Safe at any time; `failed` or `ended` follows. */
+  /** Cancels an unanswered call or ends an answered one. Safe at any time; `failed` or `ended` follows. */
   hangUp(): void;
 }
 
 export interface IncomingCall extends Call {
   ring(): void;
-  /** Does nothing when the caller has given up. */
+  /** Has no effect if the caller has canceled. */
   answer(): void;
 }
 
 export interface CallMedia {
   /**
-   * Media are agreed on and flow from now on. `onFirstPacket` at most once; at once where some flowed before, as it does
-   * when this is called again for a call that is answered after early media.
+   * Starts the negotiated media. `onFirstPacket` is called at most once. It is called immediately if packets have
+   * already arrived, as when a call with early media is answered.
    */
   start(atMs: number, onFirstPacket: (atMs: number) => void): void;
   setMuted(isMuted: boolean): void;
-  /** Presses keys within the audio. Clock time of the end of the last one; null: the peer does not take them so. */
+  /**
+   * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does
+   * not accept them this way.
+   */
   press(digits: string): number | null;
-  /** Whether something should be coming in now; true as well while that is still being agreed on. */
+  /** Whether incoming packets are expected. Also true while negotiation is in progress. */
   expectsPackets(): boolean;
-  /** Of the stream by which the call is alive: its audio, or else its video. */
+  /** Packet count of the stream that shows the call is alive: audio, or video if there is no audio. */
   packetsReceived(): number;
-  /** Nothing has come for too long: that silence is an outage, and is scored as one. */
+  /** Scores the current silence as an outage, after a media timeout. */
   markLost(forMsMax: number): void;
-  /** What may explain a silence, in words, such as who sent us media that was not agreed on. */
+  /** Returns a possible explanation for missing media, such as packets from an address that was not negotiated. */
   silenceClue(): string | null;
-  /** Nothing more is sent; what the peer sends until it knows is still measured. */
+  /** Stops sending. Packets that the peer still sends are measured. */
   leave(): void;
   close(): void;
 }
 
-/** The last is `failed`, for a call that nobody took, or `ended`. One of them always comes. */
+/** Receives call events. The last event is always `failed` (the call was never answered) or `ended`. */
 export interface CallListener {
-  /** Somebody on the way has the call: a proxy, or the peer itself. */
+  /** A proxy or the peer has received the call. */
   underWay(): void;
   ringing(responseMs: number): void;
-  /** Media can flow before somebody takes the call: announcements, menus, tones. */
+  /** Early media can flow before the answer: announcements, menus, tones. */
   early(atMs: number, responseMs: number): void;
-  /** Somebody took the call. `responseMs`: since it was due. */
+  /** The call was answered. `responseMs` is measured from its scheduled start. */
   answered(atMs: number, responseMs: number): void;
-  /** Media can flow; not before `answered`. */
+  /** Media can flow. Never precedes `answered`. */
   opened(atMs: number): void;
-  /** The call stands and is of no use, e.g. for want of a common codec: we hang up. */
+  /** The call is established but unusable, for example without a common codec. The participant hangs up. */
   useless(cause: string, detail: string): void;
-  /** Something that we asked for within the call was refused; the call goes on. */
+  /** An in-call request was rejected. The call continues. */
   refused(cause: string, detail: string): void;
   failed(failure: CallFailure): void;
-  /** Who called has given up, or somebody else has answered. */
+  /** The caller canceled, or the call was answered elsewhere. */
   withdrawn(): void;
-  /** The peer never answered our goodbye; `ended` may have come long before. */
+  /** The peer never responded to the hang-up. This may follow long after `ended`. */
   goodbyeLost(detail: string): void;
-  /** `by`: 'remote' when the peer hung up, 'local' when we did, else what ended it, as one word. */
+  /** `by` is 'remote' if the peer hung up, 'local' if this side did, or otherwise a one-word reason. */
   ended(by: string, detail: string): void;
 }
 
-/** What went wrong, as the report counts it. */
+/** An error as counted in the report. */
 export interface Trouble {
-  /** One word of a small set. */
+  /** Stable identifier from a small set. */
   readonly cause: string;
   readonly detail: string;
   readonly fields?: ErrorFields | undefined;
-  /** Whose fault it is; the generator's own spoils the run. */
+  /** The side at fault. A generator error taints the run. */
   readonly side: 'target' | 'generator';
 }
 
 export interface CallFailure extends Trouble {
-  /** The least to wait before the next attempt, as the target asked; null: it did not. */
+  /** Minimum delay before the next attempt, as requested by the target, or null. */
   readonly retryAfterMs: number | null;
 }

@@ -1,6 +1,7 @@
-// Between H.245's logical channels and the streams of node/calls. A channel is one direction, opened and closed by its
-// sender at any time and with a codec of its own; a stream is both directions of a kind with their RTCP. Audio and video
-// streams outlast their channels, so that a hold does not end what is measured; content comes and goes with them.
+// Maps H.245 logical channels to call streams. A channel is unidirectional, has its own codec, and can be opened or
+// closed by its sender at any time; a stream covers both directions of one media kind and their RTCP. Audio and video
+// streams outlive their channels, so that a hold does not end their measurements. Content streams open and close with
+// their channels.
 
 import type { MediaPorts } from '../../calls/media-group.ts';
 import { MEDIA_KINDS, type MediaKind, type Streams } from '../../calls/media-options.ts';
@@ -11,21 +12,24 @@ import type { StreamOptions } from '../../media/stream-options.ts';
 import { codecsOf, streamBitsPerSecond } from '../../media/stream-scripts.ts';
 import type { H323Options } from './options.ts';
 
-/** Calls are rated in B channels of ISDN. */
+/** Call rates are multiples of an ISDN B channel. */
 const RATE_STEP_BPS = 64_000;
 const PROFILE_PACKET_MS = 20;
 /**
- * G.113 rates these above G.711 on the wideband scale, and not at all on the narrowband one that every other score is
- * on. There they are taken to be as good as G.711, as Opus is.
+ * G.113 rates these codecs above G.711 on the wideband scale, but not on the narrowband scale that all other scores
+ * use. Like Opus, they are scored as G.711.
  */
 const SCORED_AS: Readonly<Record<string, string>> = { G722: 'PCMU', G7221: 'PCMU' };
 
 export interface Offers {
-  /** Of a call in one direction, without content. */
+  /** Call rate in one direction, excluding content. */
   readonly bitsPerSecond: number;
-  /** The same object for the same ports, so that the stack encodes it once. */
+  /** Returns the local media for the given ports. The object is cached, so that the stack encodes it only once. */
   readonly at: (ports: MediaPorts) => LocalMedia;
-  /** The peer takes less than we send on it, by its capabilities or by flow control. A limit of 0 is followed. */
+  /**
+   * Whether the send rate exceeds the peer's limit from its capabilities or from flow control. A limit of 0 is obeyed,
+   * and so is never exceeded.
+   */
   readonly isAboveLimit: (channel: Channel) => boolean;
 }
 
@@ -62,10 +66,10 @@ export function createOffers(options: H323Options, streams: Required<Streams>): 
   };
 }
 
-/** A peer that has no channel open for its voice is a silent one. */
+/** Audio (or video, in a call without audio) is expected even if the peer has no channel open for it. Such a peer counts as silent. */
 const isOwed = (kind: MediaKind, { media }: H323Options): boolean => kind === (media.audio === false ? 'video' : 'audio');
 
-/** The streams of the channels that are open now. `before`: what this gave last time. */
+/** Returns the streams for the open channels. `before` is the previous result. */
 export function agreedOf(channels: readonly Channel[], before: readonly AgreedStream[], options: H323Options): AgreedStream[] {
   return MEDIA_KINDS.flatMap((kind) => {
     const earlier = before.find((stream) => stream.kind === kind);
@@ -76,7 +80,7 @@ export function agreedOf(channels: readonly Channel[], before: readonly AgreedSt
   });
 }
 
-/** A direction that is not open stays as it was, or is taken to become like the other. */
+/** A direction without an open channel keeps its previous parameters, or else mirrors the other direction. */
 function streamOf(
   kind: MediaKind,
   channels: readonly Channel[],
@@ -91,11 +95,11 @@ function streamOf(
   const outgoing = (send === undefined ? earlier : undefined) ?? {
     codec: either.codec,
     sendPayloadType: either.payloadType,
-    // The peer says how long packets may be, not how long it wants them.
+    // The peer signals a maximum packet duration, not a preferred one.
     ptimeMs: either.ptimeMs !== null && either.ptimeMs < packetMsOf(options) ? either.ptimeMs : null,
   };
   const named = { host: either.rtp.host, port: either.rtp.port, rtcpPort: either.rtcp.port, ssrc: null };
-  // A channel towards us names only its RTCP port: while that stays, the RTP port that we knew beats a guess.
+  // An incoming channel signals only the RTCP port. While that is unchanged, the known RTP port is better than a guess.
   const isInPlace = send === undefined && earlier?.remote.host === named.host && earlier.remote.rtcpPort === named.rtcpPort;
   return {
     kind,

@@ -1,5 +1,5 @@
-// From options to what endpoints use, once a group: places, templates of aliases, the streams behind a profile, and what
-// the steps that only H.323 has do.
+// Compiles H.323 options once per group: server addresses, alias templates, the streams of a media profile, and the
+// H.323-specific steps.
 
 import type { Streams } from '../../calls/media-options.ts';
 import { type CallBehavior, compileCalls, type OwnStep } from '../../calls/options.ts';
@@ -9,18 +9,18 @@ import { CALL_PORT, type Place, parsePlace, RAS_PORT } from './dialling.ts';
 import type { H323Line } from './line.ts';
 import { type H323Options, type H323Step, pictureShape } from './options.ts';
 
-/** Each is null where it is not written as one; the gatekeeper also where there is none. */
+/** Parses the server and gatekeeper addresses. Each is null if invalid, and the gatekeeper also if the endpoints do not register. */
 export function placesOf(options: H323Options): { readonly server: Place | null; readonly gatekeeper: Place | null } {
   const { register } = options;
   const server = parsePlace(options.server, CALL_PORT);
   if (register?.gatekeeper !== undefined) return { server, gatekeeper: parsePlace(register.gatekeeper, RAS_PORT) };
   if (register === undefined || server === null) return { server, gatekeeper: null };
-  // The server is the gatekeeper, and so a port of its own is that of RAS.
+  // The server is also the gatekeeper, so a non-default port is taken as the RAS port.
   const { host, port } = server;
   return { server: { host, port: CALL_PORT }, gatekeeper: { host, port: port === CALL_PORT ? RAS_PORT : port } };
 }
 
-/** The profile is VP8 elsewhere, which no room system has. */
+/** In other endpoint types this profile means VP8, which room systems do not support. */
 function picturesOf(written: H323Options['media']['video']): StreamOptions {
   return written && { ...(written === 'video-150k' ? pictureShape.parse({}) : written), isDecodable: true };
 }
@@ -31,14 +31,14 @@ export const streamsOf = ({ media }: H323Options): Required<Streams> => ({
   content: picturesOf(media.content),
 });
 
-/** H.245 tells no SSRC: calls between two shared ports could not be told apart. */
+/** H.245 does not signal SSRCs, so calls between two shared ports could not be distinguished. */
 export const portsOf = ({ media, call }: H323Options): 'shared' | 'own' => media.ports ?? (call === undefined ? 'own' : 'shared');
 
 export interface CompiledH323 {
   readonly from: readonly Template[];
   readonly displayName: Template;
   readonly auth: { readonly user: Template | null; readonly password: Template } | null;
-  /** Null: the participants wait for calls. */
+  /** Null if the participants only wait for incoming calls. */
   readonly call: Template | null;
   readonly behavior: CallBehavior<H323Line>;
 }

@@ -1,5 +1,5 @@
-// How places and callees are written: h323:ALIAS@HOST:PORT and its parts (H.323, 7.1.4). A host that is the server, or an
-// IP address, says where a call goes; any other belongs to the name that is asked for, as in room@video.example.com.
+// Parses server addresses and dial strings of the form h323:ALIAS@HOST:PORT (H.323, 7.1.4). A host that is the server
+// or an IP address selects the call's destination. Any other host is part of the alias, as in room@video.example.com.
 
 import { isIP } from 'node:net';
 import { parseAlias } from '../../h323/addresses.ts';
@@ -12,28 +12,31 @@ export const RAS_PORT = 1719;
 
 const SCHEME = /^h323:(\/\/)?/i;
 const PLACE = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+))(?::(\d{1,5}))?$/i;
-/** As the keypads of room systems have it, and so invitations. */
+/** HOST##ALIAS, as dialed on room systems and printed in invitations. */
 const HOST_FIRST = /^([^#@]+)##(.+)$/;
-/** Meant as a place, whether it is one or not. */
+/** Matches text that is meant as an address, even an invalid one. */
 const LIKE_PLACE = /^(\d+(\.\d+){3}|\[.*\]):\d*$/;
 
-/** The host may be a name. */
+/** The host may be a hostname or an IP address. */
 export interface Place {
   readonly host: string;
   readonly port: number;
 }
 
-/** Of [h323:]HOST[:PORT]; null for anything else. */
+/** Parses [h323:]HOST[:PORT]. Returns null for anything else. */
 export function parsePlace(text: string, usualPort: number): Place | null {
   const rest = text.replace(SCHEME, '');
   const [, literal, name, digits] = PLACE.exec(isIP(rest) === 6 ? `[${rest}]` : rest) ?? [];
-  // Targets are compared as text with what peers tell in bytes.
+  // IPv6 is normalized, because targets are compared as text with addresses that peers send in binary.
   const host = literal !== undefined && isIP(literal) === 6 ? formatIpv6(parseIpv6(literal)) : name?.toLowerCase();
   const port = Number(digits ?? usualPort);
   return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
 }
 
-/** Tables have numbers as people print them, and H.225.0 has digits only. Null: empty, or too long. */
+/**
+ * Parses an alias. Phone numbers lose their punctuation, because H.225.0 allows only digits. Returns null if the alias
+ * is empty or too long.
+ */
 export function aliasOf(text: string): Alias | null {
   const trimmed = text.trim();
   return parseAlias(/^\+?(\d+)$/.exec(listedUser(trimmed))?.[1] ?? trimmed);
@@ -41,11 +44,11 @@ export function aliasOf(text: string): Alias | null {
 
 export interface Callee {
   readonly to: readonly Alias[];
-  /** Null: it names none. */
+  /** Null if the dial string has no address. */
   readonly address: Address | null;
 }
 
-/** `serverIp`: what the server's host stands for. Null: it is nobody's name. */
+/** Parses a dial string. `serverIp` is the resolved address of the server. Returns null if the string is invalid. */
 export function parseCallee(text: string, server: Place, serverIp: string): Callee | null {
   if (/^(sips?|tel):/i.test(text)) return null;
   const written = text.trim().replace(SCHEME, '');

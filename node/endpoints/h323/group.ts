@@ -1,5 +1,5 @@
-// What the participants of one group share in a worker: the H.323 stack, the packet engine with the group's media, and the
-// addresses of server and gatekeeper. Made once before the run and closed after it.
+// Resources shared by a group's H.323 participants in one worker: the H.323 stack, the packet engine with the group's
+// media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
 import { hostOf, uriHost } from '../../base/host-port.ts';
 import { addressOf, prepareMedia } from '../../calls/media-group.ts';
@@ -15,7 +15,7 @@ import type { Place } from './dialling.ts';
 import type { H323Options } from './options.ts';
 import { type H323Group, RoomSystem } from './room-system.ts';
 
-/** H.323 speaks of addresses only: that of a host which the scenario names is a target as far as its name is. */
+/** H.323 signals only IP addresses. An address that was resolved from a hostname is checked against the allowed targets under that name. */
 function createAddressBook(admitTarget: (url: string) => void) {
   const names = new Map<string, string>();
   return {
@@ -34,11 +34,11 @@ function createAddressBook(admitTarget: (url: string) => void) {
 
 function timersOf({ timeouts = {}, answerTimeout }: H323Options): Partial<H323Timers> {
   const written = Object.entries(timeouts).map(([name, ms]) => [`${name}Ms`, ms]);
-  // The participant gives up first, with the cause that every calling type has for it.
+  // The stack's timer is longer, so that the participant times out first, with the cause that all calling types use.
   return { ...Object.fromEntries(written), ringMs: 2 * answerTimeout };
 }
 
-/** The options must have passed check(): the server is a place. */
+/** Prepares a group. The options must have passed check(), so the server address is valid. */
 export async function prepareH323(context: GroupContext<H323Options>): Promise<EndpointFactory> {
   const { options, recorder, clock } = context;
   const compiled = compileH323(options);

@@ -1,7 +1,6 @@
-// Endpoint type `h323`: room systems that register, call into meetings or answer, with audio, video and presentations of
-// measured quality. options.ts is what a scenario may say, room-system.ts a participant's signalling, line.ts one call,
-// channels.ts its media. What a participant does with them is node/calls; the stack is node/h323, and is loaded only by
-// a worker that has such a group.
+// Endpoint type `h323`: room systems that register and place or answer calls, with quality measurement for audio, video
+// and content. options.ts has the schema, room-system.ts a participant's signaling, call-adapter.ts one call, and
+// channels.ts its media. The H.323 stack is loaded only by workers that run such a group.
 
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
@@ -16,7 +15,7 @@ import { placesOf, portsOf, streamsOf } from './compile.ts';
 import { aliasOf, parseCallee } from './dialling.ts';
 import { type H323Options, optionsShape } from './options.ts';
 
-/** Of a call: one B channel, and what H.245 can say of H.263. */
+/** Call rate limits: one B channel, and the highest H.263 bitrate that H.245 can signal. */
 const BANDWIDTH_BPS = { min: 64_000, max: 19_200_000 };
 
 const isLiteral = (text: string | undefined): text is string => text !== undefined && !text.includes('${');
@@ -32,22 +31,30 @@ function check(options: H323Options, facts: MachineFacts): Problem[] {
     complain(
       'server',
       `not an H.323 server: ${options.server}`,
-      'write h323:HOST or h323:HOST:PORT, the same for the whole group; a room stands under call',
+      'use h323:HOST or h323:HOST:PORT, the same for the whole group; put the room under call',
     );
   if (gatekeeper === null && register?.gatekeeper !== undefined)
-    complain('register.gatekeeper', `not a gatekeeper: ${register.gatekeeper}`, 'write HOST or HOST:PORT, the same for the whole group');
+    complain(
+      'register.gatekeeper',
+      `invalid gatekeeper address: ${register.gatekeeper}`,
+      'use HOST or HOST:PORT, the same for the whole group',
+    );
   if (server !== null && isLiteral(call) && parseCallee(call, server, server.host) === null)
-    complain('call', `not an H.323 address: ${call}`, 'write ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST');
+    complain('call', `not an H.323 address: ${call}`, 'use ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST');
   if ([from].flat().some((alias) => isLiteral(alias) && aliasOf(alias) === null))
-    complain('from', 'an alias has 1 to 256 characters', 'write a number or a name');
+    complain('from', 'an alias must have 1 to 256 characters', 'use a number or a name');
   if (auth !== undefined && register === undefined)
-    complain('auth', 'the password is for a gatekeeper', "add register: {}; a meeting's PIN stands under pin");
+    complain('auth', 'auth applies only to gatekeeper registration', 'add register: {}, or put a meeting PIN under pin');
   if (call === undefined && register === undefined && listenPort === undefined)
-    complain('call', 'these endpoints call nobody, and nobody can find them', 'add call; or, to wait for calls, register or listenPort');
+    complain(
+      'call',
+      'these endpoints neither place calls nor can be called',
+      'add call to place calls, or register or listenPort to receive them',
+    );
   if (media.content === false && options.do.some((step) => 'content' in step))
-    complain('do', 'the step content has nothing to present', 'add content: video-150k under media');
+    complain('do', 'the content step needs a content stream', 'add content: video-150k under media');
   if (bandwidth !== undefined && (bandwidth < BANDWIDTH_BPS.min || bandwidth > BANDWIDTH_BPS.max))
-    complain('bandwidth', `no call has ${bandwidth} bit/s`, 'write 64k to 19.2M, such as 768k');
+    complain('bandwidth', `call bandwidth of ${bandwidth} bit/s is out of range`, 'use 64k to 19.2M, such as 768k');
   return [...problems, ...checkCallMedia(streamsOf(options), facts, 'QUILT_H323_OPTION')];
 }
 
@@ -56,11 +63,11 @@ function remarks(options: H323Options): Problem[] {
   if (bandwidth === undefined || (typeof media.video === 'object' && media.video.pcap !== undefined)) return [];
   const videoBps = streamBitsPerSecond(streamsOf(options).video);
   if (videoBps <= bandwidth) return [];
-  const message = `peers are told ${bandwidth} bit/s, and get ${videoBps} of video alone`;
-  return [{ code: 'QUILT_ODD_VALUE', message, key: 'bandwidth', hint: 'what is sent is media.video.bitrate' }];
+  const message = `the signaled bandwidth is ${bandwidth} bit/s, but video alone uses ${videoBps} bit/s`;
+  return [{ code: 'QUILT_ODD_VALUE', message, key: 'bandwidth', hint: 'media.video.bitrate sets the rate that is sent' }];
 }
 
-/** The places that are written out, and any port of their hosts: H.245 and media have ports that only a call tells. */
+/** Returns the literal addresses, plus all ports of their hosts, because H.245 and media ports are only known during a call. */
 function targetsOf(options: H323Options): string[] {
   const { server, gatekeeper } = placesOf(options);
   const callee = server !== null && isLiteral(options.call) ? parseCallee(options.call, server, server.host) : null;
@@ -69,7 +76,7 @@ function targetsOf(options: H323Options): string[] {
   );
 }
 
-/** All sockets count as open files; only those of a call lead to the target. */
+/** Every socket counts as an open file, but only a call's sockets connect to the target. */
 function connections(options: H323Options): HeldAtPlaces {
   const ofCall = options.tunnelling ? 1 : 2;
   const ofTerminal = options.register !== undefined ? 2 : options.call === undefined ? 1 : 0;
@@ -82,7 +89,7 @@ const calls = callMetrics('h323', { answer: 'its Connect, admission included', r
 
 export const endpointType: EndpointType<H323Options> = {
   type: 'h323',
-  summary: 'a room system: registers, calls or answers by H.323, with audio, video and presentations of measured quality',
+  summary: 'H.323 room system: registers and places or answers calls, with quality metrics for audio, video and content',
   options: optionsShape,
   once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
   check,
@@ -90,7 +97,7 @@ export const endpointType: EndpointType<H323Options> = {
   connections,
   targets: targetsOf,
   metrics: [
-    // The first trend is the one that stands for the type.
+    // The first trend is the type's primary latency metric.
     ...calls.filter(({ name }) => name === 'h323_call_setup'),
     ...calls.filter(({ name }) => name !== 'h323_call_setup'),
     ...registerMetrics('h323', { answer: 'its confirmation, discovery included', request: 'RRQ' }),

@@ -1,5 +1,5 @@
-// One H.323 call as who is in it sees it (node/calls): what the stack tells becomes what a participant is told, hold is an
-// empty capability set, a key is a userInputIndication, and the call's streams follow its logical channels.
+// Adapts an H.323 call to the protocol-independent `Call` interface. Stack events become listener calls, hold is an
+// empty capability set, a DTMF digit is a userInputIndication, and the media streams follow the logical channels.
 
 import type { MediaGroup } from '../../calls/media-group.ts';
 import type { CallSeries, RequestSeries } from '../../calls/metrics.ts';
@@ -32,7 +32,7 @@ export const failureOf = ({ cause, detail, fields, side }: H323Failure): CallFai
   retryAfterMs: null,
 });
 
-/** `responseMs` null: it was refused, or not answered. */
+/** Records a request's result. `responseMs` is null if it was rejected or timed out. */
 export function recordResponse(series: RequestSeries, method: string, responseMs: number | null): void {
   series.requestFailed(method).add(responseMs === null);
   if (responseMs !== null) series.requestDuration(method).record(responseMs);
@@ -44,19 +44,19 @@ export class H323Line implements Call {
   readonly #group: LineGroup;
   readonly #call: H323Call;
   readonly #dueMs: number;
-  /** The alias that we asked for: of a table's thousand numbers, a failure says which. */
+  /** The dialed alias. Failures include it, because a data table may hold thousands of numbers. */
   readonly #called: string | null;
   #listener: CallListener | null = null;
   #agreed: readonly AgreedStream[] = [];
   #stage: 'calling' | 'early' | 'connected' | 'open' | 'leaving' = 'calling';
-  /** By when a peer that has taken our video should have opened a channel for its own. */
+  /** Deadline for a peer that accepted video to open its own video channel. */
   #videoDueMs = Infinity;
   #hasPeerVideo = false;
   #wasAboveLimit = false;
-  /** The request of the current step, and the name that it is measured under. */
+  /** The current step's pending request, and its method tag in metrics. */
   #awaited: { readonly request: ControlRequest; readonly method: string; readonly done: () => void } | null = null;
 
-  /** `connect`: makes the call, or takes it, with this listener. */
+  /** `connect` places or accepts the call with the given listener. */
   constructor(
     group: LineGroup,
     media: CallStreams,
@@ -82,7 +82,7 @@ export class H323Line implements Call {
     this.#call.setHeld(isHeld);
   }
 
-  /** An indication has no answer. */
+  /** An indication has no response. */
   key(digit: string, done: () => void): void {
     this.#call.sendInput(digit.toUpperCase());
     queueMicrotask(done);
@@ -155,22 +155,23 @@ export class H323Line implements Call {
     this.#agreed = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;
     if (this.#agreed.length === 0) return;
     const refusal = this.#rtcpRefusal() ?? this.media.agree(this.#agreed, atMs);
-    if (refusal !== null) return listener.useless('media-target-refused', `a channel leads elsewhere: ${refusal}`);
+    if (refusal !== null)
+      return listener.useless('media-target-refused', `a logical channel points outside the allowed targets: ${refusal}`);
     this.#startWhatIsOpen(atMs);
     if (this.direction === 'in' || this.#stage !== 'calling') return;
     this.#stage = 'early';
-    // Channels that come with the Connect are told just before it, and are no early media.
+    // Channels opened by the Connect are reported just before it and must not count as early media.
     queueMicrotask(() => {
       if (this.#stage === 'early') listener.early(atMs, atMs - this.#dueMs);
     });
   }
 
-  /** Sound does not wait for the answer about video. */
+  /** Starts audio without waiting for the video channel's response. */
   #startWhatIsOpen(atMs: number): void {
     if (this.#stage === 'connected' && this.#agreed.some(({ isSending }) => isSending)) this.media.start(atMs, () => {});
   }
 
-  /** Reports go to the sender of a channel that we only receive, too. */
+  /** Checks the RTCP addresses, because reports also go to the sender of a receive-only channel. */
   #rtcpRefusal(): string | null {
     try {
       for (const { remote } of this.#agreed)
@@ -186,7 +187,7 @@ export class H323Line implements Call {
     recordResponse(this.#group.series, awaited?.method ?? request, refusal === null ? responseMs : null);
     if (awaited === null) return;
     this.#awaited = null;
-    if (refusal !== null) listener.refused(`${request}-${refusal}`, `${awaited.method} within the call`);
+    if (refusal !== null) listener.refused(`${request}-${refusal}`, `in-call ${awaited.method} request`);
     awaited.done();
   }
 }

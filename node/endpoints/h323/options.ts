@@ -1,6 +1,6 @@
-// What a person writes under `behavior:` of a group with `type: h323`: a room system that registers with a gatekeeper,
-// calls into a meeting or answers calls. Keys that mean what they mean for `sip` have its names; what people do in calls,
-// and most of `media:`, is the same for every calling type (node/calls).
+// Schema of `behavior:` for groups with `type: h323`: room systems that register with a gatekeeper and place or answer
+// calls. Keys have the same names as in `sip` where they mean the same. The in-call steps and most of `media:` are
+// common to all calling types.
 
 import { z } from 'zod';
 import { callMediaOptions } from '../../calls/media-options.ts';
@@ -8,14 +8,16 @@ import { callOptions, stepsShape, TALK_ON } from '../../calls/options.ts';
 import { audioShapeOf, bitrateShape, videoKeys } from '../../media/stream-options.ts';
 import { durationShape, thinkShape } from '../../plan/option-shapes.ts';
 
-const contentStep = z.strictObject({ content: thinkShape.describe('Present for so long (H.239), and talk meanwhile.') });
-const roundTripStep = z.strictObject({ roundTrip: z.literal(true).describe("Send H.245's round-trip request and wait for the answer.") });
+const contentStep = z.strictObject({ content: thinkShape.describe('Present content (H.239) for this long while talking.') });
+const roundTripStep = z.strictObject({
+  roundTrip: z.literal(true).describe('Send an H.245 round-trip delay request and wait for the response.'),
+});
 export type H323Step = z.output<typeof contentStep> | z.output<typeof roundTripStep>;
 
 const videoCodec = z.enum(['H264', 'H263']);
 export const pictureShape = z.strictObject({
   codec: videoCodec.default('H264'),
-  accept: z.array(videoCodec).max(2).optional().describe('A further codec offered.'),
+  accept: z.array(videoCodec).max(2).optional().describe('Additional codec to offer.'),
   ...videoKeys,
 });
 const videoShape = z.union([
@@ -27,24 +29,32 @@ const videoShape = z.union([
 const mediaShape = z.strictObject({
   ...callMediaOptions,
   audio: audioShapeOf(['PCMA', 'G722', 'G7221', 'opus']).default('audio-80k'),
-  ports: callMediaOptions.ports.unwrap().optional().describe('Of a worker, or of each endpoint. Default: own for who waits, else shared.'),
+  ports: callMediaOptions.ports
+    .unwrap()
+    .optional()
+    .describe('One local port per worker (shared) or per endpoint (own). Default: own for callees, shared for callers.'),
   video: videoShape.default(false),
-  content: videoShape.default(false).describe("H.239: others' presentations are received, and the step `content` sends this."),
-  dtmf: z.enum(['rfc4733', 'h245']).default('rfc4733').describe('Keys in the audio where the peer takes them, or as userInputIndication.'),
+  content: videoShape
+    .default(false)
+    .describe('H.239 content: the endpoint receives presentations, and the `content` step sends this stream.'),
+  dtmf: z
+    .enum(['rfc4733', 'h245'])
+    .default('rfc4733')
+    .describe('Send DTMF in the audio stream if the peer supports it (rfc4733), or as userInputIndication (h245).'),
 });
 
-/** Of a gatekeeper, and of a user in H.235. */
+/** Maximum length of a gatekeeper identifier and of an H.235 user name. */
 export const IDENTIFIER_LENGTH_MAX = 128;
 const ALIASES_MAX = 8;
 const aliasShape = z.string().min(1);
 const timeoutShape = durationShape.refine((ms) => ms > 0, 'expected more than 0').optional();
 
 export const optionsShape = z.strictObject({
-  server: z.string().min(1).describe('h323:HOST[:PORT] of the bridge or gateway; with `register`, of the gatekeeper.'),
+  server: z.string().min(1).describe('h323:HOST[:PORT] of the bridge or gateway, or of the gatekeeper if `register` is set.'),
   from: z
     .union([aliasShape, z.array(aliasShape).min(1).max(ALIASES_MAX)])
     .optional()
-    .describe('Own alias, or several: a number or a name. Default: ${endpoint.id}.'),
+    .describe('Local alias or list of aliases, each a number or a name. Default: ${endpoint.id}.'),
   displayName: z.string().optional(),
   auth: z
     .strictObject({
@@ -52,40 +62,40 @@ export const optionsShape = z.strictObject({
       password: z.string(),
     })
     .optional()
-    .describe('For the gatekeeper: H.235.1.'),
+    .describe('H.235.1 credentials for the gatekeeper.'),
   register: z
     .strictObject({
-      gatekeeper: z.string().optional().describe('HOST[:PORT] of RAS; default: the server, with 1719 for 1720.'),
-      id: z
-        .string()
-        .min(1)
-        .max(IDENTIFIER_LENGTH_MAX)
-        .optional()
-        .describe("The gatekeeper's identifier, where one address has several zones."),
-      discover: z.boolean().default(true).describe('A gatekeeper request (GRQ) comes first.'),
+      gatekeeper: z.string().optional().describe('HOST[:PORT] for RAS. Default: the server, with port 1719 instead of 1720.'),
+      id: z.string().min(1).max(IDENTIFIER_LENGTH_MAX).optional().describe('Gatekeeper identifier, if one address serves several zones.'),
+      discover: z.boolean().default(true).describe('Send a gatekeeper request (GRQ) before registering.'),
       expires: durationShape.default(600_000),
     })
     .optional()
-    .describe('Register before anything else, renew in time, ask for admission of each call, unregister on leave.'),
+    .describe('Register first, renew the registration, request admission for each call, and unregister on leaving.'),
   call: aliasShape
     .optional()
-    .describe('Whom to call: ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST. Without it the endpoint waits for calls.'),
-  listenPort: z.int().min(1).max(65_535).optional().describe("Where the group's first endpoint takes calls; the next one a port higher."),
+    .describe('Destination to call: ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST. If omitted, the endpoint waits for calls.'),
+  listenPort: z
+    .int()
+    .min(1)
+    .max(65_535)
+    .optional()
+    .describe("Port on which the group's first endpoint accepts calls. Each further endpoint uses the next port."),
   ...callOptions,
   do: stepsShape(contentStep, roundTripStep).default(TALK_ON),
   media: mediaShape.prefault({}),
   bandwidth: bitrateShape
     .optional()
-    .describe("The call's rate in one direction, as peer and gatekeeper are told. Default: what media take."),
-  fastConnect: z.boolean().default(true).describe('Channels are proposed in the Setup.'),
-  tunnelling: z.boolean().default(true).describe("H.245 within the call's connection; otherwise on one of its own."),
-  earlyH245: z.boolean().default(false).describe('H.245 begins before the answer.'),
+    .describe('Call rate in one direction, as signaled to the peer and the gatekeeper. Default: the rate of the media.'),
+  fastConnect: z.boolean().default(true).describe('Propose logical channels in the Setup (Fast Connect).'),
+  tunnelling: z.boolean().default(true).describe('Tunnel H.245 in the call signaling connection instead of using a separate one.'),
+  earlyH245: z.boolean().default(false).describe('Start H.245 before the call is answered.'),
   role: z.enum(['terminal', 'mcu']).default('terminal').describe('An MCU wins the master-slave determination against terminals.'),
   timeouts: z
     .strictObject({ connect: timeoutShape, setup: timeoutShape, control: timeoutShape, ras: timeoutShape })
     .optional()
-    .describe('For a connection, the first answer to a Setup, an answer of H.245, and one of the gatekeeper.'),
-  userAgent: z.string().min(1).max(64).default('quilt-swarm').describe('The product that peers are told.'),
+    .describe('Timeouts for the TCP connection, the first response to a Setup, an H.245 response, and a RAS response.'),
+  userAgent: z.string().min(1).max(64).default('quilt-swarm').describe('Product name sent to peers.'),
 });
 
 export type H323Options = z.output<typeof optionsShape>;

@@ -1,5 +1,5 @@
-// A participant's room system: its terminal under its own aliases, its registration with the gatekeeper, the local ports
-// of its media, and the calls that it makes and takes. What is done with them is node/calls.
+// A participant's H.323 room system. It owns the terminal with its aliases, the gatekeeper registration and the local
+// media ports, and it places and accepts calls for `CallParticipant`.
 
 import type { Clock } from '../../base/clock.ts';
 import type { MediaPorts } from '../../calls/media-group.ts';
@@ -22,7 +22,7 @@ const userOf = (text: string): string | null => (text === '' || text.length > ID
 export interface H323Group extends CompiledH323, LineGroup {
   readonly clock: Clock;
   readonly stack: H323Stack;
-  /** As the scenario names it, and where that is. */
+  /** The server as written in the scenario, and its resolved address. */
   readonly serverPlace: Place;
   readonly server: Address;
   readonly gatekeeper: Address | null;
@@ -48,7 +48,7 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     const displayName = textOf(this.#group.displayName, this.#context);
     if (aliases.length < from.length || displayName === null) return false;
     const listenPort = options.listenPort === undefined ? 0 : options.listenPort + Number(this.#context.values['endpoint.index']);
-    if (listenPort > PORT_MAX) return this.#cannotListen(`there is no port ${listenPort}: lower listenPort`);
+    if (listenPort > PORT_MAX) return this.#cannotListen(`port ${listenPort} is out of range: lower listenPort`);
     this.#ports = await media.openPorts();
     try {
       this.#terminal = await stack.createTerminal({
@@ -62,7 +62,7 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code !== 'EADDRINUSE' && code !== 'EACCES') throw error;
-      return this.#cannotListen(listenPort === 0 ? `no port is left: ${message}` : `${message}: take another listenPort`);
+      return this.#cannotListen(listenPort === 0 ? `no free port: ${message}` : `${message}: choose a different listenPort`);
     }
     return true;
   }
@@ -72,13 +72,12 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     return false;
   }
 
-  /** Null, and told, where a table's value is empty, too long or of another protocol. */
+  /** Renders and parses a template. Reports an error and returns null if the value is empty, too long or for another protocol. */
   #read<T>(template: Template, parse: (text: string) => T | null): T | null {
     const text = textOf(template, this.#context);
     if (text === null) return null;
     const parsed = parse(text);
-    if (parsed === null)
-      this.#context.broken('cannot-render', `${template.source} is no name that H.323 can carry: '${text.slice(0, 80)}'`);
+    if (parsed === null) this.#context.broken('cannot-render', `${template.source} is not a valid H.323 name: '${text.slice(0, 80)}'`);
     return parsed;
   }
 
@@ -104,7 +103,7 @@ export class RoomSystem implements Signalling<H323Line>, Binder {
     });
   }
 
-  /** Without a registration there is no admission. */
+  /** Calls cannot be admitted without a registration. */
   blocked(): Promise<boolean> | null {
     return this.registration?.recovery() ?? null;
   }

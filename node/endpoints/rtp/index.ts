@@ -1,6 +1,5 @@
-// Endpoint type `rtp`: bare RTP streams, without signalling, to and from addresses that the scenario gives or that a
-// meeting's provisioning returned. options.ts is what a scenario may say, participant.ts the life; the packet engine is
-// node/media.
+// Endpoint type `rtp`: plain RTP streams without signaling, to and from addresses given by the scenario or returned by
+// meeting provisioning. options.ts has the schema, and participant.ts runs a session.
 
 import { lookup as resolve } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
@@ -24,11 +23,11 @@ import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts
 import { optionsShape, type RtpOptions, type StreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
 
-/** As for `sip`. */
+/** The same CPU cost per packet as for `sip`. */
 const MILLICORES_PER_PACKET = 0.009;
 const MILLICORES_IDLE = 0.02;
 
-/** The shape has seen to it that one of the two is there. */
+/** The schema guarantees that exactly one of the two is set. */
 const writtenOf = ({ audio, video }: StreamOptions) =>
   (audio || video || 'audio-80k') as Exclude<StreamOptions['audio'] | StreamOptions['video'], false | undefined>;
 
@@ -38,7 +37,7 @@ function check({ streams }: RtpOptions, facts: MediaFacts): Problem[] {
     for (const key of ['to', 'rtcpTo'] as const) {
       const address = stream[key];
       if (address === undefined || address.includes('${') || /^(\[[^\]]+\]|[^:]+):\d{1,5}$/.test(address)) continue;
-      const hint = 'write host:port, e.g. 10.0.0.6:40000';
+      const hint = 'use host:port, e.g. 10.0.0.6:40000';
       problems.push({ code: 'QUILT_RTP_ADDRESS', message: `not an address: ${address}`, key: `streams[${index}].${key}`, hint });
     }
     for (const kind of ['audio', 'video'] as const) {
@@ -117,15 +116,12 @@ function compileStream(
 
 export const endpointType: EndpointType<RtpOptions> = {
   type: 'rtp',
-  summary: 'bare RTP streams to and from given addresses, with measured quality',
+  summary: 'plain RTP streams to and from given addresses, with quality metrics',
   options: optionsShape,
   once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
   check,
   targets: ({ streams }) => streams.map(({ to }) => to),
-  metrics: [
-    { name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'streams that went wrong', tags: ['cause'] },
-    ...mediaMetrics('rtp'),
-  ],
+  metrics: [{ name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'failed streams', tags: ['cause'] }, ...mediaMetrics('rtp')],
   costMillicores: ({ streams }) =>
     MILLICORES_IDLE + streams.reduce((sum, stream) => sum + streamPacketsPerSecond(writtenOf(stream)), 0) * MILLICORES_PER_PACKET,
   uplinkBps: ({ streams }) => streams.reduce((sum, stream) => sum + streamBitsPerSecond(writtenOf(stream)), 0),

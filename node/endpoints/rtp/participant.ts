@@ -1,5 +1,5 @@
-// The life of an `rtp` endpoint: its streams open when it is due and close when it leaves; in between it only watches
-// that something comes back.
+// Runs the session of an `rtp` endpoint. It opens the streams at its scheduled start, checks that packets keep
+// arriving, and closes the streams when it leaves.
 
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
@@ -26,9 +26,9 @@ export interface RtpGroup {
   readonly engine: MediaEngine;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
-  /** A port for one stream; closing a shared one does nothing. */
+  /** Opens a port for one stream. Closing a shared port has no effect. */
   readonly openPort: () => Promise<MediaPort>;
-  /** Name or literal to IP literal. */
+  /** Resolves a hostname to an IP address. */
   readonly lookup: (host: string) => Promise<string>;
   readonly failure: (cause: string) => void;
 }
@@ -78,7 +78,7 @@ export class RtpParticipant implements Endpoint {
         cname: rng.uint32().toString(36),
         script,
         sendPayloadType: payloadType,
-        // Endpoints that are due together must not send in the same millisecond for ever.
+        // A random phase keeps endpoints that start together from sending in lockstep.
         startAtMs: dueMs + rng.float() * (script.cycleMs / script.packets.length),
         receive: isReceiving
           ? {
@@ -126,7 +126,7 @@ export class RtpParticipant implements Endpoint {
     return { host, port, rtcpPort, ssrc: null };
   }
 
-  /** Null: no SRTP. Undefined: told as broken. */
+  /** Returns null without SRTP, and undefined after reporting a rendering error. */
   #keysOf({ srtp }: CompiledStream): { send: SrtpKey; receive: SrtpKey } | null | undefined {
     if (srtp === null) return null;
     const send = this.#render(srtp.send);
@@ -138,11 +138,11 @@ export class RtpParticipant implements Endpoint {
 
   #render(template: Template): string | undefined {
     const text = template.render(this.#context.values);
-    if (text === undefined) this.#context.broken('cannot-render', `a name has no value in ${template.source}`);
+    if (text === undefined) this.#context.broken('cannot-render', `a variable has no value in ${template.source}`);
     return text;
   }
 
-  /** Until the life is over. Each stream's silence is told once; the others go on. */
+  /** Checks for media timeouts until the session ends. Each silent stream is reported once, and the others continue. */
   async #watch(): Promise<void> {
     const { clock, options } = this.#group;
     const { signal } = this.#context;

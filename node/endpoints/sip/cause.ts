@@ -1,5 +1,5 @@
-// Why a registration or a call did not come about, as one word: the final status, or what the transport said, as other
-// endpoint types say it.
+// Maps a failed SIP registration or call to an error cause: the final status, or the network cause that other endpoint
+// types also use.
 
 import { networkCause, networkFields } from '../../base/network-cause.ts';
 import type { CallFailure } from '../../calls/types.ts';
@@ -15,8 +15,8 @@ function wordOf({ cause, status, reason }: SipFailure): Pick<CallFailure, 'side'
   if (cause === 'auth-rejected' || cause === 'redirect-limit') return { side: 'target', cause };
   if (cause === 'protocol' && status !== null && status < 300) return { side: 'target', cause: 'sdp-missing' };
   if (status !== null) return { side: 'target', cause: `status-${status}` };
-  // The first hop is the server that the scenario names, so whoever is refused was named by the target: in a redirect,
-  // a route or a contact.
+  // The first hop is the scenario's server, so a disallowed address must have come from the target, in a redirect, a
+  // Route or a Contact.
   if (cause === 'not-admitted') return { side: 'target', cause: 'redirect-refused' };
   if (cause !== 'transport' || !/^[A-Z_0-9]+$/.test(reason)) return { side: 'target', cause };
   return { ...networkCause({ code: reason }), fields: networkFields({ code: reason }) };

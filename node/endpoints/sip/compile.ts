@@ -1,5 +1,4 @@
-// From options to what endpoints use, once a group: the server's address, templates of addresses and headers, and what
-// the steps that only SIP has do.
+// Compiles SIP options once per group: the server address, templates for URIs and headers, and the SIP-specific steps.
 
 import { uriHost } from '../../base/host-port.ts';
 import { type CallBehavior, compileCalls, type OwnStep } from '../../calls/options.ts';
@@ -11,7 +10,7 @@ import type { SipOptions, SipStep } from './options.ts';
 
 export interface ServerAddress {
   readonly scheme: 'sip' | 'sips';
-  /** As written: a name or an IP literal, no brackets. */
+  /** Hostname or IP literal as written, without brackets. */
   readonly host: string;
   readonly port: number;
   readonly transport: SipTransportName;
@@ -19,7 +18,7 @@ export interface ServerAddress {
 
 const SERVER = /^(?:(sips?):)?(?:[^@\s]*@)?(\[[0-9a-f:.]+\]|[a-z0-9._-]+)(?::(\d{1,5}))?(?:;lr)?(?:;transport=(udp|tcp|tls))?(?:;lr)?$/i;
 
-/** Null for what is no server address. Ports default to 5060, for TLS 5061 (RFC 3261, 19.1.2). */
+/** Parses a server address, or returns null. The default port is 5060, or 5061 for TLS (RFC 3261, 19.1.2). */
 export function parseServer(text: string): ServerAddress | null {
   const match = SERVER.exec(text);
   if (match === null) return null;
@@ -36,7 +35,7 @@ export interface CompiledSip {
   readonly displayName: Template;
   readonly auth: { readonly user: Template; readonly password: Template } | null;
   readonly registrar: Template;
-  /** Null: the participants wait for calls. */
+  /** Null if the participants only wait for incoming calls. */
   readonly call: Template | null;
   readonly headers: readonly (readonly [string, Template])[];
   readonly behavior: CallBehavior<SipLine>;
@@ -48,18 +47,18 @@ function compileOwn(step: SipStep): OwnStep<SipLine> {
   return { text: compileTemplate(body), perform: (line, text, done) => line.info(type, text, done) };
 }
 
-/** Values before the @ are users, whatever a table has for them; one that is a whole URI stays as it is. */
+/** Compiles a URI template. Values inserted before the @ are normalized as a user part; a value that is the whole URI is left unchanged. */
 function compileUri(uri: string): Template {
   const inUser: Escape = (before) =>
     /^tel:$/i.test(before) || (/^sips?:[^@]*$/i.test(before) && uri.includes('@', before.length)) ? listedUser : undefined;
   return compileTemplate(uri, inUser);
 }
 
-/** In one line, as headers are: cells and blocks of text may have several. */
+/** Joins the text into one line, as headers require. Table cells and YAML blocks may contain line breaks. */
 const compileLine = (text: string): Template =>
   joinTemplates([compileTemplate(text)], ([line = '']) => line.trim().replace(/\s*[\r\n]\s*/g, ' '));
 
-/** `options` must have passed check(): the server is an address. */
+/** Compiles the options. They must have passed check(), so the server address is valid. */
 export function compileSip(options: SipOptions): CompiledSip {
   const server = parseServer(options.server) as ServerAddress;
   const { scheme, host } = server;

@@ -1,5 +1,5 @@
-// What the participants of one group share in a worker: the SIP stack with its sockets, the packet engine with the
-// group's media, and templates. Made once before the run and closed after it.
+// Resources shared by a group's SIP participants in one worker: the SIP stack and its sockets, the packet engine with
+// the group's media, and the templates. They are created before the run and closed after it.
 
 import { isIP } from 'node:net';
 import { uriHost } from '../../base/host-port.ts';
@@ -20,7 +20,7 @@ export interface SipGroup extends CallGroup<SipLine> {
   readonly series: SipSeries;
   readonly stack: SipStack;
   readonly media: MediaGroup;
-  /** URI of the server, as the Route of all requests. */
+  /** URI of the server, used as the Route of all requests. */
   readonly serverUri: string;
   readonly flush: () => void;
   readonly close: () => Promise<void>;
@@ -44,7 +44,7 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
         ? { tls: { isVerified: !options.insecureTls, ...(isIP(server.host) === 0 ? { serverName: server.host } : {}) } }
         : {}),
       timers: { t1Ms: options.t1 },
-      // The server itself was admitted; where its redirects, routes and contacts lead is asked hop by hop.
+      // The server was checked above. Redirects, routes and contacts are checked against the allowed targets at each hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),
       lookup: addressOf,
       trace: context.trace,

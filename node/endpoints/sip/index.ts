@@ -1,7 +1,6 @@
-// Endpoint type `sip`: phones that register, call into meetings or answer, with audio and video of measured quality.
-// options.ts is what a scenario may say, phone.ts a participant's signalling, line.ts one call, sdp-media.ts what is
-// agreed on in it. What a participant does with them is node/calls; the SIP stack is node/sip, the packet engine
-// node/media.
+// Endpoint type `sip`: phones that register and place or answer calls, with quality measurement for audio and video.
+// options.ts has the schema, phone.ts a participant's signaling, call-adapter.ts one call, and sdp-media.ts its SDP
+// negotiation.
 
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
@@ -20,20 +19,20 @@ function check(options: SipOptions, facts: MachineFacts): Problem[] {
   const problems: Problem[] = [];
   const { server, call, register, from, media } = options;
   if (!server.includes('${') && parseServer(server) === null) {
-    const hint = 'write sip:HOST, sip:HOST:PORT or sip:HOST:PORT;transport=tcp';
+    const hint = 'use sip:HOST, sip:HOST:PORT or sip:HOST:PORT;transport=tcp';
     problems.push({ code: 'QUILT_SIP_SERVER', message: `not a SIP server: ${server}`, key: 'server', hint });
   }
   for (const [key, uri] of Object.entries({ call, from, 'register.registrar': register?.registrar })) {
     if (uri !== undefined && !/^(sips?:|tel:|\$\{)/.test(uri)) {
-      problems.push({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'write sip:USER@HOST' });
+      problems.push({ code: 'QUILT_SIP_URI', message: `not a SIP URI: ${uri}`, key, hint: 'use sip:USER@HOST' });
     }
   }
   return [...problems, ...checkCallMedia(media, facts, 'QUILT_SIP_MEDIA')];
 }
 
 /**
- * The server, and any port of its host: media usually comes from there. Further media servers stand under the
- * scenario's `targets`.
+ * Returns the server and all ports of its host, from which media usually comes. Other media servers must be listed
+ * under the scenario's `targets`.
  */
 function targetsOf({ server }: SipOptions): string[] {
   const address = parseServer(server);
@@ -50,7 +49,7 @@ async function prepare(context: GroupContext<SipOptions>): Promise<EndpointFacto
 
 export const endpointType: EndpointType<SipOptions> = {
   type: 'sip',
-  summary: 'a phone: registers, calls or answers, sends and receives audio and video with measured quality',
+  summary: 'SIP phone: registers and places or answers calls, with quality metrics for audio and video',
   options: optionsShape,
   once: (options, stayMs) => callOnce(options, stayMs, 'sip'),
   check,

@@ -1,5 +1,5 @@
-// One SIP call as who is in it sees it (node/calls): what the stack tells becomes what a participant is told, hold is a
-// re-INVITE, a key is an INFO, and what is offered and answered on the way is the call's own SDP.
+// Adapts a SIP call to the protocol-independent `Call` interface. Stack events become listener calls, hold is a
+// re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
 import type { Call, CallListener, IncomingCall } from '../../calls/types.ts';
 import type { CallEvent, IncomingCall as IncomingSipCall, SipCall, CallListener as SipCallListener } from '../../sip/types.ts';
@@ -13,17 +13,14 @@ export class SipLine implements Call {
   readonly #call: SipCall;
   readonly #sdp: SdpMedia;
   readonly #series: SipSeries;
-  /**
-   * The offer was ours, so the peer's SDP is the answer to it: always for calls we make, for others when the INVITE had
-   * no SDP.
-   */
+  /** Whether the peer's SDP is an answer. True for outgoing calls, and for incoming calls whose INVITE had no SDP. */
   readonly #isOfferOurs: boolean;
   #listener: CallListener | null = null;
   #earlySdp: string | null = null;
-  /** Waits for the final answer to a request of ours. */
+  /** Called on the final response to the pending request. */
   #done: (() => void) | null = null;
 
-  /** `connect`: makes the call, or takes it, with this listener. */
+  /** `connect` places or accepts the call with the given listener. */
   constructor(series: SipSeries, sdp: SdpMedia, isOfferOurs: boolean, connect: (onEvent: SipCallListener) => SipCall) {
     this.#series = series;
     this.#sdp = sdp;
@@ -82,7 +79,7 @@ export class SipLine implements Call {
         return this.direction === 'in' && event.cause === 'cancelled' ? listener.withdrawn() : listener.failed(failureOf(event));
       case 'ended':
         if (event.responseMs !== null) this.#series.requestDuration('BYE').record(event.responseMs);
-        else if (event.by === 'local') listener.goodbyeLost('no answer to BYE');
+        else if (event.by === 'local') listener.goodbyeLost('no response to BYE');
         if (event.by === 'local') {
           const { responseMs, rejectedWith } = event;
           this.#series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined);
@@ -100,7 +97,7 @@ export class SipLine implements Call {
     }
   }
 
-  /** An answer that cannot be had now will fail the call when somebody takes it. */
+  /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
   #early({ sdp, atMs, responseMs }: Extract<CallEvent, { kind: 'ringing' }>, listener: CallListener): void {
     if (sdp === null || sdp === this.#earlySdp || hostNameIn(sdp) !== null) return;
     this.#earlySdp = sdp;
@@ -112,7 +109,7 @@ export class SipLine implements Call {
     if (name === null) return this.#opened(said, atMs, listener);
     this.#sdp.addressOf(name).then(
       (address) => this.#opened(withAddress(said, name, address), atMs, listener),
-      () => listener.useless('dns', `the answer wants media at ${name}, which has no address`),
+      () => listener.useless('dns', `cannot resolve ${name}, the media host in the SDP answer`),
     );
   }
 
@@ -123,7 +120,7 @@ export class SipLine implements Call {
     else listener.useless(`sdp-${refusal.reason}`, refusal.detail);
   }
 
-  /** The peer wants other media from now on, which we cannot have; the call goes on as it was. */
+  /** Reports a renegotiation to unsupported media. The call continues unchanged. */
   #misfit(cause: string, detail: string, listener: CallListener): void {
     this.#series.unexpected(cause, 1);
     listener.refused(cause, detail);
@@ -139,7 +136,7 @@ export class SipLine implements Call {
       if (refusal !== null) this.#misfit(`answer-${refusal.reason}`, refusal.detail, listener);
     } else {
       const word = status === null ? (cause ?? 'timeout') : `status-${status}`;
-      listener.refused(`${method.toLowerCase()}-${word}`, `${method} within the call`);
+      listener.refused(`${method.toLowerCase()}-${word}`, `in-call ${method} request`);
     }
     const done = this.#done;
     this.#done = null;
@@ -151,7 +148,7 @@ export class IncomingSipLine extends SipLine implements IncomingCall {
   readonly #incoming: IncomingSipCall;
   readonly #answer: string;
 
-  /** `answer`: our SDP, for when the participant answers. */
+  /** `answer` is the local SDP to send when the participant answers. */
   constructor(series: SipSeries, sdp: SdpMedia, incoming: IncomingSipCall, answer: string) {
     super(series, sdp, incoming.sdp === null, (onEvent) => {
       incoming.listen(onEvent);

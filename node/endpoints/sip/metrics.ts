@@ -1,5 +1,5 @@
-// What the `sip` type measures of signalling beyond what every calling type does (node/calls/metrics.ts), and its series
-// resolved once a group; media's are in node/media/metrics.ts.
+// Signaling metrics of the `sip` type, which extend the common call metrics, and their series for one group. Media
+// metrics are declared with the packet engine.
 
 import {
   type CallSeries,
@@ -13,13 +13,17 @@ import {
 import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
 
 export const signallingMetrics: readonly MetricDeclaration[] = [
-  ...registerMetrics('sip', { answer: 'its 200, challenges included', request: 'REGISTER' }),
-  ...callMetrics('sip', { answer: 'its 200, challenges and redirects included', ringing: 'the first 180 or 183', request: 'INVITE' }),
+  ...registerMetrics('sip', { answer: 'its 200 response, including challenges', request: 'REGISTER' }),
+  ...callMetrics('sip', {
+    answer: 'its 200 response, including challenges and redirects',
+    ringing: 'the first 180 or 183',
+    request: 'INVITE',
+  }),
   {
     name: 'sip_reinvite_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'hold and resume: from the re-INVITE to its 200',
+    help: 'time from a hold or resume re-INVITE to its 200 response',
     requests: { name: 're-INVITE' },
   },
   ...requestMetrics('sip'),

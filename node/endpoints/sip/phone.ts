@@ -1,5 +1,5 @@
-// A participant's phone: its user agent under its own address, its binding at the registrar, the local ports of its
-// media, and the calls that it makes and takes. What is done with them is node/calls.
+// A participant's SIP phone. It owns the user agent, the binding at the registrar and the local media ports, and it
+// places and accepts calls for `CallParticipant`.
 
 import type { MediaPorts } from '../../calls/media-group.ts';
 import { type Binder, Registering } from '../../calls/registering.ts';

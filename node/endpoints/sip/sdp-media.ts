@@ -1,5 +1,5 @@
-// What is offered and answered in SDP for one call, and the streams that come of it. Negotiation is RFC 3264 on plain
-// data (wire/sdp-negotiate.ts); this file keeps what was said last and hands over what was agreed on.
+// Holds the SDP offer/answer state of one call (RFC 3264) and its resulting streams. The negotiation is in
+// sdp-negotiate.ts; this file keeps the last local description and applies the result to the streams.
 
 import type { Rng } from '../../base/rng.ts';
 import { addressOf, type MediaGroup, type MediaPorts } from '../../calls/media-group.ts';
@@ -24,7 +24,7 @@ export interface SdpMediaInit {
   readonly isSecure: boolean;
 }
 
-/** Why we cannot talk with somebody: one word, and what it was. */
+/** Why media negotiation failed: a one-word reason and a description. */
 export interface MediaRefusal {
   readonly reason: string;
   readonly detail: string;
@@ -32,19 +32,19 @@ export interface MediaRefusal {
 
 export type MediaAnswer = { readonly ok: true; readonly sdp: string } | ({ readonly ok: false } & MediaRefusal);
 
-/** Addresses, codecs and profiles, without what else a description says. */
+/** The detail quotes only the connection and media lines of the description. */
 const refusal = (reason: string, sdp: string): MediaRefusal => ({
   reason,
-  detail: `the peer wants ${(sdp.match(/^[cm]=.*/gm) ?? [sdp.slice(0, 100)]).join(' ').slice(0, 300)}`,
+  detail: `the peer's SDP has ${(sdp.match(/^[cm]=.*/gm) ?? [sdp.slice(0, 100)]).join(' ').slice(0, 300)}`,
 });
 
 export class SdpMedia {
   readonly streams: CallStreams;
   readonly addressOf: (name: string) => Promise<string>;
   readonly #local: LocalSession;
-  /** Kinds of media that we offered and the peer does not want, each with its reason. */
+  /** Offered media kinds that the peer declined, each with the reason. */
   declined: readonly string[] = [];
-  /** The description that we sent last. */
+  /** The last local description sent. */
   #said: SessionDescription | undefined;
 
   constructor({ group, ports, caller, isMuxed, isSecure }: SdpMediaInit) {
@@ -61,8 +61,8 @@ export class SdpMedia {
         kind,
         codecs,
         port: port.rtp.port,
-        // Told also where it is multiplexed: a peer that does not multiplex then still sends RTCP to the port that is
-        // there (RFC 5761, 5.1.1).
+        // Signaled even when multiplexing, so that a peer without multiplexing sends RTCP to a port that exists (RFC
+        // 5761, 5.1.1).
         rtcpPort: port.rtcp.port,
         isMuxed,
         direction: 'sendrecv',
@@ -75,18 +75,18 @@ export class SdpMedia {
     this.#local = { sessionId: String(rng.uint32()), host: group.host, media };
   }
 
-  /** What we have now, with every line held while the streams are. */
+  /** Returns the local session, with every media line on hold while the streams are. */
   #session(): LocalSession {
     return this.streams.isHeld ? held(this.#local) : this.#local;
   }
 
-  /** Our offer, first or again. */
+  /** Creates the initial offer or a re-offer. */
   offer(): string {
     this.#said = makeOffer(this.#session(), this.#said);
     return writeSdp(this.#said);
   }
 
-  /** Null when agreed. */
+  /** Applies the peer's answer. Returns null on success. */
   applyAnswer(sdp: string): MediaRefusal | null {
     const parsed = parseSdp(sdp);
     if (!parsed.ok) return refusal(parsed.failure.kind, sdp);
@@ -113,6 +113,6 @@ export class SdpMedia {
     });
     this.declined = agreed.flatMap((media) => (media.isRejected && media.reason !== 'unused' ? [`${media.kind}-${media.reason}`] : []));
     const detail = this.streams.agree(streams);
-    return detail === null ? null : { reason: 'media-target-refused', detail: `RTP was wanted at an address that ${detail}` };
+    return detail === null ? null : { reason: 'media-target-refused', detail: `cannot send RTP to the peer's address: ${detail}` };
   }
 }

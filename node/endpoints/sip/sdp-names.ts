@@ -1,11 +1,11 @@
-// Names where session descriptions have addresses (RFC 8866, 5.7, allows both). Media needs an address, so whoever reads
-// such a description looks the name up and puts the address in its place.
+// Finds and replaces hostnames in SDP connection lines (RFC 8866, 5.7, allows names and addresses). Media needs an IP
+// address, so the caller resolves the name and substitutes the result.
 
 import { isIP } from 'node:net';
 
 const CONNECTION = /^c=IN IP[46] ([^\s/]+)/gm;
 
-/** The first name that media shall go to; null when all are addresses. */
+/** Returns the first hostname in a connection line, or null if all are IP addresses. */
 export function hostNameIn(sdp: string): string | null {
   for (const [, host = ''] of sdp.matchAll(CONNECTION)) if (isIP(host) === 0 && /^[A-Za-z0-9.-]{1,253}$/.test(host)) return host;
   return null;

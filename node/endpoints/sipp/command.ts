@@ -1,60 +1,56 @@
-// From options to SIPp's command line. Also the flags that a person may not give in `args`, because the supervisor
-// relies on them, because a key of the behaviour says the same, or because they would send load to an address that
-// nobody signed.
+// Builds the SIPp command line from the options. It also lists the flags that are rejected in `args`: those the
+// supervisor relies on, those that duplicate a behavior key, and those that would send load to an unauthorized address.
 
 import { resolve } from 'node:path';
 import { compileTemplate, type Template, type Values } from '../../plan/template.ts';
 import { isFile, type SippOptions } from './options.ts';
 
-/** What of a command line depends on the endpoint. Endpoints share a process when theirs are equal. */
+/** The endpoint-specific part of the command line. Endpoints with equal destinations can share a process. */
 export interface Destination {
   /** host:port */
   readonly server: string;
   readonly args: readonly string[];
 }
 
-/** What of a command line depends on the process. */
+/** The process-specific part of the command line. */
 export interface Launch {
   readonly destination: Destination;
   readonly scenarioFolder: string;
-  /** In place of the person's own, whose rows are dealt out. */
+  /** Injection files with this process's partition of the rows, replacing the user's files. */
   readonly inject: readonly string[];
   readonly localPort: number;
   readonly controlPort: number;
-  /** Calls at a time. */
+  /** Number of concurrent calls. */
   readonly slots: number;
 }
 
 export const CONTROL_HOST = '127.0.0.1';
-/**
- * Below SIPp's default buffers messages are lost from about 3,000 calls/s on; this is what net.core.rmem_max usually
- * allows.
- */
+/** With SIPp's default buffers, messages are lost above about 3,000 calls/s. This size is what net.core.rmem_max usually allows. */
 const BUFFER_BYTES = 4_000_000;
 export const ERRORS_FILE = 'errors.log';
-/** Of that file; SIPp starts a new one then. */
+/** Size at which SIPp rotates the error file. */
 const ERRORS_BYTES_MAX = 1_000_000;
 export const STATISTICS_FILE = 'statistics.csv';
 
 const OWNED: Readonly<Record<string, readonly string[]>> = {
-  'a key of the behaviour says it': words(
+  'a behavior key sets it': words(
     'sn sf inf t s au ap key i mi mp rtp_echo r rp l m users d recv_timeout send_timeout timeout rate_increase rate_max rate_interval rate_scale',
   ),
   'the supervisor needs it': words(
     'p cp ci bg nostdin sleep buff_size trace_stat stf fd stat_delimiter trace_rtt rtt_freq trace_err error_file error_overwrite max_log_size ringbuffer_size ringbuffer_files sd v h',
   ),
-  'load goes to the server only': words('rsa 3pcc master slave slave_cfg'),
+  'load may only go to the server': words('rsa 3pcc master slave slave_cfg'),
 };
 
 function words(text: string): string[] {
   return text.split(' ').map((name) => `-${name}`);
 }
 
-/** Why an argument is refused, or undefined. */
+/** Returns the reason an argument is not allowed, or undefined if it is. */
 export const refusalOf = (argument: string): string | undefined =>
   Object.keys(OWNED).find((reason) => OWNED[reason]?.includes(argument.replace(/^--/, '-')));
 
-/** host:port, with SIP's default port; null for what is neither HOST nor HOST:PORT. */
+/** Normalizes HOST or HOST:PORT to host:port, with SIP's default port. Returns null for anything else. */
 export function serverOf(text: string): string | null {
   const match = /^(\[[0-9a-f:.]+\]|[a-z0-9._-]+)(?::(\d{1,5}))?$/i.exec(text);
   const port = Number(match?.[2] ?? 5060);
@@ -62,8 +58,8 @@ export function serverOf(text: string): string | null {
 }
 
 /**
- * Templates compiled once a group: what an endpoint's values make of them, or the text that has a name nobody knows or
- * is no address.
+ * Compiles the templates once per group. The result renders an endpoint's destination, or returns the source of a
+ * template that has an unknown variable or yields an invalid address.
  */
 export function destinations({ server, user, auth, keys }: SippOptions): (values: Values) => Destination | string {
   const address = compileTemplate(server);
@@ -85,7 +81,7 @@ export function destinations({ server, user, auth, keys }: SippOptions): (values
   };
 }
 
-/** The limits that follow the number of endpoints: at the start as flags, later as commands to the control port. */
+/** Returns the call rate for a number of slots. The limits are passed as flags at startup, and through the control port afterwards. */
 export const rateOf = ({ calls }: SippOptions, slots: number): number | null =>
   calls.rate === undefined ? null : Math.round(calls.rate * slots * 1e6) / 1e6;
 
@@ -97,8 +93,8 @@ export function controlCommands(options: SippOptions, slots: number): string[] {
 const given = (flag: string, value: string | number | undefined): string[] => (value === undefined ? [] : [flag, String(value)]);
 
 /**
- * The whole command. The server stands last: a stray address among `args` does not replace it. Paths are absolute, since
- * SIPp runs in a folder of its own.
+ * Builds the full command. The server comes last, so that a stray address in `args` cannot replace it. Paths are
+ * absolute, because SIPp runs in a separate folder.
  */
 export function commandOf(options: SippOptions, { destination, scenarioFolder, inject, localPort, controlPort, slots }: Launch): string[] {
   const { scenario, transport, calls, timeouts, localIp, mediaPort, rtpEcho } = options;

@@ -1,6 +1,6 @@
-// The SIPp processes of one group in one worker, and the places in them. A place is a call slot: a process may have as
-// many calls at a time as it has places taken. A new process is started when no place is free, or none for this
-// destination; one whose last endpoint leaves finishes its calls and ends.
+// Manages the SIPp processes of one group in one worker. Each endpoint occupies a call slot, and a process runs as many
+// concurrent calls as it has occupied slots. A new process starts when no slot is free for the destination. A process
+// whose last endpoint leaves finishes its calls and exits.
 
 import { createSocket } from 'node:dgram';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
@@ -11,7 +11,7 @@ import type { Outcome } from './outcome.ts';
 import { type Part, type SippProcess, startSipp } from './process.ts';
 
 export interface Fleet {
-  /** One endpoint's whole stay; resolves when it has left. */
+  /** Runs one endpoint's session. Resolves when the endpoint has left. */
   readonly stay: (context: EndpointContext, destination: Destination) => Promise<void>;
   /** Reads all statistics. */
   readonly flush: () => void;
@@ -21,28 +21,28 @@ export interface Fleet {
 interface Seat {
   readonly context: EndpointContext;
   readonly gone: () => void;
-  /** Rows of statistics when it left: a later one tells whether its call has ended. */
+  /** Number of statistics rows when the endpoint left. A later row shows whether its call has ended. */
   leftAtRow: number;
 }
 
 interface Member {
   readonly key: string;
   readonly process: SippProcess;
-  /** Taken places: the calls that the process may have. */
+  /** Occupied slots, which set the process's call limit. */
   readonly seats: Set<Seat>;
   /** Endpoints that have left and wait for their call to end. */
   readonly leaving: Set<Seat>;
-  /** Of the taken places, those without an answer to a call yet, in the order of their coming. */
+  /** Occupied slots that have no answered call yet, in arrival order. */
   readonly unjoined: Set<Seat>;
   readonly startedMs: number;
   answered: number;
-  /** Nobody may sit down any more. */
+  /** The process accepts no more endpoints. */
   isOver: boolean;
 }
 
-/** Endpoints that come or go within this time change the number of calls together. */
+/** Endpoints that join or leave within one interval change the call limit in a single step. */
 const POLL_MS = 200;
-/** Of the grace, what SIPp may use to finish calls before it is killed. */
+/** Fraction of the grace period that SIPp may use to finish its calls before it is killed. */
 const GRACE_SHARE = 0.9;
 
 export function createFleet(group: GroupContext<SippOptions>): Fleet {
@@ -58,17 +58,24 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
       member.process.poll();
       settle(member);
       if (member.process.rows() > 0 || clock.nowMs() - member.startedMs <= options.startTimeout) continue;
-      endOf(member, { side: 'generator', cause: 'simulator-silent', example: `no statistics ${options.startTimeout} ms after its start` });
+      endOf(member, {
+        side: 'generator',
+        cause: 'simulator-silent',
+        example: `no statistics within ${options.startTimeout} ms of starting`,
+      });
       member.process.kill();
     }
   };
-  /** Calls made with the rows of each part, by processes that are gone. */
+  /** Calls made by exited processes, per partition of the injection rows. */
   const used = new Map<number, number>();
   const hire = (destination: Destination, key: string, part: Omit<Part, 'used'>): Member => {
     const seats = new Set<Seat>();
     const leaving = new Set<Seat>();
     const onFailedCall = (cause: string, answer: string | null): void =>
-      nextOf(seats, leaving)?.context.fail(cause, `${answer === null ? '' : `${answer}, to `}a call of SIPp to ${destination.server}`);
+      nextOf(seats, leaving)?.context.fail(
+        cause,
+        `${answer === null ? '' : `${answer}, in response to `}a SIPp call to ${destination.server}`,
+      );
     const process = startSipp({
       group,
       destination,
@@ -111,7 +118,7 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
   };
 }
 
-/** Which rows of injection files are this endpoint's, and of all that share its process. */
+/** Returns the partition of injection rows for this endpoint and the others in its process. */
 function partFor({ inject, endpointsPerProcess }: SippOptions, { endpointIndex, share }: EndpointContext): Omit<Part, 'used'> {
   if (inject.length === 0) return { number: 0, of: 1 };
   const { stripe, stripes, endpointsMax } = share;
@@ -146,7 +153,7 @@ function sit(member: Member, context: EndpointContext, clock: Clock): Promise<vo
       seat.leftAtRow = process.rows();
       if (isLast) process.finish();
       deadline = clock.at(clock.nowMs() + context.graceMs * GRACE_SHARE, () => {
-        // The last one stays until the process is gone.
+        // The last endpoint stays until the process has exited.
         if (seats.size === 0 && leaving.size === 1) process.kill();
         else gone();
       });
@@ -157,7 +164,7 @@ function sit(member: Member, context: EndpointContext, clock: Clock): Promise<vo
   });
 }
 
-/** Whoever is next in turn is told of a failed call: no call belongs to one endpoint. */
+/** Picks the endpoint that reports a failed call, round robin, because calls are not tied to endpoints. */
 function nextOf(seats: Set<Seat>, leaving: Set<Seat>): Seat | undefined {
   const [first] = seats;
   if (first === undefined) return leaving.values().next().value;
@@ -166,7 +173,7 @@ function nextOf(seats: Set<Seat>, leaving: Set<Seat>): Seat | undefined {
   return first;
 }
 
-/** Lets in who has had an answer, and lets go who has left, once no more calls are going than places are taken. */
+/** Marks one endpoint as joined per answered call. Releases leaving endpoints once the active calls no longer exceed the occupied slots. */
 function settle(member: Member): void {
   const { process, seats, leaving, unjoined } = member;
   const answers = process.answered() - member.answered;
@@ -176,7 +183,7 @@ function settle(member: Member): void {
     seat.context.joined();
   }
   if (process.active() > seats.size) return;
-  // Not with the next row, which may have been written before it left.
+  // Skips the next row, which may have been written before the endpoint left.
   for (const seat of leaving) if (seats.size > 0 && process.rows() > seat.leftAtRow + 1) seat.gone();
 }
 

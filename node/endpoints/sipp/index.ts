@@ -1,6 +1,6 @@
-// Endpoint type `sipp`: endpoints are calls of SIPp, with a person's own XML scenario. options.ts is what they write,
-// command.ts the command line, fleet.ts places endpoints in processes, process.ts is one of them, statistics.ts reads
-// what it measures, outcome.ts what its end means.
+// Endpoint type `sipp`: each endpoint is a call slot in a SIPp process that runs the user's XML scenario. options.ts
+// has the schema, command.ts the command line, process-pool.ts the assignment of endpoints to processes, and process.ts
+// one process. statistics.ts reads SIPp's measurements, and outcome.ts interprets its exit.
 
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, needsOf } from '../../programs/sipp-scenario.ts';
@@ -11,7 +11,7 @@ import { readInjection, widthOf } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
 import { isFile, optionsShape, type SippOptions } from './options.ts';
 
-/** SIPp's own scenarios that call somebody; the others wait for calls, or are halves of a third-party call. */
+/** Built-in SIPp scenarios that place calls. The others wait for calls or are halves of a third-party call. */
 const BUILT_IN = ['uac', 'regexp', 'branchc'];
 
 function check(options: SippOptions, facts: MachineFacts): Problem[] {
@@ -19,14 +19,19 @@ function check(options: SippOptions, facts: MachineFacts): Problem[] {
   const { server, scenario, inject, args } = options;
   if (!facts.commandExists('sipp')) {
     const hint = 'apt-get install sip-tester, or quilt-swarm doctor --install';
-    problems.push({ code: 'QUILT_SIPP_MISSING', message: 'there is no sipp on this machine', hint });
+    problems.push({ code: 'QUILT_SIPP_MISSING', message: 'sipp is not installed on this machine', hint });
   }
   if (!server.includes('${') && serverOf(server) === null) {
-    problems.push({ code: 'QUILT_SIPP_SERVER', message: `not a server: ${server}`, hint: 'write HOST or HOST:PORT', key: 'server' });
+    problems.push({
+      code: 'QUILT_SIPP_SERVER',
+      message: `invalid server address: ${server}`,
+      hint: 'use HOST or HOST:PORT',
+      key: 'server',
+    });
   }
   if (!isFile(scenario) && !BUILT_IN.includes(scenario)) {
-    const hint = `write ./file.xml, or one of SIPp's own that call: ${BUILT_IN.join(', ')}`;
-    problems.push({ code: 'QUILT_SIPP_SCENARIO', message: `no scenario to call with: ${scenario}`, hint, key: 'scenario' });
+    const hint = `use ./file.xml, or a built-in SIPp scenario that places calls: ${BUILT_IN.join(', ')}`;
+    problems.push({ code: 'QUILT_SIPP_SCENARIO', message: `not a SIPp scenario that places calls: ${scenario}`, hint, key: 'scenario' });
   }
   const files = [
     ...(isFile(scenario) ? [['scenario', scenario] as const] : []),
@@ -34,7 +39,7 @@ function check(options: SippOptions, facts: MachineFacts): Problem[] {
   ];
   for (const [key, path] of files) {
     if (facts.fileExists(path)) continue;
-    problems.push({ code: 'QUILT_SIPP_FILE', message: `there is no file ${path}`, hint: 'paths are relative to the scenario', key });
+    problems.push({ code: 'QUILT_SIPP_FILE', message: `file not found: ${path}`, hint: 'paths are relative to the scenario', key });
   }
   const widths = inject.map((path, index) => {
     const bytes = facts.fileExists(path) ? facts.read(path) : null;
@@ -50,15 +55,15 @@ function check(options: SippOptions, facts: MachineFacts): Problem[] {
     if (reason === undefined) return;
     problems.push({
       code: 'QUILT_SIPP_ARGUMENT',
-      message: `${argument} cannot be given: ${reason}`,
-      hint: 'leave it out',
+      message: `${argument} is not allowed: ${reason}`,
+      hint: 'remove it',
       key: `args[${index}]`,
     });
   });
   return problems;
 }
 
-/** `width`: fields of the first injection file; undefined: there is none, null: nobody knows. */
+/** `width` is the number of fields in the first injection file: undefined if there is no such file, null if it is unreadable. */
 function scenarioProblems({ scenario, inject }: SippOptions, width: number | null | undefined, facts: MachineFacts): Problem[] {
   const problems = mediaProblems(scenario, facts, 'scenario');
   const bytes = facts.read(scenario);
@@ -68,31 +73,34 @@ function scenarioProblems({ scenario, inject }: SippOptions, width: number | nul
   const add = (code: Problem['code'], message: string, hint: string): void => {
     problems.push({ code, message: `${scenario} ${message}`, hint, key: 'scenario' });
   };
-  if (isWaiting) add('QUILT_SIPP_SCENARIO', 'waits for calls, and makes none', 'run it beside, or let a group of type sip answer');
+  if (isWaiting)
+    add(
+      'QUILT_SIPP_SCENARIO',
+      'waits for calls instead of placing them',
+      'run it separately, or answer the calls with a group of type sip',
+    );
   if (fields > 0 && width === undefined)
-    add('QUILT_SIPP_CSV', `takes [field${fields - 1}] of a file, and there is none`, 'add inject: [./users.csv]');
-  // SIPp would go on without it: INVITE sip:@host.
+    add('QUILT_SIPP_CSV', `uses [field${fields - 1}], but there is no injection file`, 'add inject: [./users.csv]');
+  // SIPp would silently use an empty value: INVITE sip:@host.
   if (width !== null && width !== undefined && fields > width)
     add(
       'QUILT_SIPP_CSV',
-      `takes [field${fields - 1}], and the last of ${inject[0]} is [field${width - 1}]`,
-      'add the column, or take another',
+      `uses [field${fields - 1}], but the last field of ${inject[0]} is [field${width - 1}]`,
+      'add the column, or use another field',
     );
   return problems;
 }
 
-/** A template is shown as it is; what it may become stands under the scenario's `targets`. */
+/** A template is returned unrendered. Its possible values must be listed under the scenario's `targets`. */
 const targetOf = (server: string): string => serverOf(server) ?? server;
 
-/**
- * Measured through a proxy: 0.11 s of CPU for 1,000 calls; 0.7 thousandths of a core for a stream of RTP, or its echo.
- */
+/** Measured through a proxy: 0.11 s of CPU per 1,000 calls, and 0.7 millicores per RTP stream or echo. */
 const MILLICORES_PER_CALL = 0.11;
 const MILLICORES_MEDIA = 0.7;
 const MILLICORES_IDLE = 0.05;
 
 function costMillicores({ calls, scenario, rtpEcho }: SippOptions): number {
-  // A file may play media, and nobody reads it beforehand. A call of unknown length is taken for one of a second.
+  // A scenario file is not inspected here, so it is assumed to play media. A call of unknown length counts as one second.
   const media = rtpEcho || isFile(scenario) ? MILLICORES_MEDIA : 0;
   const callsPerSecond = calls.rate ?? 1000 / Math.max(10, calls.length ?? 1000);
   return MILLICORES_IDLE + callsPerSecond * MILLICORES_PER_CALL + media;
@@ -106,7 +114,7 @@ async function prepare(group: GroupContext<SippOptions>): Promise<EndpointFactor
   const live = async (context: EndpointContext): Promise<void> => {
     if (context.signal.aborted) return;
     const destination = destinationFor(context.values);
-    if (typeof destination === 'string') return context.broken('invalid-request', `nothing to be made of ${destination}`);
+    if (typeof destination === 'string') return context.broken('invalid-request', `cannot render a valid value from ${destination}`);
     try {
       group.admitTarget(destination.server);
     } catch (error) {
@@ -119,7 +127,7 @@ async function prepare(group: GroupContext<SippOptions>): Promise<EndpointFactor
 
 export const endpointType: EndpointType<SippOptions> = {
   type: 'sipp',
-  summary: "calls of SIPp with your own XML scenario and injection files, its statistics among the run's",
+  summary: "SIPp calls from your XML scenario and injection files, with SIPp's statistics as metrics",
   options: optionsShape,
   check,
   targets: ({ server }) => [targetOf(server)],

@@ -1,20 +1,20 @@
-// SIPp's injection files (-inf), dealt out to processes: SIPp hands rows out one after another, but only within one
-// process, and each would begin with the first row. A row belongs to one part, and a part to one process at a time.
-// Also the file as people save it: any encoding, any line end, commas for semicolons.
+// Reads SIPp injection files (-inf) and partitions their rows among processes, each of which would otherwise start at
+// the first row. Each row belongs to one partition, and each partition to one process at a time. Files may use any
+// encoding or line ending, and commas instead of semicolons.
 
 import { readCsv, sniffCsv } from '../../../scenarios/csv.ts';
 import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 
 export interface Injection {
-  /** How SIPp takes the rows: SEQUENTIAL, RANDOM, USER, with its options. */
+  /** SIPp's row order: SEQUENTIAL, RANDOM or USER, with its options. */
   readonly order: string;
   readonly rows: readonly string[];
 }
 
 const ORDERS = /^(SEQUENTIAL|RANDOM|USER)\b/;
 
-/** What the first line says is between quotes where a spreadsheet put everything there, or has its empty fields behind. */
+/** Parses an injection file. A spreadsheet may have quoted the first line or padded it with empty fields. */
 export function readInjection(bytes: Uint8Array): Result<Injection> {
   const decoded = decodeText(bytes);
   if (!decoded.ok) return decoded;
@@ -28,19 +28,19 @@ export function readInjection(bytes: Uint8Array): Result<Injection> {
   const rows = below.filter((line) => !/^[\s;,"]*$/.test(line) && !line.startsWith('#'));
   const problem = (message: string, hint: string) => fail({ code: 'QUILT_SIPP_CSV', message, hint });
   if (!ORDERS.test(order))
-    return problem(`begins with '${order.slice(0, 40)}'`, 'the first line says how rows are taken: SEQUENTIAL, RANDOM or USER');
-  if (rows.length === 0) return problem('has no rows', 'write one for each caller below the first line');
-  // A spreadsheet gives the first line as many fields as the others have; in SIPp's own files a quote is a quote.
+    return problem(`begins with '${order.slice(0, 40)}'`, 'the first line must give the row order: SEQUENTIAL, RANDOM or USER');
+  if (rows.length === 0) return problem('has no rows', 'add one row per caller below the first line');
+  // A spreadsheet pads the first line to the width of the others. In SIPp's native format, quotes are literal.
   const isOwnFormat = !/^"|[;,]\s*$/.test(written) && rows.some((row) => row.includes(';'));
   const fields = isOwnFormat ? rows : withSemicolons(rows.join('\n'));
-  if (fields === null) return problem('has a field with a semicolon in it', 'SIPp has no way to write that: take it out');
+  if (fields === null) return problem('has a field that contains a semicolon', 'SIPp cannot escape a semicolon: remove it');
   return ok({ order, rows: fields });
 }
 
-/** Fields of the widest row. */
+/** Returns the number of fields in the widest row. */
 export const widthOf = ({ rows }: Injection): number => rows.reduce((most, row) => Math.max(most, row.split(';').length), 0);
 
-/** Fields of a CSV as SIPp wants them; a list of single fields stays one. Null: one of them would become two. */
+/** Converts CSV rows to SIPp's semicolon format. A single-column list is unchanged. Returns null if a field contains a semicolon. */
 function withSemicolons(text: string): string[] | null {
   const bytes = Buffer.from(text);
   const grid = readCsv(bytes, sniffCsv(bytes).separator);
@@ -51,11 +51,11 @@ function withSemicolons(text: string): string[] | null {
 }
 
 /**
- * The rows of one part, after the first `used` of them. With fewer rows than parts, some share one: nobody can call
- * without.
+ * Returns the file for one partition, rotated past the first `used` rows. With fewer rows than partitions, some share a
+ * row, because every process needs one.
  */
 export function partOf({ order, rows }: Injection, part: number, parts: number, used: number): string {
-  // Numbers are printed into the rows, which are as many as the order says.
+  // PRINTF rows are templates from which SIPp generates the numbered rows, so every partition needs all of them.
   const isPrinted = /PRINTF/i.test(order);
   const own = isPrinted ? rows : rows.filter((_, at) => at % parts === part);
   const taken = own.length > 0 || rows.length === 0 ? own : [rows[part % rows.length]!];

@@ -1,20 +1,20 @@
-// The metrics of type `sipp`: SIPp's own counts and times, added up over its processes.
+// Metrics of the `sipp` type: SIPp's counters and timings, aggregated over its processes.
 
 import type { MetricDeclaration } from '../../report/stats-types.ts';
 
 export const sippMetrics: readonly MetricDeclaration[] = [
   { name: 'sipp_calls', kind: 'counter', unit: 'count', help: 'calls that SIPp started' },
-  { name: 'sipp_calls_succeeded', kind: 'counter', unit: 'count', help: 'calls that ran through the XML scenario' },
-  { name: 'sipp_calls_failed', kind: 'counter', unit: 'count', help: 'calls that did not, by what SIPp says of them', tags: ['cause'] },
-  { name: 'sipp_calls_cut', kind: 'counter', unit: 'count', help: 'calls that were still going when their process ended' },
-  { name: 'sipp_calls_active', kind: 'gauge', unit: 'count', help: 'calls that are going' },
-  { name: 'sipp_retransmissions', kind: 'counter', unit: 'count', help: 'messages that SIPp sent again (UDP)' },
-  { name: 'sipp_unexpected', kind: 'counter', unit: 'count', help: 'messages that no call, or no step of its call, was waiting for' },
+  { name: 'sipp_calls_succeeded', kind: 'counter', unit: 'count', help: 'calls that completed the XML scenario' },
+  { name: 'sipp_calls_failed', kind: 'counter', unit: 'count', help: 'failed calls, by the cause that SIPp reports', tags: ['cause'] },
+  { name: 'sipp_calls_cut', kind: 'counter', unit: 'count', help: 'calls still in progress when their process exited' },
+  { name: 'sipp_calls_active', kind: 'gauge', unit: 'count', help: 'calls in progress' },
+  { name: 'sipp_retransmissions', kind: 'counter', unit: 'count', help: 'messages that SIPp retransmitted (UDP)' },
+  { name: 'sipp_unexpected', kind: 'counter', unit: 'count', help: 'messages that matched no call or were unexpected at the current step' },
   {
     name: 'sipp_response_time',
     kind: 'trend',
     unit: 'ms',
-    help: 'every response time that the XML scenario takes (start_rtd to rtd), by its name there',
+    help: 'response times measured by the XML scenario (start_rtd to rtd), by timer name',
     tags: ['timer'],
     requests: { by: 'timer' },
   },
@@ -22,7 +22,7 @@ export const sippMetrics: readonly MetricDeclaration[] = [
     name: 'sipp_call_length',
     kind: 'trend',
     unit: 'ms',
-    help: "length of calls; SIPp tells a mean each second, so its percentiles are of seconds' means",
+    help: 'call duration; SIPp reports one mean per second, so percentiles are of these means',
     requests: { name: 'call', count: 'sipp_calls', failed: 'sipp_calls_failed' },
   },
 ];

@@ -1,6 +1,6 @@
-// What the end of a SIPp process means: nothing, the target's doing, or the generator's. Exit code 1 stands both for "a
-// call failed" and for a scenario file that cannot be read, and 255 both for a lost TCP connection and for SIPp's own
-// trouble; statistics and SIPp's own words tell them apart.
+// Classifies the exit of a SIPp process as normal, a target failure or a generator failure. Exit code 1 means either a
+// failed call or an unreadable scenario, and 255 either a lost TCP connection or an internal error. The statistics and
+// SIPp's error output tell these cases apart.
 
 import type { ProgramEnd } from '../../programs/program.ts';
 
@@ -11,10 +11,10 @@ export interface Outcome {
 }
 
 export interface LastState {
-  /** It was told to finish. */
+  /** The process was asked to quit. */
   readonly isAsked: boolean;
   readonly failedCalls: number;
-  /** The first error on its stderr, '' when there is none. */
+  /** The first error on stderr, or '' if there is none. */
   readonly error: string;
 }
 
@@ -26,10 +26,10 @@ const NETWORK: readonly (readonly [RegExp, string])[] = [
   [/no route to host|network is unreachable/i, 'unreachable'],
   [/unknown remote host/i, 'dns'],
 ];
-/** Exit codes of 3.6.1: all calls good; a call failed; left on a command; left without a call. */
+/** Exit codes of SIPp 3.6.1: all calls succeeded, a call failed, exit on command, exit without any call. */
 const ENDS_IN_ORDER = new Set([0, 1, 97, 99]);
 
-/** Null for an end in order. Killing on purpose is not asked about here. */
+/** Returns null for a normal exit. Not called for a process that was killed deliberately. */
 export function outcomeOf(end: ProgramEnd, { isAsked, failedCalls, error }: LastState): Outcome | null {
   if (!end.isStarted) return { side: 'generator', cause: 'simulator-not-started', example: end.how };
   const { code } = end;
@@ -41,8 +41,5 @@ export function outcomeOf(end: ProgramEnd, { isAsked, failedCalls, error }: Last
   return { side: 'generator', cause: 'simulator-crashed', example };
 }
 
-/**
- * The first error in what SIPp printed on stderr: lines begin with a date, its seconds since 1970 and a colon,
- * sometimes after a progress message.
- */
+/** Returns the first error in SIPp's stderr. Error lines have a date, a Unix timestamp and a colon, sometimes after a progress message. */
 export const firstErrorIn = (stderr: string): string => /\d{10}\.\d{6}: ([^\n]+)/.exec(stderr)?.[1]?.trim() ?? '';

@@ -1,12 +1,12 @@
-// Free ports for a SIPp process. Left to itself SIPp takes 5060, which a target on the same machine may want, and the
-// first free control port from 8888 on, which nobody else would know. Between our closing and SIPp's opening somebody
-// else may come: SIPp then fails, and says so.
+// Finds free ports for a SIPp process. By default SIPp binds 5060, which a local target may need, and the first free
+// control port from 8888 up, which the supervisor could not know. If another process takes the port before SIPp opens
+// it, SIPp fails with an error message.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 
-/** A port that was free a moment ago. Rejects when `host` is no address of this machine. */
+/** Returns a port that was free a moment ago. Rejects if `host` is not a local address. */
 export async function freePort(kind: 'udp' | 'tcp', host?: string): Promise<number> {
   if (kind === 'tcp') {
     const server = createServer().listen(0, host);

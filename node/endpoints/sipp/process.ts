@@ -1,5 +1,5 @@
-// One SIPp process: started with its files in a folder of its own, told over its control port how many calls it may
-// have, read, asked to finish, and killed. Who sits in it, and when it has to go, is fleet.ts.
+// Supervises one SIPp process: starts it in a dedicated folder, sets its call limit through the control port, reads its
+// output, and stops or kills it. process-pool.ts assigns the endpoints and decides when the process ends.
 
 import type { Socket } from 'node:dgram';
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,25 +26,25 @@ import { createStatistics } from './statistics.ts';
 import { createTail, type Tail } from './tail.ts';
 
 export interface SippProcess {
-  /** Reads what is new and sends what is due; call it a few times a second. */
+  /** Reads new output and sends pending commands. Call it a few times per second. */
   readonly poll: () => void;
-  /** Finishes the calls that are going, then ends. */
+  /** Lets the calls in progress finish, then exits. */
   readonly finish: () => void;
   readonly kill: () => void;
-  /** Rows of statistics so far: one a second. */
+  /** Number of statistics rows read, one per second. */
   readonly rows: () => number;
   readonly answered: () => number;
-  /** Calls begun. */
+  /** Number of calls started. */
   readonly begun: () => number;
   readonly active: () => number;
-  /** Resolves when it is gone and read to the end, with what was wrong; never rejects. */
+  /** Resolves after the process has exited and its output is read, with the error if any. Never rejects. */
   readonly ended: Promise<Outcome | null>;
 }
 
 export interface Part {
   readonly number: number;
   readonly of: number;
-  /** Calls of processes that had this part before. */
+  /** Calls made by earlier processes with this partition. */
   readonly used: number;
 }
 
@@ -52,12 +52,12 @@ export interface SippProcessInit {
   readonly group: GroupContext<SippOptions>;
   readonly destination: Destination;
   readonly number: number;
-  /** Its rows of the injection files. */
+  /** The process's partition of the injection rows. */
   readonly part: Part;
   readonly control: Socket;
-  /** Calls that it may have at a time, now. */
+  /** Returns the current limit of concurrent calls. */
   readonly slots: () => number;
-  /** `answer`: what the target last said instead of what was expected, as `503 Service Unavailable`. */
+  /** `response` is the target's last unexpected response, such as `503 Service Unavailable`. */
   readonly onFailedCall: (cause: string, answer: string | null) => void;
 }
 
@@ -79,7 +79,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
   let sentSlots = 0;
 
   const say = (command: string): void => {
-    // A command that is lost shows in the next row of statistics, and is sent again.
+    // A lost command is detected in the next statistics row and sent again.
     init.control.send(command, controlPort, CONTROL_HOST, () => {});
   };
   const read = (): void => {
@@ -94,15 +94,15 @@ export function startSipp(init: SippProcessInit): SippProcess {
       rows++;
     });
     files?.responseTimes()?.read(statistics.responseTime);
-    // Its target is the number of users, or the rate, that it knows of.
+    // SIPp reports its current number of users, or its rate, as the target.
     const slots = init.slots();
     if (isRow && !isFinishing && statistics.target() !== (rateOf(options, slots) ?? slots)) sentSlots = 0;
   };
   const steer = (): void => {
     if (rows === 0 || isQuitSent) return;
     if (isFinishing) {
-      // Once: a second one would end it at once. Its control port is open by now, and loopback does not lose one
-      // datagram.
+      // Sent only once, because a second `q` would abort the calls. The control port is open by then, and loopback does
+      // not lose a single datagram.
       isQuitSent = true;
       say('q');
       return;
@@ -172,7 +172,7 @@ async function prepareLaunch({
     freePort('udp', CONTROL_HOST),
     freePort(transport.startsWith('u') ? 'udp' : 'tcp', localIp),
   ]);
-  // SIPp runs in it, and resolves paths from there.
+  // SIPp runs in this folder and resolves paths against it.
   const folder = resolve(mkdtempSync(join(group.workFolder, `sipp-${group.group}-${number}-`)));
   if (isFile(scenario)) mendScenario(join(group.scenarioFolder, scenario));
   const parts = inject.map((path, index) => {
@@ -186,7 +186,7 @@ async function prepareLaunch({
   return { folder, inject: parts, controlPort, localPort };
 }
 
-/** In place: media are looked for beside it, and it is this node's own copy. */
+/** Normalizes the XML file in place, because media files are resolved relative to it. The file is this node's private copy. */
 function mendScenario(path: string): void {
   const plain = plainXml(readFileSync(path));
   if (plain === null) return;
@@ -198,7 +198,7 @@ function mendScenario(path: string): void {
 interface Files {
   readonly statistics: Tail;
   readonly errors: Tail;
-  /** SIPp names this file after its scenario and its own pid; null until it is there. */
+  /** SIPp names this file after the scenario and its PID. Returns null until it exists. */
   readonly responseTimes: () => Tail | null;
   readonly stderrPath: string;
   readonly stderr: () => string;
@@ -228,7 +228,7 @@ function openFiles(folder: string): Files {
       statistics.close();
       errors.close();
       responseTimes?.close();
-      // A line for every call, all of which are in our statistics now.
+      // The file has one line per call, and all of them have been recorded.
       if (responsePath !== null) rmSync(responsePath, { force: true });
     },
   };

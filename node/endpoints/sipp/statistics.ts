@@ -1,10 +1,10 @@
-// SIPp's statistics into ours. Its statistics file has one row a second, with a header; columns that end in (C) count
-// from the start, so a row that is late loses nothing. Its response time file has one row for every time taken. Rows
-// that make no sense are passed over: a file may end in half of one.
+// Converts SIPp's statistics to metrics. The statistics file has a header and one row per second; columns ending in (C)
+// are cumulative, so a late row loses nothing. The response time file has one row per measurement. Malformed rows are
+// skipped, because a file may end mid-row.
 
 import type { Recorder } from '../../report/stats-types.ts';
 
-/** Columns of failed calls, and the few words that reports group by. */
+/** Maps SIPp's failed-call columns to error causes. */
 const CAUSES: Readonly<Record<string, string>> = {
   FailedCannotSendMessage: 'cannot-send',
   FailedMaxUDPRetrans: 'timeout',
@@ -25,22 +25,22 @@ const CAUSES: Readonly<Record<string, string>> = {
   FailedStrcmpShouldntMatch: 'check-failed',
 };
 const UNEXPECTED = ['OutOfCallMsgs', 'DeadCallMsgs', 'FailedUnexpectedMessage'];
-/** Different response timers of one scenario that get a name of their own; the rest is 'other'. */
+/** Maximum number of response timers tagged by name. Any others are tagged 'other'. */
 const TIMERS_MAX = 20;
 
 export interface Statistics {
-  /** A line of the statistics file; true when it was a row of it. */
+  /** Reads a line of the statistics file. Returns true if it was a data row. */
   readonly row: (line: string) => boolean;
-  /** A line of the response time file. */
+  /** Reads a line of the response time file. */
   readonly responseTime: (line: string) => void;
-  /** Calls that were answered: had their first response time, or ran through. */
+  /** Number of answered calls: those that recorded a response time or completed. */
   readonly answered: () => number;
   readonly begun: () => number;
   readonly failed: () => number;
   readonly active: () => number;
   /** SIPp's number of users, or its rate. */
   readonly target: () => number;
-  /** The process is gone: calls that were going are cut. */
+  /** Called when the process has exited. Calls still in progress count as cut. */
   readonly close: () => void;
 }
 
@@ -74,8 +74,8 @@ export function createStatistics(recorder: Recorder, onFailed: (cause: string) =
     succeeded.add(good);
     retransmissions.add(more('Retransmissions(C)'));
     const bad = more('FailedCall(C)');
-    // An unexpected message that ended its call is both a message and a failed call. Each column is asked once: `more`
-    // remembers.
+    // An unexpected message that ends its call counts as both a message and a failed call. Each column is read only
+    // once, because `delta` is stateful.
     let odd = 0;
     let explained = 0;
     for (const name of new Set([...UNEXPECTED, ...Object.keys(CAUSES)])) {
@@ -121,7 +121,7 @@ export function createStatistics(recorder: Recorder, onFailed: (cause: string) =
   };
 }
 
-/** Rows `Date_ms;response_time_ms;rtd_no` of the response time file. */
+/** Parses the `Date_ms;response_time_ms;rtd_no` rows of the response time file. */
 function createResponseTimes(recorder: Recorder): { line: (line: string) => void; most: () => number } {
   const timers = new Map<string, { trend: { record(value: number): void }; count: number }>();
   let most = 0;
@@ -144,7 +144,7 @@ function createResponseTimes(recorder: Recorder): { line: (line: string) => void
   };
 }
 
-/** 'hh:mm:ss:uuuuuu' in ms. */
+/** Converts 'hh:mm:ss:uuuuuu' to milliseconds. */
 export function durationMs(text: string): number | null {
   const match = /^(\d+):(\d\d):(\d\d):(\d{6})$/.exec(text);
   if (match === null) return null;

@@ -1,5 +1,5 @@
-// The complete lines that another program appended to a file since the last look. Synchronous: the files are small,
-// local and read a few times a second.
+// Reads the complete lines that another program has appended to a file since the last read. Reads are synchronous,
+// because the files are small, local and read only a few times per second.
 
 import { closeSync, openSync, readSync } from 'node:fs';
 
@@ -8,12 +8,12 @@ export interface Tail {
   readonly close: () => void;
 }
 
-/** Shared: a read is over before another begins. */
+/** One buffer is enough, because reads never overlap. */
 const chunk = Buffer.allocUnsafe(64 * 1024);
-/** A line that grows beyond this is no line of ours; what it holds is dropped. */
+/** Longer lines cannot be valid output and are discarded. */
 const LINE_CHARACTERS_MAX = 64 * 1024;
 
-/** The file may come later than its tail. */
+/** The file need not exist yet. */
 export function createTail(path: string): Tail {
   let fd: number | null = null;
   let rest = '';

@@ -1,4 +1,5 @@
-// What no single key can say: whether the signalling can do what the behaviour asks for, and whether its files are there.
+// Validation across keys: checks that the chosen signaling supports the requested behavior, and that referenced files
+// exist.
 
 import type { Problem } from '../../base/errors.ts';
 import { filesOf } from '../../http/bodies.ts';
@@ -25,23 +26,23 @@ function roleProblems(options: WebrtcOptions): Problem[] {
   const { title, publishersMax, usual } = abilities;
   const { data, ice, turns } = options;
   const problems: Problem[] = [];
-  const refuse = (key: string, message: string, hint = 'leave it out'): void =>
+  const refuse = (key: string, message: string, hint = 'remove it'): void =>
     void problems.push({ code: 'QUILT_WEBRTC_ROLE', key, message, hint });
   const kinds = kindsOf(sends);
   const unsendable = kinds.filter((kind) => !abilities.sends.includes(kind));
-  if (unsendable.length > 0) refuse('publish', `${title} takes no ${unsendable.join(' or ')}`, `write publish: ${usual.profile}`);
+  if (unsendable.length > 0) refuse('publish', `${title} does not accept ${unsendable.join(' or ')}`, `use publish: ${usual.profile}`);
   if (kinds.length === 0 && data === undefined) {
-    if (abilities.needsSending) refuse('publish', `${title} needs something that is sent`, `write publish: ${usual.profile}`);
-    else if (subscription.publishers === 0) refuse('subscribe', 'nothing is published, and nothing subscribed to', 'write subscribe: 1');
+    if (abilities.needsSending) refuse('publish', `${title} requires the endpoint to publish`, `use publish: ${usual.profile}`);
+    else if (subscription.publishers === 0) refuse('subscribe', 'the endpoint neither publishes nor subscribes', 'use subscribe: 1');
   }
   if (subscription.publishers > publishersMax)
-    refuse('subscribe', `${title} has ${publishersMax === 0 ? 'nobody' : `only ${publishersMax}`} to subscribe to`);
-  if (subscription.layer !== undefined && !abilities.hasLayers) refuse('subscribe.layer', `${title} cannot ask for a layer`);
-  if (data !== undefined && !abilities.hasData) refuse('data', `${title} carries no messages`);
+    refuse('subscribe', `${title} has ${publishersMax === 0 ? 'no publishers' : `only ${publishersMax}`} to subscribe to`);
+  if (subscription.layer !== undefined && !abilities.hasLayers) refuse('subscribe.layer', `${title} does not support layer selection`);
+  if (data !== undefined && !abilities.hasData) refuse('data', `${title} does not support data channels`);
   if (ice.restartEvery !== undefined && !abilities.hasRestart) refuse('ice.restartEvery', `${title} cannot restart ICE`);
-  if (ice.trickle && !abilities.hasTrickle) refuse('ice.trickle', `${title} cannot trickle`);
+  if (ice.trickle && !abilities.hasTrickle) refuse('ice.trickle', `${title} does not support trickle ICE`);
   if (ice.relayOnly && !abilities.namesRelays && ice.servers.every(({ url }) => url.startsWith('stun:')))
-    refuse('ice.relayOnly', 'there is no relay', 'name a TURN server under ice.servers');
-  if (turns !== undefined && sends.audio === null) refuse('turns', 'who publishes no audio takes no turns');
+    refuse('ice.relayOnly', 'no TURN relay is configured', 'add a TURN server under ice.servers');
+  if (turns !== undefined && sends.audio === null) refuse('turns', 'turns requires the endpoint to publish audio');
   return problems;
 }

@@ -1,6 +1,6 @@
-// All that one visit says to its server and waits for: HTTP requests, a WebSocket, questions on it, timers. Every request
-// has a limit and a row in the table by request; what fails throws a Fault. close() ends it all at once, so that no
-// signalling has anything to tidy up.
+// The signaling I/O of one visit: HTTP requests, a WebSocket, pending requests on it, and timers. Every request has a
+// timeout and is measured by name, and failures throw a `VisitError`. close() cancels everything, so signaling
+// implementations need no cleanup.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
@@ -32,39 +32,39 @@ export interface DialogueGroup {
 
 export interface DialogueInit {
   readonly context: CallerContext;
-  /** Of the calls before. */
+  /** Values captured by the `before` calls. */
   readonly captured: Values;
   readonly cookies: CookieJar;
-  /** Whatever an attempt threw. */
+  /** Receives any error thrown inside `attempt`. */
   readonly onError: (error: unknown) => void;
 }
 
 export interface SocketWish {
   readonly url: string;
-  /** Names and values alternately. */
+  /** Alternating names and values. */
   readonly headers?: readonly string[];
   readonly subprotocols?: readonly string[];
-  /** May throw a Fault. `data` lasts until it returns. */
+  /** May throw a `VisitError`. `data` is valid only during the call. */
   readonly onMessage: (data: Buffer) => void;
 }
 
-/** Only the first of `resolve` and `reject` counts. */
+/** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
 export interface Question<Answer> {
   readonly answer: Promise<Answer>;
   readonly resolve: (answer: Answer) => void;
   readonly reject: (fault: Fault) => void;
 }
 
-/** Who is in a room of thousands is said in one message. */
+/** Large enough for the participant list of a room of thousands, which arrives in one message. */
 const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
-/** A server that asks faster than it can be answered would fill the memory. */
+/** Limits memory if the server sends requests faster than they can be handled. */
 const QUEUED_MAX = 256;
 
 export class Dialogue {
   readonly #group: DialogueGroup;
   readonly #init: DialogueInit;
   readonly #timers = new Set<TimerEntry>();
-  /** What is waited for, by what gives it up. */
+  /** Names of pending requests, keyed by their cancel function. */
   readonly #pending = new Map<() => void, string>();
   #socket: Connection | null = null;
   #queue: Promise<void> = Promise.resolve();
@@ -77,7 +77,7 @@ export class Dialogue {
     this.#init = init;
   }
 
-  /** Name of the oldest request without an answer. */
+  /** Name of the oldest pending request. */
   get unanswered(): string | undefined {
     return this.#pending.values().next().value;
   }
@@ -100,7 +100,7 @@ export class Dialogue {
     return text;
   }
 
-  /** Begins something that may throw. Never rejects. */
+  /** Runs an action and passes any error to `onError`. Never rejects. */
   async attempt(act: () => unknown): Promise<void> {
     try {
       if (!this.#isClosed) await act();
@@ -109,10 +109,10 @@ export class Dialogue {
     }
   }
 
-  /** The same, after all that were queued before: one negotiation at a time. */
+  /** Like `attempt`, but waits for previously queued actions, so that negotiations never overlap. */
   queue(act: () => unknown): void {
     if (++this.#queued > QUEUED_MAX)
-      return this.#init.onError(targetFault('signalling-flood', `${QUEUED_MAX} messages wait for their turn`));
+      return this.#init.onError(targetFault('signalling-flood', `more than ${QUEUED_MAX} signaling messages are queued`));
     this.#queue = this.#queue.then(() => {
       this.#queued--;
       return this.#isEnding ? undefined : this.attempt(act);
@@ -128,7 +128,7 @@ export class Dialogue {
     this.#timers.add(entry);
   }
 
-  /** With this pause before each time. */
+  /** Repeats an action, pausing before each run. */
   every(pauseMs: number, act: () => unknown): void {
     this.at(this.#group.clock.nowMs() + pauseMs, async () => {
       await act();
@@ -136,7 +136,7 @@ export class Dialogue {
     });
   }
 
-  /** In place of all that is planned, and of all that would be. */
+  /** Schedules a final action. It cancels all scheduled actions and blocks new ones. */
   lastAt(atMs: number, act: () => unknown): void {
     this.#stopTimers();
     this.at(atMs, act);
@@ -148,7 +148,7 @@ export class Dialogue {
     this.#timers.clear();
   }
 
-  /** Something was asked just now, whose answer comes as a message. */
+  /** Tracks a request that was just sent and whose response will arrive as a message. */
   ask<Answer = void>(name: string): Question<Answer> {
     const { clock, series, timeoutMs } = this.#group;
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
@@ -164,7 +164,7 @@ export class Dialogue {
     const giveUp = (): void => refuse(new Fault(null));
     this.#note(name, giveUp);
     const limit = clock.at(askedMs + timeoutMs, () => refuse(targetFault('timeout', `${name}: no response within ${timeoutMs} ms`)));
-    // Who asked may have failed of something else before it came to wait.
+    // The caller may fail for another reason before it awaits the promise.
     promise.catch(() => {});
     return {
       answer: promise,
@@ -190,7 +190,7 @@ export class Dialogue {
     throw new Fault({ ...complaint, fields, retryAfterMs: retryAfterMs(answer.headers) });
   }
 
-  /** A call as scenarios write it; resolves with what it captured. */
+  /** Performs an HTTP call from the scenario. Resolves to the captured values. */
   async call(call: Call, own: Values): Promise<Values> {
     const { transport, clock } = this.#group;
     const { context, cookies } = this.#init;
@@ -212,7 +212,7 @@ export class Dialogue {
     return caller.captured;
   }
 
-  /** Opens the one WebSocket. That it closes is a fault. */
+  /** Opens the visit's single WebSocket. Its closing is reported as an error. */
   connect({ url, headers = [], subprotocols = [], onMessage }: SocketWish): Promise<void> {
     const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
     const { cookies, onError } = this.#init;
@@ -240,11 +240,12 @@ export class Dialogue {
   send(data: string | Buffer): void {
     const socket = this.#socket;
     if (!socket?.isOpen) return;
-    if (socket.bufferedBytes > MESSAGE_BYTES_MAX) this.#init.onError(targetFault('signalling-blocked', 'the server reads no more'));
+    if (socket.bufferedBytes > MESSAGE_BYTES_MAX)
+      this.#init.onError(targetFault('signalling-blocked', 'the server has stopped reading from the signaling connection'));
     else socket.send(data);
   }
 
-  /** Politely; `onError` hears when the server has agreed. */
+  /** Closes the WebSocket gracefully. `onError` is called when the server confirms. */
   disconnect(): void {
     this.#socket?.close(1000);
   }

@@ -1,5 +1,5 @@
-// What ends a visit. Signalling is a chain of requests of which each builds on the last, so a failure is thrown to the
-// chain's beginning (Dialogue.attempt) and is data from there on.
+// The error that ends a visit. Each signaling request depends on the previous one, so a failure is thrown up to
+// `SignalingClient.attempt` and handled as a value from there.
 
 import type { ErrorFields } from '../../base/error-fields.ts';
 
@@ -8,12 +8,12 @@ export interface Failure {
   readonly cause: string;
   readonly example: string;
   readonly fields?: ErrorFields | undefined;
-  /** How long the target asks to be left alone. */
+  /** Minimum delay before a retry, as requested by the target. */
   readonly retryAfterMs?: number;
 }
 
 export class Fault extends Error {
-  /** Null: the visit is over already, and has its reason. */
+  /** Null if the visit has already ended for another reason. */
   readonly failure: Failure | null;
 
   constructor(failure: Failure | null) {
@@ -29,7 +29,7 @@ export const targetFault = (cause: string, example: string, fields?: ErrorFields
 
 export const generatorFault = (cause: string, example: string): Fault => new Fault({ side: 'generator', cause, example });
 
-/** An offer or answer of ours; a peer connection that has none has told why. */
+/** Awaits a local offer or answer and throws if there is none. The peer connection has already reported the cause. */
 export async function described(description: Promise<string | null>): Promise<string> {
   const sdp = await description;
   if (sdp === null) throw new Fault(null);

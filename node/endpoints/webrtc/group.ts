@@ -1,5 +1,5 @@
-// What the participants of a group share in one worker: peer connections' engine, HTTP connections, compiled calls, and
-// their signalling.
+// Resources shared by a group's WebRTC participants in one worker: the peer connection engine, HTTP connections,
+// compiled calls and the signaling.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ import type { Begin } from './types.ts';
 export interface Group extends DialogueGroup {
   readonly options: WebrtcOptions;
   readonly sends: Profile;
-  /** What a participant is in with. */
+  /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
   readonly peers: Peers;
   readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template>>[];
@@ -35,7 +35,10 @@ export interface Group extends DialogueGroup {
   hasAnybodyJoined: boolean;
 }
 
-/** Servers take seconds for an answer when they gather candidates first; nobody should wait for a connection meanwhile. */
+/**
+ * A server that gathers candidates before answering takes seconds. The limit is high, so that requests do not queue for
+ * a connection meanwhile.
+ */
 const CONNECTIONS_MAX = 1_000;
 
 export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair: (quality: PairQuality) => void): Promise<Group> {

@@ -1,11 +1,12 @@
-// What WHIP and WHEP say beside whole descriptions: ICE servers in Link fields (RFC 9725, 4.6; RFC 8288), and credentials
-// and candidates in fragments of SDP (RFC 8840). Pure, and takes any text.
+// Parses and builds the parts of WHIP and WHEP other than full descriptions: ICE servers in Link headers (RFC 9725,
+// 4.6; RFC 8288), and credentials and candidates in SDP fragments (RFC 8840). The functions are pure and accept any
+// input.
 
 import type { IceServer } from '../../webrtc/link/types.ts';
 import type { Candidate } from './trickle.ts';
 
 const LINK_CHARACTERS_MAX = 8_192;
-/** A link's target, or one of its parameters. */
+/** Matches a link's target or one of its parameters. */
 const PIECE = /<([^<>]*)>|;\s*([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^;,\s]*))/g;
 
 export function iceServersIn(field: string | readonly string[] = ''): IceServer[] {
@@ -24,7 +25,7 @@ const linesOf = (sdp: string, start: string): string[] => sdp.split(/\r?\n/).fil
 export const valuesOf = (sdp: string, attribute: string): string[] =>
   linesOf(sdp, `a=${attribute}:`).map((line) => line.slice(attribute.length + 3));
 
-/** The bundle of our description, with its credentials and candidates. */
+/** Builds an SDP fragment with the BUNDLE group, ICE credentials and candidates of a local description. */
 export function fragmentOf(sdp: string): string {
   const head = ['a=group:BUNDLE', 'm=', 'a=mid:', 'a=ice-ufrag:', 'a=ice-pwd:'].flatMap((start) => linesOf(sdp, start).slice(0, 1));
   return [...new Set([...head, ...linesOf(sdp, 'a=candidate:'), ...linesOf(sdp, 'a=end-of-candidates')]), ''].join('\r\n');

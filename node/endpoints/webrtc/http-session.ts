@@ -1,5 +1,6 @@
-// WHIP (RFC 9725) and WHEP, which differ in the direction of media only: POST an offer, PATCH candidates and restarts to
-// the session that the answer names, DELETE it. A WHEP server may answer 406 with an offer of its own.
+// Implements WHIP (RFC 9725) and WHEP, which differ only in the direction of media. The client POSTs an offer, PATCHes
+// candidates and ICE restarts to the session URL in the response, and DELETEs that URL to leave. A WHEP server may
+// respond with 406 and a counteroffer.
 
 import { z } from 'zod';
 import { describeResponse } from '../../http/complaint.ts';
@@ -19,7 +20,7 @@ import type { Begin, Session, SignallingGroup, Stage } from './types.ts';
 
 export const httpSessionShape = z.strictObject({
   url: httpUrlShape,
-  token: z.string().min(1).optional().describe('Bearer token; may hold ${...}.'),
+  token: z.string().min(1).optional().describe('Bearer token. May contain ${...}.'),
   headers: headersShape.default({}),
 });
 export type HttpSessionOptions = z.output<typeof httpSessionShape>;
@@ -27,7 +28,7 @@ export type HttpSessionOptions = z.output<typeof httpSessionShape>;
 interface Shared extends SignallingGroup {
   readonly url: Template;
   readonly headers: readonly (readonly [string, Template])[];
-  /** Those that the server named last. They come with the answer, too late for the connection that asked. */
+  /** The ICE servers that the server advertised last. They arrive with the answer, so only later connections can use them. */
   iceServers: readonly IceServer[];
 }
 
@@ -35,7 +36,7 @@ interface Request {
   readonly method: string;
   readonly headers?: readonly string[];
   readonly body?: string;
-  /** Beside 2xx. */
+  /** Accepts responses other than 2xx. */
   readonly isExpected?: (answer: HttpAnswer) => boolean;
 }
 
@@ -46,7 +47,7 @@ const FRAGMENT = ['content-type', 'application/trickle-ice-sdpfrag'];
 const isRedirect = ({ status }: HttpAnswer): boolean => status === 307 || status === 308;
 const hasDescription = (answer: HttpAnswer): boolean => answer.text().startsWith('v=0');
 const isCounterOffer = (answer: HttpAnswer): boolean => answer.status === 406 && hasDescription(answer);
-/** Neither trickle nor restarts are a server's duty. */
+/** Servers need not support trickle ICE or ICE restarts. */
 const isUnsupported = ({ status }: HttpAnswer): boolean => status === 405 || status === 422 || status === 501;
 
 export function prepareHttpSessions({ url, token, headers }: HttpSessionOptions, group: SignallingGroup): Begin {
@@ -64,13 +65,13 @@ class HttpSession implements Session {
   #url = '';
   #peer: Peer | null = null;
   #trickle: Trickle | null = null;
-  /** Of our latest description. */
+  /** SDP fragment of the latest local description. */
   #fragment = '';
-  /** Null until it is asked for. */
+  /** The session URL. Null until the offer is sent. */
   #session: Promise<Place> | null = null;
-  /** Of the ICE session. */
+  /** Entity tag of the ICE session. */
   #entityTag: string | undefined;
-  /** A PATCH that DELETE has overtaken fails by no fault of the server. */
+  /** A PATCH that fails because the DELETE overtook it is not a server error. */
   #isLeaving = false;
 
   constructor(shared: Shared, stage: Stage) {
@@ -116,7 +117,7 @@ class HttpSession implements Session {
     const [ufrag] = valuesOf(text, 'ice-ufrag');
     const [password] = valuesOf(text, 'ice-pwd');
     if (ufrag === undefined || password === undefined)
-      throw targetFault('restart-refused', `no new credentials: restart ICE ${describeResponse(answer)}`);
+      throw targetFault('restart-refused', `no new ICE credentials: restart ICE ${describeResponse(answer)}`);
     this.#entityTag = answer.headers.etag;
     peer.takeCredentials(ufrag, password);
     for (const candidate of valuesOf(text, 'candidate')) peer.addCandidate(`candidate:${candidate}`);
@@ -125,7 +126,7 @@ class HttpSession implements Session {
 
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    // A server ends the sessions of viewers whose stream has ended.
+    // A server may already have removed the session of a viewer whose stream ended.
     const isExpected = ({ status }: HttpAnswer): boolean => status === 404 || status === 410;
     if (this.#session !== null) await this.#send('leave', await this.#session, { method: 'DELETE', isExpected });
   }
@@ -161,7 +162,7 @@ class HttpSession implements Session {
     });
   }
 
-  /** Servers share out load by redirects, so the token follows them to other targets of the run; but never out of TLS. */
+  /** Servers balance load with redirects, so the token is also sent to other allowed targets, but never from https to http. */
   async #send(name: string, first: Place, { method, headers = [], body, isExpected }: Request): Promise<HttpAnswer> {
     const { dialogue } = this.#stage;
     const fields =
@@ -173,7 +174,7 @@ class HttpSession implements Session {
     let place = first;
     for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
       if (this.#url.startsWith('https:') && !place.origin.startsWith('https:'))
-        throw targetFault('redirect-refused', `${name}: the server leads from https to ${place.origin}`);
+        throw targetFault('redirect-refused', `${name}: the server redirected from https to ${place.origin}`);
       const answer = await dialogue.request(name, { ...place, method, headers: [...fields, ...headers], body }, isFine);
       if (!isRedirect(answer)) return answer;
       place = locationOf(name, answer);
@@ -188,7 +189,7 @@ function demandDescription(answer: HttpAnswer): void {
   if (!hasDescription(answer)) throw targetFault('garbage', `no SDP: offer ${describeResponse(answer)}`);
 }
 
-/** One that was created must be given back, whatever came with it. */
+/** Returns the session URL. A created session must be deleted later, even if its response is otherwise invalid. */
 function sessionOf(answer: HttpAnswer): Place {
   if (answer.status !== 201) demandDescription(answer);
   return locationOf('offer', answer);

@@ -1,6 +1,6 @@
-// Endpoint type `webrtc`: participants of an SFU, publishers and viewers, without a browser. options.ts is what a scenario
-// may say, participant.ts a life, visit.ts one stay in a meeting, signalling/ the ways to get there. Peer connections and
-// their media are node/webrtc.
+// Endpoint type `webrtc`: SFU participants, publishers and viewers that run without a browser. options.ts has the
+// schema, participant.ts runs a session, and visit.ts one stay in a meeting. Each signaling protocol is a separate
+// module.
 
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { peerMetrics } from '../../webrtc/metrics.ts';
@@ -14,12 +14,12 @@ import { Participant } from './participant.ts';
 import { kindsOf, packetsReceivedPerS, packetsSentPerS, sentBps } from './role.ts';
 import { targetsOf } from './targets.ts';
 
-/** Thousandths of a core: for one packet a second, sent or received, and for signalling, consent and reports. */
+/** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */
 const MILLICORES_PER_PACKET = 0.016;
 const MILLICORES_IDLE = 0.1;
-/** A connection with data channels is carried by a library. */
+/** A connection with data channels runs on node-datachannel, which costs more. */
 const CHANNELS_FACTOR = 4;
-/** Feedback on what is received. */
+/** RTCP feedback for received media. */
 const FEEDBACK_BPS = 10_000;
 
 function costMillicores(options: WebrtcOptions): number {
@@ -56,7 +56,7 @@ function once(options: WebrtcOptions): OncePlan<WebrtcOptions> {
 
 export const endpointType: EndpointType<WebrtcOptions> = {
   type: 'webrtc',
-  summary: 'a WebRTC participant without a browser: publishes and subscribes, with measured quality',
+  summary: 'WebRTC participant without a browser: publishes and subscribes, with quality metrics',
   options: optionsShape,
   once,
   check,

@@ -1,14 +1,15 @@
-// Messages on data channels, sent on schedule whatever comes back. Each says whose it is and when it was due, from the
-// start of the run: one's own that comes back is a round trip, another's a delivery. All else is only counted.
+// Sends data channel messages on a fixed schedule, regardless of responses. Each message carries its sender and its
+// scheduled time since the start of the run. An echoed message measures round-trip time, and another participant's
+// message measures delivery time. Other messages are only counted.
 
 import { parseJson } from '../../base/json-path.ts';
 import type { Channel } from '../../webrtc/link/types.ts';
 import type { VisitParts } from './turns.ts';
 
-/** What a protocol puts around the messages of its users. */
+/** The framing that a signaling protocol adds to user messages. */
 export interface Envelope {
   wrap(text: string): string | Uint8Array;
-  /** Null: it is the protocol's own. */
+  /** Returns null for the protocol's internal messages. */
   unwrap(message: string | Uint8Array): string | null;
 }
 
@@ -34,7 +35,7 @@ export class Messages {
     this.#parts = parts;
   }
 
-  /** Listens to a channel that has opened; sends on the first that is our own. */
+  /** Listens on a newly opened channel. Sending uses the first locally created channel. */
   take(channel: Channel, isOwn: boolean, envelope = BARE): void {
     const { clock, context } = this.#parts;
     const { rate } = this.#options;
@@ -51,7 +52,7 @@ export class Messages {
     dialogue.at(dueMs, () => {
       const head = `{"from":${JSON.stringify(name)},"sentAtMs":${(dueMs - context.runStartMs).toFixed(2)},"padding":"`;
       if (channel.send(envelope.wrap(`${head.padEnd(size - 2, 'x')}"}`))) series.dataSent.add(1);
-      else context.fail('data-blocked', `the channel ${channel.label} is closed, or takes no more`);
+      else context.fail('data-blocked', `data channel ${channel.label} is closed or its send buffer is full`);
       this.#sendAt(dueMs + 1000 / rate, channel, envelope);
     });
   }
@@ -60,7 +61,7 @@ export class Messages {
     if (text === null) return;
     const { name, context, clock, series } = this.#parts;
     series.dataReceived.add(1);
-    // Echoes put words of their own before it.
+    // Echo servers may prefix the message with text.
     const { from, sentAtMs } = (parseJson(text.slice(text.indexOf('{'))) ?? {}) as { from?: unknown; sentAtMs?: unknown };
     if (typeof sentAtMs !== 'number' || !Number.isFinite(sentAtMs)) return;
     (from === name ? series.dataRoundTrip : series.dataDelivery).record(Math.max(0, clock.nowMs() - context.runStartMs - sentAtMs));

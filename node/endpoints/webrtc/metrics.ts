@@ -1,4 +1,5 @@
-// What is measured around peer connections: signalling, visits, turns and messages. node/webrtc/metrics.ts has the rest.
+// Metrics for WebRTC signaling, visits, speaker turns and data messages. The peer connection metrics are declared with
+// the WebRTC stack.
 
 import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
 
@@ -7,40 +8,51 @@ export const visitMetrics: readonly MetricDeclaration[] = [
     name: 'webrtc_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'of a request of the signalling, or a call before or after',
+    help: 'duration of a signaling request, or of a before or after call',
     tags: ['name'],
     requests: { by: 'name', failed: 'webrtc_req_failed' },
   },
-  { name: 'webrtc_req_failed', kind: 'rate', unit: 'percent', help: 'share of those that were refused or not answered', tags: ['name'] },
-  { name: 'webrtc_join_failed', kind: 'rate', unit: 'percent', help: 'share of the attempts to join that did not get in' },
-  { name: 'webrtc_dropped', kind: 'rate', unit: 'percent', help: 'share of those who were in that were thrown out' },
-  { name: 'webrtc_connections', kind: 'counter', unit: 'count', help: 'peer connections that were begun' },
+  {
+    name: 'webrtc_req_failed',
+    kind: 'rate',
+    unit: 'percent',
+    help: 'rate of those requests that were rejected or got no response',
+    tags: ['name'],
+  },
+  { name: 'webrtc_join_failed', kind: 'rate', unit: 'percent', help: 'rate of join attempts that failed' },
+  { name: 'webrtc_dropped', kind: 'rate', unit: 'percent', help: 'rate of joined participants that were disconnected' },
+  { name: 'webrtc_connections', kind: 'counter', unit: 'count', help: 'peer connections started' },
   {
     name: 'webrtc_fallback',
     kind: 'counter',
     unit: 'count',
-    help: 'of those, the ones that node-datachannel had to carry',
+    help: 'peer connections that fell back to node-datachannel',
     tags: ['reason'],
     remark: {
       of: 'webrtc_connections',
       text: 'peer connections fell back to node-datachannel',
     },
   },
-  { name: 'webrtc_speaker_switch', kind: 'trend', unit: 'ms', help: 'from when somebody began to talk until the server named them' },
+  {
+    name: 'webrtc_speaker_switch',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from when a participant starts talking until the server reports it as the active speaker',
+  },
   { name: 'webrtc_data_sent', kind: 'counter', unit: 'count', help: 'messages sent on data channels' },
-  { name: 'webrtc_data_received', kind: 'counter', unit: 'count', help: 'messages received on them' },
-  { name: 'webrtc_data_rtt', kind: 'trend', unit: 'ms', help: 'from when a message was due until it had come back' },
+  { name: 'webrtc_data_received', kind: 'counter', unit: 'count', help: 'messages received on data channels' },
+  { name: 'webrtc_data_rtt', kind: 'trend', unit: 'ms', help: 'time from the scheduled send of a message until its echo arrived' },
   {
     name: 'webrtc_data_delivery',
     kind: 'trend',
     unit: 'ms',
-    help: "from when another participant's message was due until it came",
+    help: "time from the scheduled send of another participant's message until it arrived",
     isBetweenNodes: true,
   },
 ];
 
 export const createSeries = (recorder: Recorder, fallback: string | null) => ({
-  /** `tookMs` null: no answer came. */
+  /** `tookMs` is null if no response arrived. */
   request(name: string, tookMs: number | null, hasFailed: boolean): void {
     if (tookMs !== null) recorder.trend('webrtc_req_duration', { name }).record(tookMs);
     recorder.rate('webrtc_req_failed', { name }).add(hasFailed);

@@ -1,5 +1,5 @@
-// What a person writes under `behavior:` of a group with `type: webrtc`: one signalling, under its name and in its own
-// words, and what is the same with all of them. From `before`: ${captured.NAME}.
+// Schema of `behavior:` for groups with `type: webrtc`: exactly one signaling protocol, configured under its name, and
+// the options common to all protocols. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
 import { assert } from '../../base/assert.ts';
@@ -15,7 +15,10 @@ import type { Abilities, Signalling } from './types.ts';
 
 const signallings = (await scan('signalling')).map(({ file, module }) => {
   const { signalling } = module as { signalling?: Signalling };
-  assert(signalling?.name === file.replace(/(\/index)?\.ts$/, ''), `signalling/${file} must export a \`signalling\` of its own name`);
+  assert(
+    signalling?.name === file.replace(/(\/index)?\.ts$/, ''),
+    `signalling/${file} must export a \`signalling\` whose name matches the file`,
+  );
   return signalling;
 });
 
@@ -35,36 +38,42 @@ const iceServerShape = z
   });
 
 const commonShape = z.strictObject({
-  before: z.array(aroundShape).max(10).default([]).describe('HTTP calls first: get a token. A failed one ends the life.'),
-  publish: publishShape.optional().describe('What is sent: a profile, or one with changes.'),
-  subscribe: subscribeShape.optional().describe('Of how many publishers media is taken.'),
+  before: z
+    .array(aroundShape)
+    .max(10)
+    .default([])
+    .describe('HTTP calls before joining, e.g. to get a token. A failed call ends the session.'),
+  publish: publishShape.optional().describe('Media to publish: a profile, or a profile with overrides.'),
+  subscribe: subscribeShape.optional().describe('Number of publishers to receive media from.'),
   turns: z
     .strictObject({
       every: periodShape,
-      share: shareShape.default(0.25).describe('Of the turns are its own, where the server does not say who else is there.'),
+      share: shareShape
+        .default(0.25)
+        .describe('Fraction of turns in which the endpoint talks, if the server does not list the other participants.'),
     })
     .optional()
-    .describe('One of a meeting talks at a time. Default: all do.'),
+    .describe('Participants of a meeting take turns talking. By default all talk at the same time.'),
   data: z
     .strictObject({
-      rate: z.number().min(0).max(1_000).describe('Messages a second; 0: only listens.'),
-      size: z.int().min(1).max(15_000).default(100).describe('Bytes of each.'),
+      rate: z.number().min(0).max(1_000).describe('Messages per second. Use 0 to only receive.'),
+      size: z.int().min(1).max(15_000).default(100).describe('Message size in bytes.'),
       label: z.string().min(1).max(100).default('data'),
     })
     .optional()
     .describe('Messages on a data channel.'),
   ice: z
     .strictObject({
-      servers: z.array(iceServerShape).max(4).default([]).describe('STUN and TURN; texts may hold ${...}.'),
+      servers: z.array(iceServerShape).max(4).default([]).describe('STUN and TURN servers. Values may contain ${...}.'),
       relayOnly: z.boolean().default(false),
-      ports: z.enum(['shared', 'own']).default('shared').describe('own: a UDP port for each connection.'),
-      trickle: z.boolean().default(false).describe('Our candidates follow the description.'),
+      ports: z.enum(['shared', 'own']).default('shared').describe('own: use a separate UDP port for each connection.'),
+      trickle: z.boolean().default(false).describe('Send local candidates after the description (trickle ICE).'),
       restartEvery: periodShape.optional(),
     })
     .prefault({}),
-  timeout: periodShape.default(10_000).describe('Of each request of the signalling, of ICE, and of DTLS.'),
-  joinTimeout: periodShape.default(30_000).describe('Who is not in by then gives up.'),
-  reconnect: reconnectShape.optional().describe('After a join that failed, or a drop; default: the life ends.'),
+  timeout: periodShape.default(10_000).describe('Timeout for each signaling request, for ICE, and for DTLS.'),
+  joinTimeout: periodShape.default(30_000).describe('Give up if the endpoint has not joined within this time.'),
+  reconnect: reconnectShape.optional().describe('Reconnect after a failed join or a disconnect. By default the session ends.'),
   after: z.array(aroundShape).max(10).default([]).describe('HTTP calls after leaving.'),
   ...linkFields,
 });
@@ -76,13 +85,13 @@ const named = (options: Readonly<Record<string, unknown>>): Signalling[] => sign
 export const optionsShape: z.ZodType<WebrtcOptions> = z
   .strictObject({ ...Object.fromEntries(signallings.map(({ name, options }) => [name, options.optional()])), ...commonShape.shape })
   .refine((options) => named(options).length === 1, {
-    message: `say how to reach the server, with one of: ${signallings.map(({ name }) => name).join(', ')}`,
+    message: `specify exactly one signaling protocol: ${signallings.map(({ name }) => name).join(', ')}`,
   });
 
-/** The options, with what their signalling adds to them. */
+/** The options, completed with the defaults and capabilities of the chosen signaling. */
 export interface Behavior {
   readonly signalling: Signalling;
-  /** Its options. */
+  /** The signaling protocol's options. */
   readonly own: unknown;
   readonly abilities: Abilities;
   readonly sends: Profile;

@@ -1,5 +1,5 @@
-// One participant's life: the calls before, one visit after the other as `reconnect` says, the calls after. It was thrown
-// out unless its last visit ended by its own leaving.
+// Runs one WebRTC participant's session: the `before` calls, one or more visits as `reconnect` specifies, and the
+// `after` calls. The participant counts as disconnected unless it left its last visit voluntarily.
 
 import { Caller } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
@@ -9,7 +9,7 @@ import type { Endpoint, EndpointContext } from '../endpoint.ts';
 import type { Group } from './group.ts';
 import { GOODBYE_SHARE, Visit } from './visit.ts';
 
-/** Of what saying goodbye leaves of the grace, what the calls after may take. */
+/** Fraction of the grace period remaining after teardown that the `after` calls may use. */
 const AFTER_SHARE = 0.8;
 
 export class Participant implements Endpoint {

@@ -1,5 +1,4 @@
-// What a participant publishes and what it subscribes to: how a scenario writes both, and what follows from them for
-// peer connections and for plans.
+// Schemas for `publish` and `subscribe`, and the media profiles, stream counts and load estimates derived from them.
 
 import { z } from 'zod';
 import { bitrateShape, durationShape } from '../../plan/option-shapes.ts';
@@ -9,23 +8,23 @@ import { PICTURE_PAYLOAD_BYTES } from '../../wire/pictures/types.ts';
 
 export const KINDS = ['audio', 'video'] as const;
 export const LAYERS = ['low', 'medium', 'high'] as const;
-/** Two m-lines each, in a description that has its bounds. */
+/** Each publisher takes two m-lines, and the size of a description is limited. */
 export const PUBLISHERS_MAX = 50;
 
 const profileShape = z.enum(Object.keys(PROFILES) as ProfileName[]);
 
 const audioShape = z.strictObject({
   rate: bitrateShape.refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' }).optional(),
-  dtx: z.boolean().optional().describe('Who is silent sends next to nothing.'),
+  dtx: z.boolean().optional().describe('Discontinuous transmission: send almost nothing while silent.'),
 });
 
 const videoShape = z.strictObject({
-  codec: z.enum(['VP8', 'VP9', 'H264', 'AV1']).optional().describe('Default: all are offered.'),
+  codec: z.enum(['VP8', 'VP9', 'H264', 'AV1']).optional().describe('By default all codecs are offered.'),
   rate: bitrateShape.refine((bps) => bps >= 10_000 && bps <= 20e6, { message: 'must be 10kbit to 20Mbit' }).optional(),
-  height: z.literal([180, 360, 720, 1080]).optional().describe('Of the largest layer.'),
+  height: z.literal([180, 360, 720, 1080]).optional().describe('Height of the largest layer.'),
   frameRate: z.int().min(1).max(60).optional(),
-  adaptive: z.boolean().optional().describe('Sends less where link or server allow less.'),
-  temporalLayers: z.boolean().optional().describe('Three of them (L1T3).'),
+  adaptive: z.boolean().optional().describe('Lower the bitrate when the link or the server requires it.'),
+  temporalLayers: z.boolean().optional().describe('Send three temporal layers (L1T3).'),
   keyFrameEvery: durationShape.refine((ms) => ms >= 100, { message: 'at least 100ms' }).optional(),
 });
 
@@ -45,14 +44,14 @@ export const subscribeShape = z.union([
   z.strictObject({
     publishers: publishersShape.optional(),
     only: z.enum(KINDS).optional(),
-    layer: z.enum(LAYERS).optional().describe('Of simulcast. Default: what the server chooses.'),
+    layer: z.enum(LAYERS).optional().describe('Simulcast layer to request. By default the server chooses.'),
   }),
 ]);
 
 export interface Subscription {
   readonly publishers: number;
   readonly kinds: readonly MediaKind[];
-  /** Counted from the smallest. */
+  /** Simulcast layer, where 0 is the smallest. */
   readonly layer: number | undefined;
 }
 
@@ -105,14 +104,14 @@ const AUDIO_PACKETS_PER_S = 50;
 /** IP, UDP, RTP with its extensions, SRTP. */
 const HEADER_BYTES = 70;
 
-/** Of each layer, a second. */
+/** Packets per second for each layer. */
 const videoPackets = (video: VideoProfile | null): number[] =>
   video?.layers.map(({ rateBps }) => video.framesPerSecond * Math.ceil(rateBps / 8 / video.framesPerSecond / PICTURE_PAYLOAD_BYTES)) ?? [];
 
 export const packetsSentPerS = ({ audio, video }: Profile): number =>
   videoPackets(video).reduce((sum, packets) => sum + packets, audio === null ? 0 : AUDIO_PACKETS_PER_S);
 
-/** Others are taken to send the same; those whom a viewer watches, a large picture. */
+/** Assumes that other participants publish the same profile. For a viewer, assumes 720p simulcast. */
 export function packetsReceivedPerS(sends: Profile, subscription: Subscription): number {
   const layers = videoPackets((kindsOf(sends).length === 0 ? PROFILES['camera-720p-simulcast'] : sends).video);
   const { audio, video } = streamsOf(subscription);

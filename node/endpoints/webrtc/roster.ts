@@ -1,9 +1,9 @@
-// Who publishes in a room, as its server tells, and which of them one participant subscribes to: some at random, so that
-// the load spreads over all, and another for each who leaves.
+// Tracks the publishers that the server reports for a room, and selects those that one participant subscribes to. The
+// choice is random, to spread the load, and a publisher that leaves is replaced.
 
 import type { Rng } from '../../base/rng.ts';
 
-/** Those beyond it are not seen. */
+/** Further publishers are ignored. */
 const MEMBERS_MAX = 5_000;
 
 export class Roster<Member> {
@@ -27,7 +27,7 @@ export class Roster<Member> {
     this.#chosen.delete(id);
   }
 
-  /** So many of those that fit, or all there are; who was chosen before stays. */
+  /** Selects up to `count` matching members. Previous selections are kept. */
   choose(count: number, fits: (member: Member) => boolean, rng: Rng): Member[] {
     const chosen = this.#chosen;
     const free = chosen.size < count ? [...this.#members].filter(([id, member]) => !chosen.has(id) && fits(member)) : [];

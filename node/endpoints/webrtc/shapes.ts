@@ -1,4 +1,4 @@
-// Pieces of options that the type and its signallings share.
+// Option schemas shared by the `webrtc` type and its signaling protocols.
 
 import { z } from 'zod';
 import { durationShape } from '../../plan/option-shapes.ts';
@@ -6,9 +6,9 @@ import { durationShape } from '../../plan/option-shapes.ts';
 export const httpUrlShape = z
   .string()
   .regex(/^(https?:\/\/.|\$\{)/, 'expected an http:// or https:// URL')
-  .describe('May hold ${...}.');
+  .describe('May contain ${...}.');
 export const socketUrlShape = z
   .string()
   .regex(/^(wss?:\/\/.|\$\{)/, 'expected a ws:// or wss:// URL')
-  .describe('May hold ${...}.');
+  .describe('May contain ${...}.');
 export const periodShape = durationShape.refine((ms) => ms >= 100, { message: 'at least 100ms' });

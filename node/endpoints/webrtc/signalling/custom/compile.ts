@@ -1,4 +1,4 @@
-// From the steps that a scenario writes to what a session carries out, once a group.
+// Compiles the steps of custom signaling once per group.
 
 import { z } from 'zod';
 import type { Call } from '../../../../http/call.ts';
@@ -17,15 +17,15 @@ export interface Step {
   readonly call: Call | null;
   readonly message: Template | null;
   readonly until: Matcher | null;
-  /** Of a message; a call has its own. */
+  /** Captures from a WebSocket message. An HTTP call carries its captures itself. */
   readonly captures: readonly Capture[];
-  /** What it sends of ours. */
+  /** The local description that the step sends, if any. */
   readonly description: 'offer' | 'answer' | undefined;
 }
 
 const SILENT_SOCKET = z.object({ ...connectionFields, ...sessionFields }).parse({ url: 'ws:' });
 
-/** Conditions mean what they do on any WebSocket. */
+/** Conditions have the same meaning as in the `websocket` type. */
 const matcherOf = (failWhen: Condition | undefined): Matcher | null => compileWebsocket({ ...SILENT_SOCKET, failWhen }).failWhen;
 
 function compileStep(written: WrittenStep, usualName: string, group: SignallingGroup): Step {
@@ -62,7 +62,7 @@ export function compileCustom(options: CustomOptions, group: SignallingGroup) {
     keepAlive: keepAlive && { everyMs: keepAlive.every, step: compileStep(keepAlive, 'keep alive', group) },
     failWhen: matcherOf(options.failWhen),
     receives: streamsOf(group.subscription),
-    /** The peer connection whose offers ask for that. */
+    /** The peer connection whose offers request the streams in `receives`. */
     receiver: allSteps(options).some(([, { peer }]) => peer === 'second') ? 'second' : 'first',
   };
 }

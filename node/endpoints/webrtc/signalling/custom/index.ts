@@ -1,4 +1,4 @@
-// Signalling `custom`: anybody's, written in the scenario as HTTP calls and messages on a WebSocket.
+// Signaling `custom`: any protocol, described in the scenario as HTTP calls and WebSocket messages.
 
 import { KINDS, PUBLISHERS_MAX } from '../../role.ts';
 import type { Signalling } from '../../types.ts';
@@ -11,7 +11,7 @@ export const signalling: Signalling<CustomOptions> = {
   options: customShape,
   urls: (options) => [options.socket?.url, ...allSteps(options).map(([, { url }]) => url)].filter((url) => url !== undefined),
   abilities: ({ restart, trickle }) => ({
-    title: 'custom signalling without steps for it',
+    title: 'custom signaling without the required steps',
     sends: KINDS,
     publishersMax: PUBLISHERS_MAX,
     usual: { profile: 'camera-360p', publishers: 1 },

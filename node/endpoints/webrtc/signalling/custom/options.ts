@@ -1,5 +1,5 @@
-// What a scenario says under `custom:`: steps, each an HTTP call or a message on a WebSocket, in the words that calls and
-// messages have everywhere. A step with a `url` is a call.
+// Schema and validation of `custom:`. Each step is an HTTP call (if it has a `url`) or a WebSocket message, with the
+// same keys as in the `http` and `websocket` types.
 
 import { z } from 'zod';
 import type { Problem } from '../../../../base/errors.ts';
@@ -16,9 +16,14 @@ const stepFields = {
   url: httpUrlShape.optional(),
   json,
   text,
-  until: conditionShape.optional().describe('Waits for such a message.'),
-  captures: captures.describe('Of the answer or message. Those named offer, answer and candidate go to the peer connection.'),
-  peer: z.enum(['first', 'second']).default('first').describe('The peer connection that is meant; the second only receives.'),
+  until: conditionShape.optional().describe('Wait for a message that matches this condition.'),
+  captures: captures.describe(
+    'Values to capture from the response or message. Captures named offer, answer and candidate go to the peer connection.',
+  ),
+  peer: z
+    .enum(['first', 'second'])
+    .default('first')
+    .describe('The peer connection that the step applies to. The second one only receives.'),
   ...ofCalls,
 };
 
@@ -28,12 +33,14 @@ function judgeStep(step: WrittenStep, context: z.RefinementCtx): void {
   const complain = (message: string, ...path: string[]): void => context.addIssue({ code: 'custom', message, path });
   judgeCall(step, context);
   if (step.url !== undefined)
-    return step.until === undefined ? undefined : complain('a call waits for its answer only: make this a step of its own', 'until');
-  for (const key of Object.keys(ofCalls)) if (key in step) complain('belongs to a call, and this step has no url', key);
+    return step.until === undefined
+      ? undefined
+      : complain('an HTTP call waits only for its response: put until in a separate step', 'until');
+  for (const key of Object.keys(ofCalls)) if (key in step) complain('applies only to an HTTP call, but this step has no url', key);
   if (step.until !== undefined || 'when' in step) return;
-  if (Object.keys(step.captures).length > 0) complain('needs a message to look into: say which with until', 'captures');
+  if (Object.keys(step.captures).length > 0) complain('needs a message to capture from: select one with until', 'captures');
   else if (step.json === undefined && step.text === undefined)
-    complain('a step calls a url, sends json or text, or waits until a message comes');
+    complain('a step must call a url, send json or text, or wait for a message with until');
 }
 
 const stepsShape = z.array(z.strictObject(stepFields).superRefine(judgeStep)).max(30);
@@ -48,26 +55,28 @@ export const customShape = z
       .strictObject({ url: socketUrlShape, headers: connectionFields.headers, subprotocols: connectionFields.subprotocols })
       .optional()
       .describe('Opened before the first step that needs it.'),
-    steps: stepsShape.default([]).describe('What gets a participant in; ${sdp.offer} and ${sdp.answer} are its descriptions.'),
+    steps: stepsShape.default([]).describe('Steps that join the participant. ${sdp.offer} and ${sdp.answer} are its local descriptions.'),
     replies: z
       .array(replyShape)
       .max(30)
       .default([])
-      .describe('Whenever such a message comes: captures are taken of it, then this is sent.'),
-    trickle: stepsShape.default([]).describe('For each ${candidate} of ours. Default: they are in the descriptions.'),
-    restart: stepsShape.default([]).describe('For ice.restartEvery: ${sdp.offer} has new credentials.'),
+      .describe('Steps that run whenever a matching message arrives: first the captures, then the send.'),
+    trickle: stepsShape
+      .default([])
+      .describe('Steps that run for each local ${candidate}. By default candidates are included in the descriptions.'),
+    restart: stepsShape.default([]).describe('Steps for ice.restartEvery, in which ${sdp.offer} has new ICE credentials.'),
     keepAlive: z
       .strictObject({ every: periodShape, ...stepFields })
       .superRefine(judgeStep)
       .optional(),
-    failWhen: conditionShape.optional().describe('A message that ends the visit.'),
+    failWhen: conditionShape.optional().describe('A message that matches this condition fails the visit.'),
     goodbye: stepsShape.default([]),
   })
-  .describe('Your own signalling, step by step.');
+  .describe('Custom signaling, described step by step.');
 
 export type CustomOptions = z.output<typeof customShape>;
 
-/** With their keys. */
+/** Returns all steps, each with its key path. */
 export function allSteps(options: CustomOptions): (readonly [key: string, step: WrittenStep])[] {
   const listed = (['steps', 'replies', 'trickle', 'restart', 'goodbye'] as const).flatMap((list) =>
     options[list].map((step, index) => [`${list}[${index}]`, step] as const),
@@ -87,9 +96,9 @@ export function checkCustom(options: CustomOptions): Problem[] {
     if (options.socket === undefined && (step.url === undefined || 'when' in step))
       refuse(key, 'messages need a WebSocket', 'add socket: { url: ... }');
     if (uses(step, 'sdp.offer') && !isCaptured('answer'))
-      refuse(key, 'nothing takes the answer to this offer', 'add captures: { answer: $.sdp }');
+      refuse(key, 'no step captures the answer to this offer', 'add captures: { answer: $.sdp }');
     if (uses(step, 'sdp.answer') && !isCaptured('offer'))
-      refuse(key, 'nothing takes the offer that this answers', 'add captures: { offer: $.sdp }');
+      refuse(key, 'no step captures the offer for this answer', 'add captures: { offer: $.sdp }');
     if (uses(step, 'candidate') && !key.startsWith('trickle')) refuse(key, '${candidate} has no value here', 'put this step under trickle');
   }
   if (!steps.some(([, step]) => uses(step, 'sdp.offer') || uses(step, 'sdp.answer')))

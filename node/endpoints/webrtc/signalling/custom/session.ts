@@ -1,6 +1,6 @@
-// Carries out the steps of a custom signalling for one visit. Captures are the way in: those with the names offer, answer
-// and candidate go to the peer connection, speaker and talkers to the turns. They are taken the moment that a message
-// comes, so that the next one can be judged by them; replies are sent one after the other.
+// Executes the steps of custom signaling for one visit. Captures named offer, answer and candidate go to the peer
+// connection, and speaker and talkers to the speaker turns. Captures are taken as soon as a message arrives, so that
+// the next message can be matched against them. Replies are sent in order.
 
 import { parseJson } from '../../../../base/json-path.ts';
 import { type Answer, lazyJson } from '../../../../http/checks.ts';
@@ -16,25 +16,25 @@ import type { Script, Step } from './compile.ts';
 interface Side {
   readonly peer: Peer;
   readonly trickle: Trickle;
-  /** The server's latest. */
+  /** The server's latest offer. */
   offer?: string;
 }
 
-/** Of the messages that come before the step that waits for them, the latest are kept. */
+/** Number of recent messages kept for a step that has not started waiting yet. */
 const EARLY_MAX = 32;
 
 export class CustomSession implements Session {
   readonly outlivesConnections: boolean;
   readonly #script: Script;
   readonly #stage: Stage;
-  /** The participant's, and what was captured. */
+  /** The participant's variables and the captured values. */
   readonly #values: Record<string, string>;
   readonly #sides = new Map<Step['peer'], Side>();
   readonly #waiting = new Map<Question<void>, Step>();
-  /** Null when the steps are through. */
+  /** Messages that no step has consumed. Null once the join steps are complete. */
   #early: Incoming[] | null = [];
   #connecting: Promise<void> | null = null;
-  /** That was spoken to last. */
+  /** The URL contacted last. */
   #url = '';
   #isLeaving = false;
 
@@ -59,7 +59,7 @@ export class CustomSession implements Session {
 
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    // Goodbyes build on what the steps captured.
+    // The `goodbye` steps depend on values that the join steps captured.
     if (this.#early === null) for (const step of this.#script.goodbye) await this.#perform(step);
   }
 
@@ -88,7 +88,7 @@ export class CustomSession implements Session {
 
   async #wait(step: Step): Promise<void> {
     const early = this.#early ?? [];
-    // What came before a question is no answer to it.
+    // A message that arrived before a request cannot be its response.
     const index = step.message === null ? early.findIndex((message) => step.until?.(message, this.#values, {})) : -1;
     if (index >= 0) return void this.#capture(step, early.splice(index, 1)[0] as Incoming);
     const question = this.#stage.dialogue.ask(step.name);
@@ -112,10 +112,10 @@ export class CustomSession implements Session {
 
   #receive(text: string): void {
     const { failWhen, replies } = this.#script;
-    // Protocols such as Socket.IO write numbers before their JSON.
+    // Protocols such as Socket.IO prefix their JSON with numbers.
     const message = { text, json: lazyJson(text.replace(/^\d+(?=[[{])/, '')) };
     if (!this.#isLeaving && failWhen?.(message, this.#values, {})) {
-      const fault = targetFault('refused', `the server said ${text}`);
+      const fault = targetFault('refused', `the server sent ${text}`);
       for (const question of this.#waiting.keys()) question.reject(fault);
       throw fault;
     }

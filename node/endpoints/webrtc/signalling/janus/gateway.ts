@@ -1,5 +1,5 @@
-// The core API of Janus on one WebSocket: a session that is kept alive, requests matched with their answers by
-// transaction, and events brought to the handle that they are for.
+// Client for the Janus core API on one WebSocket. It keeps the session alive, matches responses to requests by
+// transaction, and routes events to their handles.
 
 import type { Dialogue, Question } from '../../dialogue.ts';
 import { Fault, targetFault } from '../../fault.ts';
@@ -11,13 +11,13 @@ export interface Request {
 }
 
 export interface Terms {
-  /** Janus acknowledges what a plugin will answer later; for some requests that is all there is to wait for. */
+  /** Treats the acknowledgment as the response. Janus normally acknowledges first, and the plugin responds later. */
   readonly isAckEnough?: boolean;
-  /** Code of an error that is an answer like others. */
+  /** An error code to treat as a normal response. */
   readonly tolerated?: number;
 }
 
-/** Janus forgets a session after 60 s without a word; its own client speaks so often. */
+/** Janus drops a session after 60 s of inactivity. Its JavaScript client uses this interval. */
 const KEEP_ALIVE_MS = 25_000;
 
 export class Gateway {
@@ -42,7 +42,7 @@ export class Gateway {
     this.#dialogue.every(KEEP_ALIVE_MS, () => this.request('keep alive', { janus: 'keepalive' }, { isAckEnough: true }));
   }
 
-  /** `listener` hears all of the handle, answers too, in the order in which it came. */
+  /** `listener` receives all messages for the handle, including responses, in arrival order. */
   async attach(plugin: string, listener: (message: Message) => void): Promise<number> {
     const id = await this.#make({ janus: 'attach', plugin: `janus.plugin.${plugin}` });
     this.#handles.set(id, listener);
@@ -56,7 +56,7 @@ export class Gateway {
     return question.answer;
   }
 
-  /** Returns the transaction. */
+  /** Sends a request without waiting for a response. Returns the transaction ID. */
   tell(request: Request): string {
     const transaction = String(++this.#transactions);
     this.#dialogue.send(JSON.stringify({ ...request, ...this.#credentials, session_id: this.#sessionId, transaction }));
@@ -64,7 +64,7 @@ export class Gateway {
   }
 
   async close(): Promise<void> {
-    // What is under way fails with the session, and by no fault of the server.
+    // Pending requests fail when the session is destroyed, which is not a server error.
     this.#handles.clear();
     this.#asked.clear();
     const destroying = this.#sessionId === undefined ? null : this.request('leave', { janus: 'destroy' });
@@ -74,13 +74,13 @@ export class Gateway {
 
   async #make(request: Request): Promise<number> {
     const { data } = await this.request(request.janus, request);
-    if (data === undefined) throw targetFault('garbage', `${request.janus} was answered without an id`);
+    if (data === undefined) throw targetFault('garbage', `the response to ${request.janus} has no id`);
     return data.id;
   }
 
   #receive(message: Message): void {
     const { janus, transaction = '', sender, error, plugindata } = message;
-    if (janus === 'timeout') throw targetFault('hung-up', 'Janus has let the session run out');
+    if (janus === 'timeout') throw targetFault('hung-up', 'the Janus session timed out');
     const asked = this.#asked.get(transaction);
     if (asked !== undefined && (janus !== 'ack' || asked.isAckEnough)) {
       this.#asked.delete(transaction);

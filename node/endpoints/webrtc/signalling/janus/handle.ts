@@ -1,5 +1,5 @@
-// A handle of a plugin and its one peer connection: offers and answers ride on the plugin's requests, candidates and
-// hang-ups are the core's.
+// A Janus plugin handle and its peer connection. Offers and answers travel with plugin requests, while candidates and
+// hang-ups use the core API.
 
 import type { Peer } from '../../../../webrtc/types.ts';
 import { described, targetFault } from '../../fault.ts';
@@ -8,7 +8,7 @@ import type { PeerWish, SignallingGroup, Stage } from '../../types.ts';
 import type { Gateway, Terms } from './gateway.ts';
 import { descriptionIn, type Message, type PluginData } from './messages.ts';
 
-/** What a plugin's part works with. */
+/** Inputs of a plugin client. */
 export interface PluginInit {
   readonly stage: Stage;
   readonly group: SignallingGroup;
@@ -18,7 +18,7 @@ export interface PluginInit {
   readonly pin: string | undefined;
 }
 
-/** Joins, and resolves with what restarts ICE. */
+/** Joins, and resolves to a function that restarts ICE. */
 export type Plugin = (init: PluginInit) => Promise<() => Promise<unknown>>;
 
 type Wish = Pick<PeerWish, 'isSending' | 'isLate' | 'receives'>;
@@ -42,7 +42,7 @@ export class Handle {
     });
   }
 
-  /** Opened when it is first needed. */
+  /** The peer connection, opened on first use. */
   get peer(): Peer {
     const { stage, gateway, group } = this.#init;
     this.#peer ??= stage.openPeer({ ...this.#wish, url: gateway.url, onCandidate: group.isTrickling ? this.#trickle.add : undefined });
@@ -76,7 +76,7 @@ export class Handle {
 
   #describe(name: string, body: object, type: string, sdp: string): Promise<Message> {
     const { gateway, group } = this.#init;
-    // Without rid_order Janus takes the first layer for the largest.
+    // Without rid_order, Janus assumes that the first layer is the largest.
     const jsep = { type, sdp, trickle: group.isTrickling, rid_order: 'lmh' };
     const reply = gateway.request(name, { janus: 'message', handle_id: this.#id, body, jsep });
     this.#trickle.release();

@@ -1,4 +1,4 @@
-// Signalling `janus`: a session on Janus's WebSocket API (gateway.ts), and in it what one of four plugins wants.
+// Signaling `janus`: opens a session on the Janus WebSocket API (gateway.ts) and joins through one of four plugins.
 
 import { urlEscape } from '../../../../plan/filters.ts';
 import { compileTemplate, type Template } from '../../../../plan/template.ts';

@@ -1,4 +1,4 @@
-// What is read of the messages of Janus and its plugins; the rest of them is passed over.
+// Schemas for the fields that are read from Janus and plugin messages. Other fields are ignored.
 
 import { z } from 'zod';
 import { parseJson } from '../../../../base/json-path.ts';
@@ -44,11 +44,11 @@ export type Member = z.output<typeof member>;
 
 export function readMessage(data: Buffer): Message {
   const read = message.safeParse(parseJson(data.toString()));
-  if (!read.success) throw targetFault('garbage', `no message of Janus: ${data}`);
+  if (!read.success) throw targetFault('garbage', `invalid Janus message: ${data}`);
   return read.data;
 }
 
 export function descriptionIn({ jsep }: Message, type: 'offer' | 'answer'): string {
-  if (jsep?.type !== type) throw targetFault('garbage', `Janus agreed, and sent no ${type}`);
+  if (jsep?.type !== type) throw targetFault('garbage', `Janus accepted the request but sent no ${type}`);
   return jsep.sdp;
 }

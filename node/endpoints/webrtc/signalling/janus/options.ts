@@ -1,4 +1,4 @@
-// What a scenario says under `janus:`, and what each plugin can do.
+// Schema of `janus:`, and the capabilities of each plugin.
 
 import { z } from 'zod';
 import { KINDS, PUBLISHERS_MAX } from '../../role.ts';
@@ -12,10 +12,10 @@ export const janusShape = z
     room: z
       .union([z.int().min(1), z.string().min(1)])
       .optional()
-      .describe('The room, or the mountpoint of streaming; may hold ${...}.'),
-    stringIds: z.boolean().default(false).describe('The plugin has string_ids: a room of digits is text all the same.'),
-    pin: z.string().optional().describe('Of the room.'),
-    token: z.string().optional().describe('Where Janus has token_auth.'),
+      .describe('The room, or the mountpoint for streaming. May contain ${...}.'),
+    stringIds: z.boolean().default(false).describe('Set if the plugin uses string_ids, so that a numeric room is sent as a string.'),
+    pin: z.string().optional().describe('PIN of the room.'),
+    token: z.string().optional().describe('Token, if Janus uses token_auth.'),
     apiSecret: z.string().optional(),
   })
   .refine(({ plugin, room }) => (plugin === 'echotest') === (room === undefined), {

@@ -1,5 +1,5 @@
-// The plugins of Janus that need one peer connection: EchoTest sends back what it gets, AudioBridge the mix of a room,
-// Streaming a mountpoint.
+// Clients for the Janus plugins that use a single peer connection. EchoTest returns the media it receives, AudioBridge
+// sends a room's mix, and Streaming sends a mountpoint.
 
 import { targetFault } from '../../fault.ts';
 import { kindsOf, streamsOf } from '../../role.ts';
