@@ -1,30 +1,27 @@
-// The two clocks of the machine, and the only place that reads them. Everything else gets numbers. `monotonicNowMs` is
-// CLOCK_MONOTONIC: it counts from the machine's boot, never jumps with the wall clock, and is the same for all
-// processes of the machine, so a node may tell its workers "T0 is at 81234.5" or "your grant ends at ...". Leases,
-// deadlines and latencies use it; across machines the offset is estimated from round trips (core/clock.ts). `wallNowMs`
-// is what the operating system says now: for file names, certificate and ticket expiry, and to notice a step.
+// The only module that reads the system clocks; all other code receives times as numbers.
+//
+// `monotonicNowMs` reads CLOCK_MONOTONIC, which counts from boot, never jumps, and is shared by all processes on the
+// machine, so a node can pass absolute times (T0, grant expiry) to its workers. Leases, deadlines and latencies use it;
+// offsets between machines are estimated from round trips (core/clock.ts). `wallNowMs` is used for file names, for
+// certificate and ticket expiry, and to detect clock steps.
 
-/**
- * hrtime and performance.now read the same clock; performance.now is three times cheaper, because it makes no BigInt.
- */
+/** hrtime and performance.now read the same clock. performance.now is three times faster because it allocates no BigInt. */
 const bootOffsetMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 
-/** The wall clock as it stood when this process started, less the monotonic one: what wallStepMs compares with. */
+/** Offset of the wall clock from the monotonic clock at process start. The baseline for wallStepMs. */
 const wallOffsetMs = Date.now() - monotonicNowMs();
 
-/** Milliseconds since boot, with a fraction (about 1 µs), never going backwards. */
+/** Returns fractional milliseconds since boot (resolution about 1 µs). Never decreases. */
 export function monotonicNowMs(): number {
   return bootOffsetMs + performance.now();
 }
 
-/** Whole milliseconds since the Unix epoch; may jump in either direction between two calls. */
+/** Returns whole milliseconds since the Unix epoch. May jump in either direction between calls. */
 export function wallNowMs(): number {
   return Date.now();
 }
 
-/**
- * How far the wall clock moved away from the monotonic one since the process started: positive when it was set forward.
- */
+/** Returns how far the wall clock has moved relative to the monotonic clock since process start. Positive if it was set forward. */
 export function wallStepMs(): number {
   return wallNowMs() - monotonicNowMs() - wallOffsetMs;
 }

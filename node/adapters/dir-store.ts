@@ -1,8 +1,8 @@
-// The artifact store in a folder: a disk of this machine, or one that all nodes mount. Objects are files under their
-// keys, readable by anything; what the store knows besides (size and SHA-256 at the time of the put) is a small file
-// under `.quilt/`, which no key can reach. An object appears by rename, so a reader never sees half of one. An
-// interrupted put begins again: copying is quicker than proving which half of a copy is good. The rate bound counts
-// here too, because the disk may be a network's.
+// Artifact store backed by a folder on a local disk or on a mount shared by all nodes. Each object is a plain file
+// named by its key, and its metadata (the SHA-256 at upload time) is kept under `.quilt/`, which no key can address.
+// Objects are published by rename, so readers never see partial content; an interrupted upload restarts, because
+// copying is faster than verifying a partial copy. The rate limit applies here too, because the folder may be a network
+// mount.
 
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -29,7 +29,7 @@ export interface DirStoreInit {
 }
 
 const META_FOLDER = '.quilt';
-/** Less free space, and a run would fill the disk before it ends. */
+/** With less free space than this, a run would fill the disk before it ends. */
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const PROBE_KEY = 'quilt-probe';
 
@@ -58,7 +58,7 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
   const getFile: ArtifactStore['getFile'] = (key, path, signal) =>
     guarded(key, signal, async (): Promise<StoreResult<ArtifactInfo>> => {
       const info = await head(key);
-      if (info === null) return refused('not-found', `${key} is not in ${root}`, 'look at the list of what is there');
+      if (info === null) return refused('not-found', `${key} is not in ${root}`, 'list the store to see which keys exist');
       const received = await receiveFile(createReadStream(pathOf(key), { signal }), path, info.sha256);
       return received.ok ? stored({ key, ...received.value }) : received;
     });
@@ -93,7 +93,7 @@ async function guard<T>(key: string, root: string, signal: AbortSignal, act: () 
     signal.throwIfAborted();
     return await act();
   } catch (error) {
-    if (signal.aborted) return refused('aborted', `${key}: given up`, 'try again');
+    if (signal.aborted) return refused('aborted', `${key}: aborted`, 'try again');
     const path = (error as NodeJS.ErrnoException).path ?? root;
     return { ok: false, problems: [isBelow(path, root) ? folderProblem(error, path) : localProblem(error, path)] };
   }
@@ -101,20 +101,19 @@ async function guard<T>(key: string, root: string, signal: AbortSignal, act: () 
 
 const isBelow = (path: string, root: string): boolean => !relative(root, path).startsWith('..');
 
-/**
- * The same as `localProblem`, for the store's own folder: there the rights are what is denied, and the disk may come
- * back.
- */
+/** Like `localProblem`, but for the store's folder, where errors are classified as store failures and I/O errors may be transient. */
 function folderProblem(error: unknown, path: string): StoreProblem {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
-    return refused('denied', `${path}: ${message}`, 'let this user write there, or name another folder').problems[0] as StoreProblem;
+    return refused('denied', `${path}: ${message}`, 'give this user write permission, or choose another folder')
+      .problems[0] as StoreProblem;
   }
   if (code === 'ENOTDIR' || code === 'ENOENT') {
-    return refused('bucket-missing', `${path}: ${message}`, 'make the folder (mount it), or name another one').problems[0] as StoreProblem;
+    return refused('bucket-missing', `${path}: ${message}`, 'create or mount the folder, or choose another one')
+      .problems[0] as StoreProblem;
   }
   if (code === 'EIO' || code === 'ESTALE') {
-    return refused('store-fault', `${path}: ${message}`, 'look at the disk, or at the machine it is mounted from')
+    return refused('store-fault', `${path}: ${message}`, 'check the disk, or the server that it is mounted from')
       .problems[0] as StoreProblem;
   }
   return localProblem(error, path);
@@ -152,7 +151,7 @@ async function sized(key: string, path: string): Promise<ListedArtifact | null> 
   return found === null ? null : { key, sizeBytes: found.size };
 }
 
-/** All keys: the folder is a small store; one of millions of objects wants s3. */
+/** Lists all keys in one pass. A folder suits small stores; use S3 for millions of objects. */
 async function keysBelow(root: string): Promise<string[]> {
   const entries = (await readdir(root, { recursive: true, withFileTypes: true }).catch(absent)) ?? [];
   return entries
@@ -168,16 +167,18 @@ async function check(root: string, signal: AbortSignal): Promise<readonly StoreP
     const { bavail, bsize } = await statfs(root);
     const freeBytes = bavail * bsize;
     if (freeBytes < FREE_BYTES_MIN) {
-      return refused('full', `${root} has ${Math.round(freeBytes / 1e6)} MB left`, 'free some space, or name another folder').problems;
+      return refused('full', `${root} has ${Math.round(freeBytes / 1e6)} MB left`, 'free some space, or choose another folder').problems;
     }
-    // Nodes ask at the same moment.
+    // The name is unique because several nodes may probe concurrently.
     const probe = join(root, `.${PROBE_KEY}-${randomUUID()}`);
     await writeFile(probe, PROBE_KEY);
     const read = await readFile(probe, 'utf8');
     await rm(probe);
-    return read === PROBE_KEY ? [] : refused('corrupt', `${root}: what was written reads differently`, 'look at the disk').problems;
+    return read === PROBE_KEY
+      ? []
+      : refused('corrupt', `${root}: the data read back differs from the data written`, 'check the disk').problems;
   } catch (error) {
-    if (signal.aborted) return refused('aborted', `${root}: given up`, 'try again').problems;
+    if (signal.aborted) return refused('aborted', `${root}: aborted`, 'try again').problems;
     return [folderProblem(error, root)];
   }
 }

@@ -1,12 +1,12 @@
-// Lines that a person enters while the program goes on with something else. The terminal keeps its keys: Ctrl-C stays a
-// signal, unlike in raw mode (keyboard.ts). The system stops a program in the background that reads from its terminal,
-// so nothing is read while another one is in front. Standard input never keeps the process alive.
+// Reads lines from the terminal while the program does other work. The terminal stays in canonical mode, so Ctrl-C
+// remains a signal (unlike in keyboard.ts). Reading is paused while the process is in the background, because the OS
+// would stop it with SIGTTIN. Standard input never keeps the process alive.
 
 import { readFileSync } from 'node:fs';
 
 const LOOK_MS = 1000;
 
-/** By proc(5): the process's own group and that in front of its terminal. */
+/** Compares the process group with the terminal's foreground process group (see proc(5)). */
 function isInFront(): boolean {
   try {
     const fields = readFileSync('/proc/self/stat', 'utf8')
@@ -14,18 +14,18 @@ function isInFront(): boolean {
       .split(' ');
     return fields[2] === fields[5];
   } catch {
-    // No Linux: as if it were.
+    // Not on Linux: assume the foreground.
     return true;
   }
 }
 
-/** Calls back for each line; returns how to stop. Does nothing where there is no terminal. */
+/** Calls `onLine` for each line and returns a function that stops listening. Does nothing without a terminal. */
 export function listenToLines(onLine: () => void): () => void {
   const { stdin } = process;
   if (stdin.isTTY !== true) return () => {};
   const listener = (): void => onLine();
-  // A program that was stopped is told when it goes on, in the background or in front; one that was never stopped is
-  // brought to the front without a word.
+  // A stopped process receives SIGCONT when it resumes, in the background or foreground. A running process is moved to
+  // the foreground without any signal, so the state is also polled.
   const follow = (): void => void (isInFront() ? stdin.resume() : stdin.pause());
   const ignore = (): void => {};
   stdin.on('data', listener);

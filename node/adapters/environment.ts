@@ -1,19 +1,19 @@
-// The process environment, and (beside main) the only place that reads it. Callers ask for one variable by name, so
-// that what quilt-swarm takes from its surroundings can be found by looking for these calls. An empty variable counts
-// as not set: `QUILT_X= quilt-swarm run` is how a shell unsets one for a single command.
+// Access to the process environment. Apart from main, only this module reads it, and callers request variables by name,
+// so searching for these calls finds every variable in use. An empty variable counts as unset, because `QUILT_X=
+// quilt-swarm run` is the shell idiom for unsetting one for a single command.
 
-/** The variable's value, or undefined when it is missing or empty. */
+/** Returns the variable's value, or undefined if it is unset or empty. */
 export function environmentVariable(name: string): string | undefined {
   const value = process.env[name];
   return value === undefined || value === '' ? undefined : value;
 }
 
-/** The folders in which to look for the system's programs: QUILT_SYSTEM_PATH, or else `usual`. */
+/** Returns the search path for system programs: QUILT_SYSTEM_PATH if set, otherwise `defaultPath`. */
 export function systemPath(usual: string): string {
   return environmentVariable('QUILT_SYSTEM_PATH') ?? usual;
 }
 
-/** All QUILT_* variables that are set, sorted by name: the layer between scenario and flags. */
+/** Returns all QUILT_* variables that are set, sorted by name. They override the scenario and are overridden by flags. */
 export function quiltVariables(): Array<{ name: string; value: string }> {
   const found: Array<{ name: string; value: string }> = [];
   for (const name of Object.keys(process.env).sort()) {
@@ -23,28 +23,31 @@ export function quiltVariables(): Array<{ name: string; value: string }> {
   return found;
 }
 
-/** A copy of the environment for a child process: everything the parent has, then the additions. */
+/** Returns a copy of the environment for a child process, with `additions` applied. */
 export function childEnvironment(additions: Readonly<Record<string, string>> = {}): Record<string, string | undefined> {
   return { ...process.env, ...additions };
 }
 
-/** Takes a secret out of the environment once it was read, so that no child process inherits it. */
+/** Removes a variable. Used after reading a secret, so that child processes do not inherit it. */
 export function forgetVariable(name: string): void {
   delete process.env[name];
 }
 
-/** `QUILT_NODES=` is what a compose file leaves of a variable that is not set; the flags' parser would take it for a value. */
+/**
+ * Removes empty QUILT_* variables. Compose files expand an unset variable to `QUILT_NODES=`, which the flag parser
+ * would treat as a value.
+ */
 export function forgetEmptyVariables(): void {
   for (const name of Object.keys(process.env)) if (name.startsWith('QUILT_') && process.env[name] === '') delete process.env[name];
 }
 
-/** True under continuous integration: a missing part is then a failure, not a skip. */
+/** Returns true in continuous integration, where a missing dependency is a failure instead of a skip. */
 export function isCi(): boolean {
   const value = environmentVariable('CI');
   return value !== undefined && value !== 'false' && value !== '0';
 }
 
-/** The NO_COLOR convention (no-color.org): set to anything but the empty string means no colour. */
+/** Implements the NO_COLOR convention (no-color.org): any non-empty value disables color. */
 export function isColorForbidden(): boolean {
   return environmentVariable('NO_COLOR') !== undefined;
 }

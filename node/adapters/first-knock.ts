@@ -1,5 +1,5 @@
-// Whether anything listens at an address at all, asked once before a run that knows nothing but this address. Only a
-// refusal is an answer: who is slow, or behind a firewall that says nothing, is the run's to measure.
+// Checks once, before a run that is given only a target address, whether the address refuses TCP connections. Only
+// ECONNREFUSED is conclusive: a slow or firewalled target is left for the run to measure.
 
 import { connect } from 'node:net';
 

@@ -1,8 +1,10 @@
-// Ed25519 keys: a node's (its name is the libp2p PeerId of the public key) and the operator's. Kept as PKCS#8 PEM in a
-// file that only its owner can read, made whole or not at all. Signing and verifying go through node:crypto
-// synchronously, because the core is synchronous and asks often: measured on two cores, sign 22 µs and verify 64 µs
-// with a cached KeyObject, against 84 µs when the key is imported each time (which is what libp2p does). A malformed
-// name, key or signature verifies as false and never throws.
+// Ed25519 keys of nodes and operators. A node's ID is the libp2p PeerId of its public key. Keys are written atomically
+// as PKCS#8 PEM files readable only by their owner. Verification returns false, and never throws, for a malformed ID,
+// key or signature.
+//
+// Signing and verification use node:crypto synchronously, because the core is synchronous and calls them often.
+// Measured on two cores: 22 µs to sign and 64 µs to verify with a cached KeyObject, against 84 µs if the key is
+// imported each time, as libp2p does.
 
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { linkSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -15,9 +17,9 @@ import type { NodeId } from '../core/messages.ts';
 import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../wire/ed25519.ts';
 
 export interface Identity {
-  /** The PeerId of the public key; for an operator's key merely a readable name of it. */
+  /** PeerId of the public key. For an operator key, it only serves as a readable name. */
   readonly nodeId: NodeId;
-  /** The 32-byte secret; what createMesh takes as `privateKey`. Never log it. */
+  /** The 32-byte secret, passed to createMesh as `privateKey`. Never log it. */
   readonly seed: Uint8Array;
   /** 32 bytes. */
   readonly publicKey: Uint8Array;
@@ -25,18 +27,18 @@ export interface Identity {
   sign(bytes: Uint8Array): Uint8Array;
 }
 
-/** A fresh identity that is nowhere on disk. */
+/** Generates a new identity in memory. */
 export function makeIdentity(): Identity {
   return identityOf(generateKeyPairSync('ed25519').privateKey);
 }
 
-/** Deterministic: for tests and benchmarks that need the same names every time. `seed` has 32 bytes. */
+/** Derives an identity from a 32-byte seed, for tests and benchmarks that need stable IDs. */
 export function identityFromSeed(seed: Uint8Array): Identity {
   return identityOf(privateKeyObject(seed));
 }
 
 /**
- * Loads the key at `path`, or makes it there (folder included). Problems: QUILT_KEY_UNREADABLE, QUILT_KEY_EXPOSED,
+ * Loads the key at `path`, or creates it and its folder. Problems: QUILT_KEY_UNREADABLE, QUILT_KEY_EXPOSED,
  * QUILT_KEY_INVALID, QUILT_KEY_UNWRITABLE.
  */
 export function loadOrMakeIdentity(path: string): Result<Identity> {
@@ -47,15 +49,15 @@ export function loadOrMakeIdentity(path: string): Result<Identity> {
   return written.ok ? ok(identity) : written;
 }
 
-/** QUILT_KEY_MISSING when there is no such file. */
+/** Loads the key at `path`. Fails with QUILT_KEY_MISSING if the file does not exist. */
 export function loadIdentity(path: string): Result<Identity> {
   let pem: string;
   try {
     if ((statSync(path).mode & 0o077) !== 0) {
       return fail({
         code: 'QUILT_KEY_EXPOSED',
-        message: `others on this machine can read the key ${path}`,
-        hint: `chmod 600 ${path}; if somebody may have read it, delete it and start a new swarm`,
+        message: `the key ${path} is readable by other users on this machine`,
+        hint: `chmod 600 ${path}; if the key may have been exposed, delete it and start a new swarm`,
       });
     }
     const decoded = decodeText(readFileSync(path));
@@ -65,9 +67,7 @@ export function loadIdentity(path: string): Result<Identity> {
     return fail({
       code: missing ? 'QUILT_KEY_MISSING' : 'QUILT_KEY_UNREADABLE',
       message: `cannot read the key ${path}: ${(error as Error).message}`,
-      hint: missing
-        ? 'it is made by seed, run and launch; name the right file'
-        : 'run as the user that made it, or give another data folder',
+      hint: missing ? 'seed, run and launch create the key; check the path' : 'run as the user that created it, or use another data folder',
     });
   }
   try {
@@ -78,12 +78,15 @@ export function loadIdentity(path: string): Result<Identity> {
     return fail({
       code: 'QUILT_KEY_INVALID',
       message: `${path} is not an Ed25519 private key in PEM form`,
-      hint: 'restore it from a copy, or remove it: a new one is made, and the node is a new node',
+      hint: 'restore it from a backup, or remove it to generate a new key, which gives the node a new identity',
     });
   }
 }
 
-/** Written beside its place and linked into it, so that a crash leaves no half key and nobody's key is overwritten. */
+/**
+ * Writes the key to a temporary file and hard-links it into place, so that a crash leaves no partial key and an
+ * existing key is never overwritten.
+ */
 export function saveIdentity(path: string, identity: Identity): Result<null> {
   const beside = `${path}.${randomBytes(6).toString('hex')}`;
   let hasFolder = false;
@@ -98,19 +101,19 @@ export function saveIdentity(path: string, identity: Identity): Result<null> {
     return fail({
       code: 'QUILT_KEY_UNWRITABLE',
       message: `cannot write the key ${path}: ${(error as Error).message}`,
-      hint: 'the folder must be writable and have space; a key that is there already is never overwritten',
+      hint: 'the folder must be writable and have free space; an existing key is never overwritten',
     });
   } finally {
     if (hasFolder) rmSync(beside, { force: true });
   }
 }
 
-/** The name that belongs to a public key of 32 bytes. */
+/** Returns the node ID for a 32-byte public key. */
 export function nodeIdOf(publicKey: Uint8Array): NodeId {
   return peerIdFromPublicKey(publicKeyFromRaw(publicKey)).toString();
 }
 
-/** Whether the node of that name signed these bytes. */
+/** Verifies a signature against the key embedded in a node ID. */
 export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Array): boolean {
   const key = cached(node, () => {
     const raw = peerIdFromString(node).publicKey?.raw;
@@ -119,16 +122,13 @@ export function verifyByNode(node: NodeId, bytes: Uint8Array, signature: Uint8Ar
   return isSignedWith(key, bytes, signature);
 }
 
-/** Whether the holder of this 32-byte public key (the operator) signed these bytes. */
+/** Verifies a signature against a 32-byte public key, such as the operator's. */
 export function verifyByKey(publicKey: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean {
   const key = cached(Buffer.from(publicKey).toString('latin1'), () => publicKeyObject(publicKey));
   return isSignedWith(key, bytes, signature);
 }
 
-/**
- * Names come from the network: beyond this many the cache starts anew. Each KeyObject holds about 1 KB outside the
- * heap.
- */
+/** Node IDs arrive from the network, so the cache is cleared at this size. Each KeyObject holds about 1 KB outside the heap. */
 const CACHED_KEYS_MAX = 8192;
 const keys = new Map<string, KeyObject | null>();
 
@@ -139,7 +139,7 @@ function cached(name: string, make: () => KeyObject | null): KeyObject | null {
   try {
     made = make();
   } catch {
-    // Not the name of an Ed25519 key; remembered as such.
+    // Not a valid Ed25519 key. The negative result is cached too.
   }
   if (keys.size >= CACHED_KEYS_MAX) keys.clear();
   keys.set(name, made);

@@ -1,8 +1,7 @@
-// Solves small integer programmes with HiGHS, the open solver of the University of Edinburgh, as WebAssembly (package
-// `highs`). The only home of that package. Its 3.5 MB are read when somebody asks for the first solution, never at
-// start: no node of a swarm needs it. A solution counts only when it is proven to be the best; the time is bounded, and
-// since solving blocks this thread, so is the wait of everybody else. What the programme means is the caller's
-// (bootstrap/cheapest-mix.ts).
+// Solves small integer programs with HiGHS, the University of Edinburgh's open-source solver, compiled to WebAssembly.
+// Only this module imports the `highs` package, and it loads the 3.5 MB on first use because swarm nodes never need it.
+// Only solutions proven optimal are accepted, and solving has a time limit because it blocks the thread. The caller
+// defines the model (bootstrap/cheapest-mix.ts).
 
 import type { HighsSolution } from 'highs';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
@@ -16,16 +15,16 @@ let loading: Promise<Solver> | null = null;
 
 async function load(): Promise<Solver> {
   const { default: start } = await import('highs');
-  // The package's types say CommonJS, and what `import` gets is its ES module.
+  // The package's types describe CommonJS, but `import` loads its ES module.
   return (start as unknown as () => Promise<Solver>)();
 }
 
-/** `lpText` in CPLEX LP format. Null = infeasible. Problem: QUILT_SOLVER_FAILED, QUILT_SOLVER_SLOW. */
+/** Solves a model in CPLEX LP format. Returns null if it is infeasible. Problems: QUILT_SOLVER_FAILED, QUILT_SOLVER_SLOW. */
 export async function solveIntegerProgram(lpText: string): Promise<Result<ReadonlyMap<string, number> | null>> {
   try {
     loading ??= load();
     const solver = await loading;
-    // Without gaps: the default stops at 0.01 % above the best.
+    // Require a zero optimality gap. By default the solver stops within 0.01% of the optimum.
     const solution = solver.solve(lpText, { time_limit: SOLVE_S_MAX, mip_rel_gap: 0, mip_abs_gap: 0, output_flag: false });
     if (solution.Status === 'Infeasible') return ok(null);
     if (solution.Status === 'Optimal') return ok(new Map(Object.entries(solution.Columns).map(([name, { Primal }]) => [name, Primal])));
@@ -36,18 +35,18 @@ export async function solveIntegerProgram(lpText: string): Promise<Result<Readon
     return fail({
       code: 'QUILT_SOLVER_FAILED',
       message: `the solver failed: ${(error as Error).message}`,
-      hint: 'npm install, then try again',
+      hint: 'run npm install, then try again',
     });
   }
 }
 
 const SLOW: Problem = {
   code: 'QUILT_SOLVER_SLOW',
-  message: `no proven solution after ${SOLVE_S_MAX} s`,
-  hint: 'offer fewer types or regions',
+  message: `no provably optimal solution found within ${SOLVE_S_MAX} s`,
+  hint: 'allow fewer instance types or regions',
 };
 const failed = (why: string): Problem => ({
   code: 'QUILT_SOLVER_FAILED',
   message: `the solver failed: ${why}`,
-  hint: 'choose the machines by hand with --on; after npm ci the solver is whole again',
+  hint: 'choose instances manually with --on, or reinstall the solver with npm ci',
 });

@@ -1,15 +1,14 @@
-// Hears of it when a vendor takes a spot machine back, from the machine's own metadata service: the only homes of those
-// two addresses. AWS (IMDSv2): `spot/instance-action` is not there until the action has a time, two minutes before.
-// GCE: `instance/preempted` becomes TRUE thirty seconds before. A service that does not answer is no notice: the
-// machine goes on, and is missed like any other when it dies. Sources: EC2 user guide "Spot Instance interruption
-// notices", Compute Engine "Handle VM preemption".
+// Polls the instance metadata service for spot interruption notices; no other module uses these two endpoints. On AWS
+// (IMDSv2), `spot/instance-action` appears two minutes before the action; on GCE, `instance/preempted` becomes TRUE
+// thirty seconds before. An unresponsive service counts as no notice, and failure detection handles the instance if it
+// dies. Sources: EC2 user guide, "Spot Instance interruption notices"; Compute Engine, "Handle VM preemption".
 
 export const NOTICE_VENDORS = ['aws', 'gce'] as const;
 export type NoticeVendor = (typeof NOTICE_VENDORS)[number];
 
 export interface Notice {
   readonly reason: string;
-  /** From now; at least this is left by the vendor's word. */
+  /** Minimum time until the interruption, according to the provider. */
   readonly leftMs: number;
 }
 
@@ -17,9 +16,9 @@ export interface NoticeWatchInit {
   readonly vendor: NoticeVendor;
   readonly environment: (name: string) => string | undefined;
   readonly wallNowMs: () => number;
-  /** Calls back once after about `ms`; the answer cancels it. */
+  /** Calls `callback` once after about `ms`. Returns a function that cancels the timer. */
   readonly after: (ms: number, callback: () => void) => () => void;
-  /** Once. */
+  /** Called at most once. */
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -34,7 +33,7 @@ const call = (url: string, init: RequestInit): Promise<Response> =>
 
 type Ask = () => Promise<Notice | null>;
 
-/** AWS_EC2_METADATA_SERVICE_ENDPOINT is where Amazon's own tools look. */
+/** AWS_EC2_METADATA_SERVICE_ENDPOINT is the override that the AWS tools honor. */
 function askAws({ environment, wallNowMs }: NoticeWatchInit): Ask {
   const origin = environment('AWS_EC2_METADATA_SERVICE_ENDPOINT') ?? 'http://169.254.169.254';
   let token: string | null = null;
@@ -51,28 +50,28 @@ function askAws({ environment, wallNowMs }: NoticeWatchInit): Ask {
     const { action = 'terminate', time = '' } = (await answer.json()) as { action?: string; time?: string };
     const atMs = Date.parse(time);
     const leftMs = Number.isNaN(atMs) ? AWS_NOTICE_MS : Math.max(0, atMs - wallNowMs());
-    return { reason: `AWS takes this spot machine back (${action})`, leftMs };
+    return { reason: `AWS is reclaiming this spot instance (${action})`, leftMs };
   };
 }
 
-/** GCE_METADATA_HOST is where Google's own tools look. */
+/** GCE_METADATA_HOST is the override that the Google Cloud tools honor. */
 function askGce({ environment }: NoticeWatchInit): Ask {
   const host = environment('GCE_METADATA_HOST') ?? 'metadata.google.internal';
   return async () => {
     const answer = await call(`http://${host}/computeMetadata/v1/instance/preempted`, { headers: { 'metadata-flavor': 'Google' } });
     if (!answer.ok || (await answer.text()).trim() !== 'TRUE') return null;
-    return { reason: 'Google takes this spot machine back', leftMs: GCE_NOTICE_MS };
+    return { reason: 'Google is reclaiming this spot instance', leftMs: GCE_NOTICE_MS };
   };
 }
 
-/** Asks every two seconds until there is a notice; returns how to stop. */
+/** Polls every two seconds until a notice arrives. Returns a function that stops polling. */
 export function watchNotices(init: NoticeWatchInit): () => void {
   const ask = { aws: askAws, gce: askGce }[init.vendor](init);
   let isStopped = false;
   let cancel = (): void => {};
   const look = (): void => {
     ask()
-      // No metadata service, or a slow one: no notice.
+      // A missing or slow metadata service counts as no notice.
       .catch(() => null)
       .then((notice) => {
         if (isStopped) return;

@@ -1,5 +1,5 @@
-// One text that outlives the process, in a file that only its owner reads. Written whole and renamed; a folder that
-// cannot be written keeps nothing, and whoever asked goes on without.
+// Persists one string across restarts, in a file readable only by its owner. Writes are atomic (write, then rename) and
+// best effort: if the folder is not writable, the caller continues without persistence.
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -9,7 +9,7 @@ export interface KeptText {
   save(text: string): void;
 }
 
-/** `onProblem` is told once why nothing is kept. */
+/** `onProblem` is called once, with the reason for the first failed write. */
 export function keptText(path: string, onProblem: (message: string) => void): KeptText {
   let hasFailed = false;
   return {
@@ -17,7 +17,7 @@ export function keptText(path: string, onProblem: (message: string) => void): Ke
       try {
         return readFileSync(path, 'utf8');
       } catch {
-        // The first time, or nothing that can be read: there is nothing.
+        // The file does not exist yet or is unreadable.
         return null;
       }
     },

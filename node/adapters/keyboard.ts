@@ -1,10 +1,10 @@
-// Standard input as single key presses (raw mode) or as the answer to one question, and the only place that touches it
-// so. Raw mode takes Ctrl-C away from the terminal: whoever listens gets it as a byte and must act on it. A crash would
-// leave the shell in raw mode without `stop`, so it also runs at exit. Standard input never keeps the process alive.
+// Reads single key presses (raw mode) or the reply to a prompt from standard input. In raw mode, Ctrl-C arrives as a
+// byte that the listener must handle. The terminal is also restored on process exit, so that a crash does not leave the
+// shell in raw mode. Standard input never keeps the process alive.
 
 import { createInterface } from 'node:readline/promises';
 
-/** One line of a person; null where there is none, or no terminal to ask on. */
+/** Prompts for one line. Returns null at end of input or without a terminal. */
 export async function askLine(question: string): Promise<string | null> {
   if (process.stdin.isTTY !== true || process.stderr.isTTY !== true) return null;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
@@ -16,10 +16,7 @@ export async function askLine(question: string): Promise<string | null> {
 
 export const canReadKeys = (): boolean => process.stdin.isTTY === true;
 
-/**
- * Calls back with what was typed; returns how to stop and give the terminal back. Does nothing where there is no
- * terminal.
- */
+/** Calls `onInput` with typed text. Returns a function that stops listening and restores the terminal. Does nothing without a terminal. */
 export function listenToKeys(onInput: (text: string) => void): () => void {
   const { stdin } = process;
   if (!canReadKeys()) return () => {};

@@ -1,9 +1,9 @@
-// The node's log file: pino, one JSON object a line, in the node's own data folder. Written line by line and
-// synchronously: pino's worker transports lose what was logged last when the process ends, which is what one reads a
-// log for, and its own synchronous destination spins for ever on a full disk (pino 10, sonic-boom flushSync). A node
-// logs a few lines a second, so this costs nothing. Two things never get in: secrets (tickets are recognised by their
-// form, wherever they stand; bytes become their length; a few names are blotted out) and more than bytesMax in all. A
-// disk that is full or gone loses lines, which are counted, and never stops the node.
+// The node's log file: one pino JSON object per line, in the node's data folder. Secrets are redacted (tickets by
+// pattern, some fields by name, byte arrays replaced by their length), and the file is capped at `bytesMax`. If the
+// disk is full or missing, lines are dropped and counted, and the node keeps running.
+//
+// Lines are written synchronously, which is cheap at a few lines per second. pino's worker transports lose the last
+// lines at exit, and its synchronous destination spins forever on a full disk (pino 10, sonic-boom flushSync).
 
 import { fsyncSync, openSync, writeSync } from 'node:fs';
 import pino from 'pino';
@@ -16,32 +16,32 @@ export interface Logger {
   info(fields: LogFields, message: string): void;
   warn(fields: LogFields, message: string): void;
   error(fields: LogFields, message: string): void;
-  /** Everything logged so far survives the machine when it returns; the process alone it survives anyway. */
+  /** Syncs the file to disk, so that logged lines survive a machine crash. They survive a process crash regardless. */
   flush(): void;
-  /** Lines that did not reach the file. */
+  /** Returns the number of lines that could not be written. */
   lost(): number;
-  /** The last lines, oldest first, without their ends: what other machines can be shown of this file. */
+  /** Returns the most recent lines, oldest first and without line endings, for display on other machines. */
   tail(): readonly string[];
 }
 
 export interface LoggerInit {
   readonly path: string;
-  /** Part of every line, such as the node's short name. */
+  /** Fields added to every line, such as the node's short name. */
   readonly fields?: LogFields;
   readonly level?: LogLevel;
-  /** The file stops growing here: a fault that logs in a loop must not fill the disk under the store. */
+  /** Maximum file size. Code that logs in a loop must not fill the disk that the store uses. */
   readonly bytesMax?: number;
 }
 
 const BYTES_MAX = 64 * 1024 * 1024;
 const DEPTH_MAX = 6;
 const TAIL_LINES = 200;
-/** Of one line in the tail: 200 lines are at most 800 kB in an answer. */
+/** Maximum length of a line in the tail, which limits a response of 200 lines to 800 kB. */
 const TAIL_LINE_CHARS = 4000;
 const SECRET_NAMES = new Set(['ticket', 'swarmKey', 'privateKey', 'seed', 'secret', 'password', 'token', 'authorization', 'cookie']);
 const TICKET = /quilt\d+-[A-Za-z0-9_-]{16,}/g;
 
-/** Throws when the file cannot be opened: the caller has just made the folder. */
+/** Throws if the file cannot be opened, which is unexpected because the caller has just created the folder. */
 export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYTES_MAX }: LoggerInit): Logger {
   const file = openSync(path, 'a', 0o600);
   const tail: string[] = [];
@@ -77,7 +77,7 @@ export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYT
       try {
         fsyncSync(file);
       } catch {
-        // The disk is gone: nothing that a log could be told.
+        // The disk is unavailable, so the error cannot be logged either.
       }
     },
     lost: () => lostLines,
@@ -85,7 +85,7 @@ export function createLogger({ path, fields = {}, level = 'info', bytesMax = BYT
   };
 }
 
-/** A copy that is safe to write: no bytes, no secrets, no endless nesting. */
+/** Returns a copy that is safe to log: byte arrays and secrets are replaced, and nesting is limited. */
 function withoutSecrets(value: unknown, depth: number): unknown {
   if (typeof value === 'bigint') return String(value);
   if (typeof value !== 'object' || value === null) return value;

@@ -1,8 +1,7 @@
-// One libp2p node as a Mesh (types in mesh/types.ts): TCP, noise, yamux, identify, pre-shared key, gossipsub with
-// strict signing, circuit relay. This file puts the parts together and owns their lifetime; what libp2p and gossipsub
-// need and why is in mesh/host.ts and mesh/gossip.ts, and the traps stand there. Nothing here knows what the bytes
-// mean: refusing them is the receiver's, counting them is ours. One timer for the whole node sweeps stalled frames and
-// dead connections and keeps one seed connected.
+// Implements Mesh (mesh/types.ts) on one libp2p node: TCP, Noise, yamux, identify, a pre-shared key, gossipsub with
+// strict signing, and circuit relay. This file assembles the components and manages their lifetime; mesh/host.ts and
+// mesh/gossip.ts explain the settings and known pitfalls. Payloads are opaque here: the mesh counts them and the
+// receiver validates them. A single timer sweeps stalled frames and dead connections, and keeps one seed connected.
 
 import type { Connection, Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
@@ -40,7 +39,7 @@ import { createWatch, type Watch } from './mesh/watch.ts';
 
 export type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, MeshLimits, RequestProtocol } from './mesh/types.ts';
 
-/** What the parts share. */
+/** State shared by the components of the mesh. */
 interface Parts {
   readonly init: MeshInit;
   readonly limits: MeshLimits;
@@ -49,19 +48,16 @@ interface Parts {
   readonly watch: Watch;
   readonly inbound: InboundStreams;
   readonly book: AddressBook;
-  /** Peers that `learn` has named. */
+  /** Peers registered through `learn`. */
   readonly members: Set<NodeId>;
   readonly dialling: Map<NodeId, Promise<Result<null>>>;
   readonly recovery: Recovery;
   readonly relays: Relays;
-  /** Connected peers that speak this wire version, and what was wrong with the last one that did not. */
+  /** Connected peers with a matching wire version, and the problem from the most recent mismatch. */
   readonly identified: { readonly peers: Set<NodeId>; problem: Problem | null };
 }
 
-/**
- * Problems: QUILT_ADDRESS, QUILT_PORT_IN_USE, QUILT_LISTEN_FAILED. A bad key in `init` is the caller's error and
- * throws.
- */
+/** Problems: QUILT_ADDRESS, QUILT_PORT_IN_USE, QUILT_LISTEN_FAILED. An invalid key in `init` is a programming error and throws. */
 export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
   const wrong = addressProblem(init.listen) ?? announceProblem(init.announce ?? []);
   if (wrong !== null) return fail(wrong);
@@ -99,17 +95,14 @@ function topicName(swarmId: string, topic: GossipTopic): string {
   return `quilt/${WIRE_VERSION}/${swarmId}/${topic}`;
 }
 
-/**
- * The version stands in the name, so that nodes of another wire version fail at the negotiation and not at the first
- * byte.
- */
+/** The protocol ID includes the wire version, so that a mismatch fails during negotiation instead of at the first message. */
 function protocolName(swarmId: string, name: string): string {
   return `/quilt/${WIRE_VERSION}/${swarmId}/${name}`;
 }
 
 async function handleProtocols({ init, limits, host, inbound }: Parts): Promise<void> {
-  // Two direct streams per connection: a sender that reconnects may open the new one before the old one's end has
-  // arrived.
+  // Allow two direct streams per connection: a reconnecting sender may open the new stream before the old one's close
+  // arrives.
   const longLived = { maxInboundStreams: 2, maxOutboundStreams: 2, runOnLimitedConnection: true };
   await host.handle(protocolName(init.swarmId, 'direct'), inbound.onDirect, longLived);
   await host.handle(protocolName(init.swarmId, 'delivery'), inbound.onDelivery, longLived);
@@ -162,7 +155,7 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
       try {
         await host.services.gossip.publish(topicName(init.swarmId, topic), bytes);
       } catch {
-        // The node is stopping: gossipsub throws when it is not running.
+        // The node is stopping, and gossipsub throws when it is not running.
         counters.dropped += 1;
         return false;
       }
@@ -210,7 +203,7 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
 }
 
 function hearPeers({ init, host, book, counters, identified }: Parts, channels: readonly Direct[]): void {
-  // Who dialled us tells its addresses in identify: the way back, until its hello entry says more.
+  // An inbound peer reports its addresses through identify. They are used to dial it until its hello entry arrives.
   host.addEventListener('peer:identify', (event) => {
     const peer = event.detail.peerId.toString();
     const problem = versionProblem(event.detail.protocols);
@@ -231,7 +224,7 @@ function hearPeers({ init, host, book, counters, identified }: Parts, channels: 
   });
 }
 
-/** Whoever asks for a peer that is being dialled waits for that dial: the core asks again at every round. */
+/** Concurrent dials of one peer share a single attempt, because the core repeats its dial requests every round. */
 function dial(parts: Parts, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
   parts.book.learn(peer, addresses);
   const dialling = parts.dialling.get(peer);
@@ -284,17 +277,14 @@ async function openDirect(parts: Parts, peer: NodeId, name: 'direct' | 'delivery
   return (await openStream(parts, peer, name)).stream;
 }
 
-/**
- * The best connection: a direct one before a relayed one, the older before the younger, so that both ends tend to use
- * the same.
- */
+/** Returns the preferred connection: direct before relayed, then oldest first, so that both ends tend to use the same one. */
 function openConnection({ host }: Parts, peer: NodeId): Connection | undefined {
   const id = parsePeer(peer);
   const open = id === null ? [] : host.getConnections(id).filter((connection) => connection.status === 'open');
   return open.find((connection) => connection.direct) ?? open[0];
 }
 
-/** Loopback only when there is nothing else: another machine would dial itself. */
+/** Omits loopback addresses unless there are no others, because a remote peer would dial itself. */
 function dialableAddresses(addresses: readonly string[]): string[] {
   const remote = addresses.filter((address) => !/^\/ip4\/127\.|^\/ip6\/::1\//.test(address));
   return remote.length > 0 ? remote : [...addresses];
@@ -306,7 +296,7 @@ function listenProblem(error: unknown, listen: readonly string[]): Problem {
     return {
       code: 'QUILT_PORT_IN_USE',
       message: `cannot listen on ${listen.join(', ')}: the port is in use`,
-      hint: 'end the other process, choose another port, or use port 0 for any free one',
+      hint: 'stop the other process, choose another port, or use port 0 for any free port',
     };
   }
   return {
@@ -323,11 +313,11 @@ function listenProblem(error: unknown, listen: readonly string[]): Problem {
 
 const REQUEST_TOO_LARGE: Problem = {
   code: 'QUILT_REQUEST_TOO_LARGE',
-  message: 'the request is larger than peers accept',
-  hint: 'send less at once',
+  message: 'the request exceeds the size limit of peers',
+  hint: 'split it into smaller requests',
 };
 const NO_STREAM: Problem = {
   code: 'QUILT_NO_STREAM',
-  message: 'the peer is connected but does not speak this protocol of this swarm',
+  message: 'the peer is connected but does not support this swarm protocol',
   hint: 'it may run another version of quilt-swarm, or be shutting down',
 };

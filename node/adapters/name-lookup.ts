@@ -1,11 +1,10 @@
-// Host names to addresses by the machine's own resolver (node:dns lookup, so /etc/hosts counts). Only asks whether a
-// name is known, before a run; connecting is left to the endpoints. Addresses need no look-up. A resolver that does not
-// answer in time is a reason like any other.
+// Checks before a run that host names resolve, using the system resolver (node:dns lookup, so /etc/hosts applies). It
+// does not connect, and it skips IP addresses. A resolver timeout is reported like any other failure.
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 
-/** Names that cannot be resolved, with the reason. All are asked at once; at most `timeoutMs` in all. */
+/** Returns the names that cannot be resolved, each with the reason. Lookups run concurrently and finish within `timeoutMs`. */
 export async function unresolvedHosts(hosts: readonly string[], timeoutMs = 3000): Promise<ReadonlyMap<string, string>> {
   const names = [...new Set(hosts)].filter((host) => isIP(host) === 0);
   const unresolved = new Map<string, string>();
@@ -21,7 +20,7 @@ export async function unresolvedHosts(hosts: readonly string[], timeoutMs = 3000
 async function reasonFor(name: string, timeoutMs: number): Promise<string | null> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<string>((resolve) => {
-    timer = setTimeout(() => resolve(`no answer within ${timeoutMs / 1000} s`), timeoutMs);
+    timer = setTimeout(() => resolve(`no response within ${timeoutMs / 1000} s`), timeoutMs);
   });
   const asked = lookup(name).then(
     () => null,
@@ -34,5 +33,5 @@ async function reasonFor(name: string, timeoutMs: number): Promise<string | null
 
 const reasons: Readonly<Record<string, string>> = {
   ENOTFOUND: 'no such name',
-  EAI_AGAIN: 'the name server does not answer',
+  EAI_AGAIN: 'the name server is not responding',
 };

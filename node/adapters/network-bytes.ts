@@ -1,12 +1,11 @@
-// How many bytes this machine has sent, as its kernel counts them: all interfaces but loopback, whoever sent them,
-// because that is what a vendor bills. Linux only (/proc/net/dev, proc(5)); elsewhere nothing is known and 0 is the
-// answer, which is the same at every reading.
+// Reads the kernel's count of bytes sent on all non-loopback interfaces by all processes, which is the traffic that a
+// cloud provider bills. Uses /proc/net/dev (proc(5)), and always returns 0 on platforms other than Linux.
 
 import { readFileSync } from 'node:fs';
 
 const SENT_COLUMN = 8;
 
-/** Bytes since the machine started. */
+/** Returns the bytes sent since boot. */
 export function readSentBytes(): number {
   let text: string;
   try {
@@ -17,7 +16,7 @@ export function readSentBytes(): number {
   return sentBytesIn(text);
 }
 
-/** Two lines of titles, then `name: received... sent...` with eight columns each. */
+/** Parses /proc/net/dev: two header lines, then `name: received... sent...` with eight columns per direction. */
 export function sentBytesIn(text: string): number {
   let bytes = 0;
   for (const line of text.split('\n').slice(2)) {

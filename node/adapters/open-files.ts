@@ -1,11 +1,11 @@
-// How many files and connections a process of this machine may have open at once. Node raises the soft limit to the hard
-// one at its start, so the process's own line is what its children get.
+// Reads the process's limit on open file descriptors. Node.js raises the soft limit to the hard limit at startup, so
+// child processes inherit the value read here.
 
 import { readFileSync } from 'node:fs';
 
 const LIMITS_FILE = '/proc/self/limits';
 
-/** Infinity where there is no limit, or it is not known on this platform. */
+/** Returns Infinity if there is no limit or it is unknown on this platform. */
 export function openFilesMax(): number {
   try {
     const soft = /^Max open files\s+(\d+)/m.exec(readFileSync(LIMITS_FILE, 'utf8'))?.[1];

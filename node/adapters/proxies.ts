@@ -1,13 +1,13 @@
-// Sends what this process asks of web services through the proxy that the environment names. For launchers, which talk
-// to vendors: load never goes this way, and machines have an environment of their own. By Node itself, so that `fetch`
-// of every cloud file goes the same way.
+// Routes this process's HTTP requests through the proxy configured in the environment. Launchers use it to reach cloud
+// providers; generated load never does, and instances have a separate environment. It uses the built-in support of
+// Node.js, so it covers `fetch` in every cloud module.
 
 import http from 'node:http';
 import { proxySettings } from '../base/proxy-settings.ts';
 
 let isSet = false;
 
-/** Once is enough. False: there is a proxy, and this Node is too old to use it. */
+/** Idempotent. Returns false if a proxy is configured but this version of Node.js is too old to use it. */
 export function useProxies(environment: (name: string) => string | undefined): boolean {
   const settings = isSet ? null : proxySettings(environment);
   if (settings === null) return true;

@@ -1,11 +1,11 @@
-// What an S3 client's exception means and what to do about it. The names are Amazon's ("Error responses", S3 API
-// reference) and those that clones use instead; where a clone or a HEAD gives only a status, the status decides. A
-// server that answers something other than S3 XML is the wrong address, not a broken store: that is the most common
-// mistake with S3-compatible endpoints, and the SDK reports it as a syntax error.
+// Maps S3 client exceptions to causes and hints. It matches Amazon's error names (S3 API reference, "Error responses")
+// and those of S3-compatible stores, and falls back to the HTTP status, which is all that a HEAD request returns. A
+// response that is not S3 XML indicates a wrong endpoint rather than a broken store: this is the most common
+// misconfiguration, and the SDK reports it as a syntax error.
 
 import { refused, type StoreCause, type StoreProblem } from '../artifacts/store.ts';
 
-/** The parts of the SDK's exceptions that are looked at; all optional, because anything may be thrown. */
+/** The inspected fields of an SDK exception. All are optional, because any value can be thrown. */
 interface Thrown {
   readonly name?: string;
   readonly message?: string;
@@ -17,9 +17,9 @@ interface Thrown {
 
 export interface ProblemPlace {
   readonly bucket: string;
-  /** Object, or 'bucket': what was being done, for the sentence. */
+  /** The operation and its object, for the message. */
   readonly what: string;
-  /** As the operator set it; null = Amazon's own. */
+  /** The endpoint configured by the operator, or null for the AWS default. */
   readonly endpoint: string | null;
 }
 
@@ -66,15 +66,15 @@ const UNREACHABLE_CODES =
 export function causeOf(error: unknown): StoreCause {
   const { name = '', message = '', Code = '', code, cause, $metadata } = error as Thrown;
   const system = code ?? cause?.code ?? '';
-  // Before the name: the SDK calls a connection that was cut a TimeoutError.
+  // Checked before the name, because the SDK reports a reset connection as a TimeoutError.
   if (UNREACHABLE_CODES.test(system)) return 'unreachable';
   const named = CAUSE_BY_NAME[name] ?? CAUSE_BY_NAME[Code];
   if (named !== undefined) return named;
   if (system === 'ETIMEDOUT' || system === 'ESOCKETTIMEDOUT') return 'slow';
-  // The parser of HTTP gave up: whatever listens there speaks something else.
+  // The HTTP parser failed, so the server speaks another protocol.
   if (system.startsWith('HPE_')) return 'wrong-endpoint';
   const status = $metadata?.httpStatusCode;
-  // A page of some web server where S3 answers XML; behind a 5xx it may be a proxy's in front of the right store.
+  // A web page instead of S3 XML. With a 5xx status, it may come from a proxy in front of the correct store.
   if (/XML parse error/.test(message) && (status === undefined || status < 500)) return 'wrong-endpoint';
   return causeOfStatus(status, name);
 }
@@ -91,7 +91,7 @@ function causeOfStatus(status: number | undefined, name: string): StoreCause {
   return status >= 500 || status === 409 || status === 400 || name.startsWith('NoSuchUpload') ? 'store-fault' : 'invalid';
 }
 
-/** The state that an upload left is of no use any more: it has to begin again. */
+/** Returns whether the error invalidates the saved upload state, so that the upload must restart. */
 export function isUploadLost(error: unknown): boolean {
   const { name = '', Code = '' } = error as Thrown;
   return [name, Code].some((each) => ['NoSuchUpload', 'InvalidPart', 'InvalidPartOrder', 'EntityTooSmall'].includes(each));
@@ -105,34 +105,34 @@ export function problemOf(error: unknown, place: ProblemPlace): StoreProblem {
 }
 
 export function hintFor(cause: StoreCause, { bucket, endpoint }: ProblemPlace): string {
-  const where = endpoint === null ? "Amazon's own endpoint (AWS_ENDPOINT_URL_S3 is not set)" : `AWS_ENDPOINT_URL_S3=${endpoint}`;
+  const where = endpoint === null ? 'the default AWS endpoint (AWS_ENDPOINT_URL_S3 is not set)' : `AWS_ENDPOINT_URL_S3=${endpoint}`;
   switch (cause) {
     case 'bucket-missing':
-      return `make the bucket ${bucket}, or correct its name; asked at ${where}`;
+      return `create the bucket ${bucket}, or correct its name; using ${where}`;
     case 'credentials':
-      return 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN for temporary ones) to a pair that is valid there';
+      return 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN for temporary credentials) to credentials that are valid for this store';
     case 'denied':
-      return `allow this key s3:ListBucket on ${bucket}, and s3:PutObject, s3:GetObject, s3:DeleteObject, s3:AbortMultipartUpload, s3:ListMultipartUploadParts on its objects`;
+      return `grant this key s3:ListBucket on ${bucket}, and s3:PutObject, s3:GetObject, s3:DeleteObject, s3:AbortMultipartUpload, s3:ListMultipartUploadParts on its objects`;
     case 'unreachable':
-      return `see that the host answers and its certificate is trusted; asked at ${where}`;
+      return `check that the host is reachable and its certificate is trusted; using ${where}`;
     case 'wrong-endpoint':
-      return `what answers is not this bucket's S3: correct the endpoint, or AWS_REGION; asked at ${where}`;
+      return `the server is not the S3 endpoint of this bucket: correct the endpoint or AWS_REGION; using ${where}`;
     case 'clock-skew':
-      return "set this machine's clock (NTP): signatures are only valid for minutes";
+      return "synchronize this machine's clock (NTP): request signatures expire within minutes";
     case 'slow':
-      return `look at the network between here and the store, or choose one that is nearer; asked at ${where}`;
+      return `check the network path to the store, or choose a closer store; using ${where}`;
     case 'throttled':
-      return 'it is tried again by itself; when it stays, upload less at once or ask the vendor for a higher rate';
+      return 'it is retried automatically; if the problem persists, lower the upload rate or ask the provider for a higher limit';
     case 'full':
-      return 'raise the quota, delete what is old, or name another bucket';
+      return 'raise the quota, delete old objects, or choose another bucket';
     case 'corrupt':
-      return 'it is sent again by itself; when it stays, something on the way alters what passes';
+      return 'it is uploaded again automatically; if the problem persists, the data is being modified in transit';
     case 'not-found':
-      return 'look at the list of what is there';
+      return 'list the store to see which keys exist';
     case 'aborted':
       return 'try again';
     case 'store-fault':
-      return 'it is tried again by itself; when it stays, ask whoever runs the store';
+      return 'it is retried automatically; if the problem persists, contact the operator of the store';
     case 'invalid':
     case 'local-file':
       return 'correct it and try again';

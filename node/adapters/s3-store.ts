@@ -1,8 +1,11 @@
-// The artifact store in an S3 bucket, or anything that speaks S3: Amazon, Swift's s3api, GCS interoperability, MinIO.
-// The only home of @aws-sdk/client-s3, with its neighbours s3-*.ts. Traps: only Upload may carry a body (s3-upload.ts);
-// objects are deleted one by one, because DeleteObjects wants a checksum that clones do not know; a HEAD has no body,
-// so the check asks for a list first, whose answer tells a wrong endpoint from a missing bucket; checksums are sent
-// only where S3 requires them, ours are in the metadata.
+// Artifact store backed by an S3 bucket or an S3-compatible service (Swift s3api, GCS interoperability, MinIO). Only
+// the s3-*.ts files import @aws-sdk/client-s3.
+//
+// Compatibility notes:
+// - Only Upload may send a body (s3-upload.ts).
+// - Objects are deleted individually, because DeleteObjects requires a checksum that compatible stores do not support.
+// - A HEAD response has no body, so the check lists first, which distinguishes a wrong endpoint from a missing bucket.
+// - SDK checksums are sent only where S3 requires them. The SHA-256 is stored in the object's metadata.
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -34,25 +37,25 @@ export interface S3StoreInit {
   /** Empty, or ends with a slash. */
   readonly prefix: string;
   /**
-   * AWS_ENDPOINT_URL_S3, AWS_REGION, AWS_ACCESS_KEY_ID and so on; what it has not is looked for where Amazon's tools
-   * look (profiles, instance roles).
+   * Reads AWS_ENDPOINT_URL_S3, AWS_REGION, AWS_ACCESS_KEY_ID and similar variables. Unset values fall back to the AWS
+   * default chain (profiles, instance roles).
    */
   readonly environment: (name: string) => string | undefined;
   readonly pacer?: Pacer;
   readonly partBytes?: number;
   /** Parts in flight for each file. Each is held in memory. */
   readonly partsAtOnce?: number;
-  /** How often a call is made before its failure is told. */
+  /** Maximum number of attempts per request. */
   readonly attemptsMax?: number;
-  /** A connection on which nothing moves for this long counts as dead. */
+  /** A connection that is idle for this long is considered dead. */
   readonly idleMsMax?: number;
-  /** The check takes at most this long, and then the store is slow. */
+  /** Time limit for `check`, after which the store is reported as slow. */
   readonly checkMsMax?: number;
 }
 
 /**
- * S3 takes nothing smaller but for the last part. A part in flight costs some five times its size in memory, and beside
- * a load the bit rate is bounded anyway.
+ * The S3 minimum for all parts but the last. A part in flight uses about five times its size in memory, and the upload
+ * rate is limited during a run anyway.
  */
 const PART_BYTES = 5 * 1024 * 1024;
 const PARTS_AT_ONCE = 1;
@@ -60,7 +63,7 @@ const ATTEMPTS_MAX = 3;
 const CONNECT_MS_MAX = 10_000;
 const IDLE_MS_MAX = 30_000;
 const PROBE_KEY = 'quilt-probe';
-/** With CHECK_MS_MAX: a store that takes less than 100 kbit/s is too slow for any log. */
+/** Together with CHECK_MS_MAX, this rejects a store slower than 100 kbit/s, which is too slow even for logs. */
 const PROBE_BYTES = 256 * 1024;
 const CHECK_MS_MAX = 20_000;
 
@@ -85,7 +88,7 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
       signal.throwIfAborted();
       return await act();
     } catch (error) {
-      if (signal.aborted) return refused('aborted', `${what} ${key}: given up`, 'try again');
+      if (signal.aborted) return refused('aborted', `${what} ${key}: aborted`, 'try again');
       const { path } = error as NodeJS.ErrnoException;
       if (typeof path === 'string') return { ok: false, problems: [localProblem(error, path)] };
       return { ok: false, problems: [problemOf(error, place(`${what} ${key}`))] };
@@ -124,7 +127,11 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
       });
       const held = await head(key, signal);
       if (held === null)
-        return refused('store-fault', `${key}: the store took it and says that it is not there`, hintFor('store-fault', place(key)));
+        return refused(
+          'store-fault',
+          `${key}: the store accepted the upload but reports that the object does not exist`,
+          hintFor('store-fault', place(key)),
+        );
       if (held.sizeBytes !== hashed.sizeBytes || held.sha256 !== hashed.sha256) {
         return refused('corrupt', `${key}: the store has ${held.sizeBytes} bytes, hash ${held.sha256}`, hintFor('corrupt', place(key)));
       }
@@ -143,7 +150,7 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
     guarded('list', PROBE_KEY, signal, async () => {
       const page = await pageOf(client, { bucket, prefix, wanted, after, limit }, signal);
       if (page !== null) return stored(page);
-      return refused('wrong-endpoint', `${address}: the answer is no list of objects`, hintFor('wrong-endpoint', place('list')));
+      return refused('wrong-endpoint', `${address}: the response is not an S3 object listing`, hintFor('wrong-endpoint', place('list')));
     });
 
   const remove: ArtifactStore['delete'] = (key, signal) =>
@@ -165,7 +172,7 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
   return store;
 }
 
-/** An earlier try was interrupted after the store had all of it, and before we heard so. */
+/** Detects an earlier attempt that was interrupted after the upload had completed but before the response arrived. */
 async function isThereAlready(path: string, { sizeBytes, sha256 }: HashedFile, head: () => Promise<ArtifactInfo | null>): Promise<boolean> {
   if (!existsSync(stateOf(path))) return false;
   const held = await head();
@@ -182,7 +189,7 @@ interface PageOrder {
   readonly limit: number;
 }
 
-/** Null when the answer is not S3's. */
+/** Lists one page. Returns null if the response is not an S3 listing. */
 async function pageOf(
   client: S3Client,
   { bucket, prefix, wanted, after, limit }: PageOrder,
@@ -202,7 +209,8 @@ async function pageOf(
 }
 
 /**
- * As Amazon's tools find it: the environment, then the profile. A machine that is to use the same bucket has neither.
+ * Resolves the region as the AWS tools do: from the environment, then from the profile. A launched instance that uses
+ * the same bucket has neither.
  */
 export async function regionHere(environment: (name: string) => string | undefined): Promise<string> {
   const named = environment('AWS_REGION') ?? environment('AWS_DEFAULT_REGION');
@@ -211,7 +219,7 @@ export async function regionHere(environment: (name: string) => string | undefin
   try {
     return await client.config.region();
   } catch {
-    // No profile names one: the library refuses to guess.
+    // No profile specifies a region, and the SDK has no default.
     return 'us-east-1';
   } finally {
     client.destroy();
@@ -239,7 +247,7 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
     requestHandler: { connectionTimeout: CONNECT_MS_MAX, socketTimeout: init.idleMsMax ?? IDLE_MS_MAX },
   });
   if (pacer !== undefined) {
-    // Innermost, after the signature and inside the retries, each of which gets the bytes anew.
+    // Runs innermost, after signing and inside the retry loop, so that each attempt gets a fresh body stream.
     client.middlewareStack.add(
       (next) => (args) => {
         const request = args.request as { body?: unknown };
@@ -258,9 +266,9 @@ async function hashOnce(path: string, sha256: string | undefined, signal: AbortS
   return { sizeBytes: (await stat(path)).size, sha256 };
 }
 
-/** S3 names what it does not find; a bare 404 for a list is some other server's. */
+/** S3 names the missing resource in its response. A bare 404 for a listing comes from another kind of server. */
 const notS3 = (address: string): StoreProblem =>
-  refused('wrong-endpoint', `${address}: whatever answers knows nothing of buckets`, 'correct AWS_ENDPOINT_URL_S3')
+  refused('wrong-endpoint', `${address}: the server does not implement the S3 API`, 'correct AWS_ENDPOINT_URL_S3')
     .problems[0] as StoreProblem;
 
 async function checkInTime(store: ArtifactStore, signal: AbortSignal, msMax: number, hint: string): Promise<readonly StoreProblem[]> {
@@ -273,14 +281,14 @@ async function checkInTime(store: ArtifactStore, signal: AbortSignal, msMax: num
 }
 
 /**
- * The list first: its answer tells a missing bucket, wrong credentials and a wrong endpoint apart. Then an object goes
- * there, comes back and is deleted.
+ * Lists first, which distinguishes a missing bucket, wrong credentials and a wrong endpoint. Then uploads, downloads
+ * and deletes a probe object.
  */
 async function check(store: ArtifactStore, signal: AbortSignal): Promise<readonly StoreProblem[]> {
   const listed = await store.list('', '', signal);
   if (!listed.ok)
     return listed.problems.map((problem) => (problem.cause === 'not-found' ? { ...problem, ...notS3(store.address) } : problem));
-  // Nodes ask at the same moment, and machines of one image have the same process ids.
+  // The key is random because nodes probe concurrently, and instances of one image have the same process IDs.
   const key = `${PROBE_KEY}-${randomUUID()}`;
   const path = join(tmpdir(), key);
   try {

@@ -1,8 +1,8 @@
-// One file to S3 through lib-storage's Upload, made resumable. Upload buffers each part, so checksums go as headers and
-// no store sees the chunked trailer that clones store as data (aws-sdk-js-v3 issue 6834 and others). It cannot go on
-// with an interrupted upload by itself; so it is given a client whose `send` answers for parts that the store has
-// already (artifacts/resume.ts decides), adds a Content-MD5, compares the ETag of the answer with it, and records each
-// part beside the source. Retrying is the caller's.
+// Resumable upload of one file to S3 through lib-storage's Upload; the caller handles retries. Upload buffers each
+// part, so checksums are sent as headers instead of a chunked trailer, which some compatible stores save as data
+// (aws-sdk-js-v3 issue 6834 and others). Upload cannot resume, so it is given a client whose `send` skips parts that
+// the store already has (artifacts/resume.ts decides which). That client also adds Content-MD5, checks the returned
+// ETag against it, and records each part in a state file next to the source.
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -37,7 +37,7 @@ import { causeOf, isUploadLost } from './s3-problems.ts';
 export interface UploadInit {
   readonly client: S3Client;
   readonly bucket: string;
-  /** With the store's prefix. */
+  /** Includes the store's prefix. */
   readonly objectKey: string;
   readonly path: string;
   readonly order: UploadOrder;
@@ -52,15 +52,15 @@ const READ_BYTES = 256 * 1024;
 
 const NEVER_LISTED: ReadonlySet<StoreCause> = new Set<StoreCause>(['denied', 'invalid', 'not-found', 'wrong-endpoint']);
 
-/** What an interrupted upload leaves beside its source. */
+/** Returns the path of the state file that an interrupted upload leaves next to its source. */
 export const stateOf = (path: string): string => `${path}.upload`;
 
-/** Bytes were altered on the way; the store keeps what it got, so it must be sent again. */
+/** The data changed in transit. The store keeps the corrupted copy, so the upload must be repeated. */
 export class AlteredOnTheWay extends Error {
   override readonly name = 'BadDigest';
 }
 
-/** Bytes that had not to be sent again. Throws the client's exceptions. */
+/** Uploads a file and returns the number of bytes that resuming saved. Throws the client's exceptions. */
 export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: number }> {
   const { bucket, objectKey, path, order, signal } = init;
   const before = await stat(path);
@@ -83,7 +83,7 @@ export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: numb
     if (signal.aborted) abort();
     await upload.done();
     const after = await stat(path);
-    if (after.size !== before.size || after.mtimeMs !== before.mtimeMs) throw new AlteredOnTheWay('the file changed while it was sent');
+    if (after.size !== before.size || after.mtimeMs !== before.mtimeMs) throw new AlteredOnTheWay('the file changed during the upload');
     await rm(statePath, { force: true });
     return { resumedBytes: keeper.resumedBytes() };
   } catch (error) {
@@ -104,17 +104,17 @@ async function planFor(init: UploadInit, statePath: string): Promise<ResumePlan>
   });
   if (text === null) return { kind: 'fresh', why: 'it is new', abandonedUploadId: null };
   const state = parseUploadState(text);
-  const mismatch = state === null ? 'what stands beside the file is no upload state' : mismatchOf(state, init.order);
+  const mismatch = state === null ? 'the upload state file is invalid' : mismatchOf(state, init.order);
   const plan: ResumePlan =
     state === null || mismatch !== null
       ? { kind: 'fresh', why: mismatch ?? '', abandonedUploadId: state?.store === init.order.store ? state.uploadId : null }
       : planResume(state, await listParts(init, state.uploadId));
   if (plan.kind === 'fresh') {
-    init.note(`the upload of ${init.objectKey} begins again: ${plan.why}`);
+    init.note(`restarting the upload of ${init.objectKey}: ${plan.why}`);
     await rm(statePath, { force: true });
     if (plan.abandonedUploadId !== null && state?.key === init.order.key) await abandon(init, plan.abandonedUploadId);
   } else {
-    init.note(`the upload of ${init.objectKey} goes on: the store lists ${plan.listed.length} parts`);
+    init.note(`resuming the upload of ${init.objectKey}: the store lists ${plan.listed.length} parts`);
   }
   return plan;
 }
@@ -136,8 +136,8 @@ async function listParts({ client, bucket, objectKey, signal }: UploadInit, uplo
   } catch (error) {
     if (isUploadLost(error)) return { kind: 'gone' };
     const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode;
-    // Not known there (some take it for a get of the object), or not allowed: the file begins again. Anything else may
-    // pass, and then the parts are worth waiting for.
+    // ListParts is unsupported (some stores treat it as GetObject) or denied, so the upload restarts. Other errors may
+    // be transient, and the uploaded parts are worth a retry.
     if (status === 501 || NEVER_LISTED.has(causeOf(error))) return { kind: 'unlisted', why: (error as Error).name };
     throw error;
   }
@@ -149,7 +149,7 @@ async function abandon({ client, bucket, objectKey, signal, note }: UploadInit, 
   } catch (error) {
     if (!isUploadLost(error))
       note(
-        `parts of an abandoned upload of ${objectKey} may be left in the store (${(error as Error).name}): let a lifecycle rule abort them`,
+        `parts of an abandoned upload of ${objectKey} may remain in the store (${(error as Error).name}): add a lifecycle rule that aborts incomplete uploads`,
       );
   }
 }
@@ -157,7 +157,7 @@ async function abandon({ client, bucket, objectKey, signal, note }: UploadInit, 
 interface PartKeeper {
   readonly client: S3Client;
   resumedBytes(): number;
-  /** What was recorded is on disk. */
+  /** Resolves once pending state writes have finished. */
   settle(): Promise<void>;
 }
 
@@ -214,14 +214,14 @@ function createPartKeeper(init: UploadInit, plan: ResumePlan, statePath: string)
   return { client: facade, resumedBytes: () => resumedBytes, settle: async () => void (await writing.catch(() => undefined)) };
 }
 
-/** The tag of the store's answer. */
+/** Sends a body with its Content-MD5, verifies the returned ETag, and returns it. */
 async function sendCompared(send: Send, command: PutObjectCommand | UploadPartCommand, md5: Buffer): Promise<string> {
   command.input.ContentMD5 = md5.toString('base64');
   const answer = await send(command);
   const tag = String(answer.ETag ?? '');
   const isEncrypted = answer.SSECustomerAlgorithm !== undefined || String(answer.ServerSideEncryption ?? 'AES256') !== 'AES256';
   if (isOtherThanSent(tag, md5.toString('hex'), isEncrypted)) {
-    throw new AlteredOnTheWay(`the store answers ${tag} for bytes whose MD5 is ${md5.toString('hex')}`);
+    throw new AlteredOnTheWay(`the store returned ETag ${tag} for data with MD5 ${md5.toString('hex')}`);
   }
   return tag;
 }

@@ -1,8 +1,7 @@
-// Whether the store works on this machine, found out by using it: opens a database in the given folder, writes a value,
-// reads it back, closes it. `level` brings its native addon prebuilt for the common platforms; where there is none, the
-// import already fails, which is why it happens inside the probe and not at the top of the file.
+// Checks that the store works on this machine by opening a database, writing a value and reading it back. `level` ships
+// a prebuilt native addon for common platforms and fails on import elsewhere, so it is imported inside the probe.
 
-/** Undefined when the store works; else what it said. The folder is the caller's, before and after. */
+/** Returns the error message, or undefined if the store works. The caller creates and removes the folder. */
 export async function storeComplaint(folder: string): Promise<string | undefined> {
   try {
     // In the split bundle, a CommonJS package that is imported dynamically has only its default export.

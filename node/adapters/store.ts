@@ -1,8 +1,12 @@
-// The node's disk: its log and its spool of windows, in one `level` (LevelDB) database per data folder. Traps: LevelDB
-// locks the folder (a second process is told so); a write without `sync` survives the death of the process but not of
-// the machine; after a failed write LevelDB refuses all further ones until reopened, so a full disk ends this node's
-// part of the run, with a clear code; errors carry their reason only in the message of a nested cause; a damaged record
-// in its own journal is skipped silently, so entries are verified again when they are read back.
+// Persists the node's log and its window spool in one `level` (LevelDB) database per data folder.
+//
+// Pitfalls:
+// - LevelDB locks the folder, so a second process fails to open it.
+// - A write without `sync` survives a process crash but not a machine crash.
+// - After a failed write, LevelDB rejects all writes until it is reopened, so a full disk ends this node's part in the
+//   run, with a specific code.
+// - An error's reason appears only in the message of a nested cause.
+// - LevelDB silently skips a damaged record in its write-ahead log, so entries are verified again when they are read back.
 
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,22 +18,19 @@ import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
 import type { EntryCodec } from '../wire/entry-codec.ts';
 
 /**
- * Writes reject with a StoreFailure when what they were given is not on disk: QUILT_STORE_FULL, _READONLY, _CORRUPT or
- * _FAILED. Reads of a sound database do not fail.
+ * A write that fails rejects with a StoreFailure: QUILT_STORE_FULL, _READONLY, _CORRUPT or _FAILED. Reads from an
+ * intact database do not fail.
  */
 export interface Store {
-  /** Own entries: synced when it resolves, so that no promise is published that a crash could take back. */
+  /** Writes this node's entries and resolves after fsync, so that a crash cannot undo an entry that was already published. */
   appendOwn(entries: readonly Entry[]): Promise<void>;
-  /** Entries of others: on disk when the system gets to it; anti-entropy repairs what a crash loses. */
+  /** Writes other nodes' entries without fsync. Anti-entropy repairs any that a crash loses. */
   keep(entries: readonly Entry[]): Promise<void>;
   /** Idempotent by (node, number). Synced. */
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
-  /** In order of number, those of [from, to] that are held. */
+  /** Returns the stored windows with numbers in [from, to], in order. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
-  /**
-   * What this folder knows, for node `self` that starts again. Entries that no longer decode or verify are left out:
-   * peers have them.
-   */
+  /** Loads the persisted state when node `self` restarts. Skips entries that fail to decode or verify, because peers have copies. */
   restore(self: NodeId): Promise<Restored>;
   close(): Promise<void>;
 }
@@ -46,28 +47,28 @@ export class StoreFailure extends Error {
 export interface StoreInit {
   readonly folder: string;
   readonly codec: EntryCodec;
-  /** Whether an entry read back is still what its author signed; disks and unsynced writes lie. */
+  /** Verifies the signature of an entry that was read back. Disks and unsynced writes can corrupt data. */
   readonly verifyEntry: (entry: Entry) => boolean;
 }
 
 type Database = Level<string, Uint8Array>;
 type Operation = { type: 'put'; key: string; value: Uint8Array };
 
-/** Opens or makes the database. Problems: QUILT_STORE_LOCKED, and those of every write. */
+/** Opens or creates the database. Problems: QUILT_STORE_LOCKED, and any problem of a write. */
 export async function openStore(init: StoreInit): Promise<Result<Store>> {
   const { folder } = init;
   const database: Database = new Level<string, Uint8Array>(join(folder, 'level'), {
     keyEncoding: 'utf8',
     valueEncoding: 'view',
-    // The log is read once at start and windows soon after they were written: the default 8 MiB would only make an idle
-    // node bigger.
+    // The log is read once at startup and windows soon after they are written, so the default 8 MiB would only waste
+    // memory.
     cacheSize: 512 * 1024,
     writeBufferSize: 1024 * 1024,
   });
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     await database.open();
-    // LevelDB opens a full or read-only folder now and then; the first write tells.
+    // LevelDB sometimes opens a full or read-only folder without error. The first write detects this.
     await database.put('opened', new Uint8Array(0), { sync: true });
     return ok(assemble(database, init));
   } catch (error) {
@@ -118,23 +119,23 @@ function assemble(database: Database, { folder, codec, verifyEntry }: StoreInit)
   };
 }
 
-/** LevelDB hands out Buffers, whose methods differ from those of the Uint8Array they claim to be. */
+/** LevelDB returns Buffers, some of whose methods behave differently from those of Uint8Array. */
 function plain(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /** Keys sort as text, so numbers have a fixed width: 16 digits hold every safe integer. */
 function digits(number: number): string {
-  assert(Number.isSafeInteger(number) && number >= 0, `not a number to file something under: ${number}`);
+  assert(Number.isSafeInteger(number) && number >= 0, `invalid number in a store key: ${number}`);
   return String(number).padStart(16, '0');
 }
 
 function keyOf(space: 'e' | 'w', node: NodeId): string {
-  assert(node.length > 0 && !node.includes('/'), `not a name to file something under: ${node}`);
+  assert(node.length > 0 && !node.includes('/'), `invalid node ID in a store key: ${node}`);
   return `${space}/${node}/`;
 }
 
-/** Everything whose key starts with the prefix ('0' is the character after '/'). */
+/** Returns the range of all keys with a prefix ('0' is the character after '/'). */
 function range(prefix: string): { gt: string; lt: string } {
   return { gt: prefix, lt: `${prefix.slice(0, -1)}0` };
 }
@@ -144,46 +145,46 @@ function storeProblem(error: unknown, folder: string): Problem {
   if (/LEVEL_LOCKED|already held|lock .*temporarily unavailable/i.test(text)) {
     return {
       code: 'QUILT_STORE_LOCKED',
-      message: `another process uses the data folder ${folder}`,
-      hint: 'end the other node, or give this one a data folder of its own',
+      message: `another process is using the data folder ${folder}`,
+      hint: 'stop the other node, or give this one a separate data folder',
     };
   }
   if (/ENOSPC|No space left|EDQUOT|quota/i.test(text)) {
     return {
       code: 'QUILT_STORE_FULL',
       message: `the disk of the data folder ${folder} is full`,
-      hint: 'make room or give a data folder on another disk; nothing that was written before is lost',
+      hint: 'free some space or use a data folder on another disk; data written so far is intact',
     };
   }
-  // ENOENT is what Node's recursive mkdir makes of a read-only disk.
+  // The recursive mkdir of Node.js reports a read-only disk as ENOENT.
   if (/EROFS|EACCES|EPERM|ENOTDIR|EEXIST|ENOENT|Read-only file system|Permission denied|Not a directory|File exists/i.test(text)) {
     return {
       code: 'QUILT_STORE_READONLY',
       message: `cannot write to the data folder ${folder}: ${reasonOf(error)}`,
-      hint: 'it must be a folder that this user may write to; check its owner and how its disk is mounted',
+      hint: 'it must be a folder that this user can write to; check its owner and the mount options',
     };
   }
   if (/LEVEL_CORRUPTION|Corruption|No such file/i.test(text)) {
     return {
       code: 'QUILT_STORE_CORRUPT',
       message: `the database in the data folder ${folder} is damaged: ${reasonOf(error)}`,
-      hint: 'move the folder away and join again: the node comes back as a new one and catches up from its peers',
+      hint: 'move the folder aside and join again: the node gets a new identity and catches up from its peers',
     };
   }
   return {
     code: 'QUILT_STORE_FAILED',
     message: `the database in the data folder ${folder} failed: ${reasonOf(error)}`,
-    hint: 'check the disk; if it is sound, this is a fault of quilt-swarm worth reporting',
+    hint: 'check the disk; if it is healthy, report this as a bug in quilt-swarm',
   };
 }
 
-/** Codes and messages down the chain of causes, for sorting only. */
+/** Returns the codes and messages along the chain of causes. Used only for classification. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return `${(error as NodeJS.ErrnoException).code ?? ''} ${error.message} ${error.cause === undefined ? '' : describe(error.cause)}`;
 }
 
-/** The innermost message: what the system said. */
+/** Returns the innermost message, which comes from the operating system. */
 function reasonOf(error: unknown): string {
   return error instanceof Error ? (error.cause === undefined ? error.message : reasonOf(error.cause)) : String(error);
 }

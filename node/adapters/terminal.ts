@@ -1,9 +1,9 @@
-// Standard output and standard error, and the only place that writes to them. Results and summaries go to `out`;
-// complaints, progress and hints go to `err`, so that `quilt-swarm report --json | jq` never meets a hint. What stands in
-// a line for people may come from anywhere, and is text: `err` and `tell` see to that, `out` writes what a program reads. A reader
-// that went away (`| head`) is not an error: once the pipe is broken, further lines are dropped in silence and the
-// command's own exit code stands. A pipe takes 64 kB at once and the rest when its reader has read, so whoever ends the
-// process waits for `flushed` first.
+// The only module that writes to standard output and standard error. Results go to stdout, and errors, progress and
+// hints to stderr, so that `quilt-swarm report --json | jq` sees only JSON. `err` and `print` sanitize their text
+// because it may come from anywhere, whereas `out` writes machine-readable output unchanged.
+//
+// A broken pipe (`| head`) is not an error: further output is discarded and the command keeps its exit code. A pipe
+// buffers only 64 kB, so callers must await `flushed` before exiting.
 
 import { clean } from '../base/clean-text.ts';
 
@@ -38,52 +38,52 @@ function sinkTo(stream: NodeJS.WriteStream): Sink {
 const standardOutput = sinkTo(process.stdout);
 const standardError = sinkTo(process.stderr);
 
-/** Everything written has left the process, or nobody wants it any more. */
+/** Resolves once all output has left the process or the reader has closed the pipe. */
 export async function flushed(): Promise<void> {
   await Promise.all([standardOutput.flushed(), standardError.flushed()]);
 }
 
-/** Writes one line of result. */
+/** Writes one line to stdout, unchanged. */
 export function out(line = ''): void {
   standardOutput.write(`${line}\n`);
 }
 
-/** Writes one line of result for people, whatever a name in it holds. */
+/** Writes one line for human readers to stdout, with control characters replaced. */
 export function tell(line = ''): void {
   out(clean(line));
 }
 
-/** Writes one line of complaint, progress or hint. */
+/** Writes one error, progress or hint line to stderr, with control characters replaced. */
 export function err(line = ''): void {
   standardError.write(`${clean(line)}\n`);
 }
 
-/** Writes lines of complaint that are ready: with colours, and clean. */
+/** Writes preformatted lines to stderr. They may contain colors and must already be sanitized. */
 export function errLines(text: string): void {
   standardError.write(`${text}\n`);
 }
 
-/** Writes text as it is, without a line end: cursor movement and live lines that are overwritten. */
+/** Writes text unchanged and without a newline, for cursor movement and live lines. */
 export function write(text: string): void {
   standardOutput.write(text);
 }
 
-/** Whether a person is watching standard output: live lines, colour and keys make sense only then. */
+/** Returns whether stdout is a terminal, which live output, color and key handling require. */
 export function isTty(): boolean {
   return process.stdout.isTTY === true;
 }
 
-/** Width of the terminal in characters; 100 when there is none, so that plain logs have a predictable shape. */
+/** Returns the terminal width in characters, or 100 without a terminal, so that logs have a predictable layout. */
 export function columns(): number {
   return process.stdout.columns || 100;
 }
 
-/** Height of the terminal in lines; 24 when there is none. */
+/** Returns the terminal height in lines, or 24 without a terminal. */
 export function rows(): number {
   return process.stdout.rows || 24;
 }
 
-/** Calls back when the terminal changes its size; returns how to stop that. */
+/** Calls `callback` when the terminal is resized. Returns a function that unsubscribes. */
 export function onResize(callback: () => void): () => void {
   process.stdout.on('resize', callback);
   return () => {

@@ -1,45 +1,45 @@
-// Whole files for the parser, with the reason when one cannot be read. Files of data must have an end, because every
-// node needs their bytes; a scenario may also come through a pipe (`validate <(envsubst < template.yaml)`), which is
-// read as far as the limit and not waited for when nobody writes.
+// Reads entire files for the scenario parser, and explains failures. Data files must be regular files, because every
+// node needs their content. A scenario may also come from a pipe (`validate <(envsubst < template.yaml)`), which is
+// read up to the size limit and times out if it has no writer.
 
 import { closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { fail, ok, type Result } from '../base/errors.ts';
 
 const LOOK_EVERY_MS = 20;
-/** Somebody who writes into a pipe begins within five seconds. */
+/** A pipe's writer must start within five seconds. */
 const LOOKS_MAX = 250;
 const CHUNK_BYTES = 65_536;
 
 function refusal(error: unknown, path: string): ReturnType<typeof fail> {
   const { code, message } = error as NodeJS.ErrnoException;
-  const hint = code === 'EACCES' ? 'its owner must allow to read it' : 'paths are relative to the scenario file';
-  const text = code === 'ENOENT' || code === 'ENOTDIR' ? `there is no file ${path}` : `${path} cannot be read: ${message}`;
+  const hint = code === 'EACCES' ? 'ask its owner for read permission' : 'paths are relative to the scenario file';
+  const text = code === 'ENOENT' || code === 'ENOTDIR' ? `the file ${path} does not exist` : `${path} cannot be read: ${message}`;
   return fail({ code: 'QUILT_FILE', message: text, hint });
 }
 
 const tooLarge = (path: string, bytesMax: number, hint = 'split it'): ReturnType<typeof fail> =>
   fail({ code: 'QUILT_FILE_TOO_LARGE', message: `${path} is larger than ${Math.round(bytesMax / 1024 / 1024)} MiB`, hint });
 
-/** `path`: as the user wrote it. `hint`: what to do with one that is too large. */
+/** Reads the file at `resolvedPath`. `path` is the user's spelling, for messages, and `hint` is shown if the file is too large. */
 export function readWholeFile(at: string, path: string, bytesMax: number, hint?: string): Result<Uint8Array> {
   try {
     const state = statSync(at);
-    if (state.isDirectory()) return fail({ code: 'QUILT_FILE', message: `${path} is a folder`, hint: 'name a file in it' });
+    if (state.isDirectory()) return fail({ code: 'QUILT_FILE', message: `${path} is a folder`, hint: 'specify a file in it' });
     if (!state.isFile())
-      return fail({ code: 'QUILT_FILE', message: `${path} has no end: it is a pipe or a device`, hint: 'save it as a file' });
+      return fail({ code: 'QUILT_FILE', message: `${path} is a pipe or a device, not a regular file`, hint: 'save it as a file' });
     return state.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(readFileSync(at));
   } catch (error) {
     return refusal(error, path);
   }
 }
 
-/** Also from a pipe or a terminal. */
+/** Like readWholeFile, but also reads from a pipe or a terminal. */
 export async function readFileOrPipe(path: string, bytesMax: number): Promise<Result<Uint8Array>> {
   let file: number;
   try {
     const state = statSync(path);
     if (state.isFile() || state.isDirectory()) return readWholeFile(path, path, bytesMax);
-    // Opening a pipe would wait for somebody who writes.
+    // Without O_NONBLOCK, opening a pipe would block until it has a writer.
     file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
     return refusal(error, path);
@@ -63,7 +63,7 @@ async function readToEnd(file: number, path: string, bytesMax: number): Promise<
     if (count === 0 && size > 0) return ok(Buffer.concat(chunks));
     if (count === null || count === 0) {
       if (size === 0 && ++looks > LOOKS_MAX)
-        return fail({ code: 'QUILT_FILE', message: `nobody writes to ${path}`, hint: 'it is a pipe or a terminal; name a file' });
+        return fail({ code: 'QUILT_FILE', message: `no input received from ${path}`, hint: 'it is a pipe or a terminal; specify a file' });
       await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
       continue;
     }
@@ -73,7 +73,7 @@ async function readToEnd(file: number, path: string, bytesMax: number): Promise<
   return tooLarge(path, bytesMax);
 }
 
-/** Null: there is nothing yet. */
+/** Returns null if no data is available yet. */
 function readNow(file: number, chunk: Uint8Array): number | null {
   try {
     return readSync(file, chunk);

@@ -1,5 +1,5 @@
-// Assertions that stay on in production: a broken invariant ends the process with exit code 1 rather than producing a
-// wrong report.
+// Assertions that stay enabled in production. A violated invariant terminates the process with exit code 1 instead of
+// producing a wrong report.
 
 export class AssertionFailure extends Error {
   override readonly name = 'AssertionFailure';

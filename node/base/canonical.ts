@@ -1,12 +1,13 @@
-// JSON with one spelling: object keys sorted, undefined left out, so that equal values have equal text and equal hashes
+// Canonical JSON: object keys are sorted and undefined values omitted, so that equal values have the same text and hash
 // on every node.
 
-/** Pieces are put together up to this length before anybody gets them. */
+/** Output is buffered up to this length before it is passed to `write`. */
 const PIECE_LENGTH = 65_536;
 
 /**
- * Canonical JSON of plain data, in pieces: a table of a million rows is never one text. Regular expressions become
- * their source, what can be iterated over a list; functions and symbols are programmer errors upstream and become null.
+ * Streams the canonical JSON of plain data in chunks, so that a table of a million rows never becomes one string.
+ * Regular expressions become their source, and iterables become arrays. Functions and symbols indicate a bug in the
+ * caller and become null.
  */
 export function writeCanonicalJson(value: unknown, write: (piece: string) => void): void {
   let piece = '';
@@ -28,7 +29,7 @@ export function canonicalJson(value: unknown): string {
   return text;
 }
 
-/** What knows a faster way to the same text. */
+/** A value that can write its canonical JSON faster than the generic traversal. */
 export interface WritesJson {
   readonly writeJson: (write: (text: string) => void) => void;
 }

@@ -1,14 +1,14 @@
-// Foreign text for one line of a terminal: names and error examples come from scenarios and from targets, and an escape
-// sequence in one must not redraw the operator's screen. Secrets that somebody pasted into the wrong place are no text to
-// repeat either.
+// Sanitizes untrusted text for one line of terminal output. Names and error samples come from scenarios and targets,
+// and an escape sequence in them must not alter the operator's screen. Also redacts secrets that were pasted into the
+// wrong place.
 
-/** C0 with the escape, DEL, C1, and the marks that turn the direction of writing. */
+/** C0 controls (including ESC), DEL, C1 controls, and bidirectional formatting characters. */
 const CONTROL = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 export const clean = (text: string): string => text.replace(/[\r\n\t]+/g, ' ').replace(CONTROL, '\ufffd');
 
 /**
- * Half a ticket holds the swarm's key all the same. Base64 so long has letters of both cases and digits; hashes have
- * not, and are told.
+ * Redacts long base64 strings, because even a partial ticket contains the swarm key. They are recognized by mixed case
+ * plus digits, so hex hashes stay visible.
  */
 export const withoutKeys = (text: string): string => text.replace(/(?=[\w-]*[A-Z])(?=[\w-]*[a-z])(?=[\w-]*\d)[\w-]{60,}/g, '...');

@@ -1,24 +1,21 @@
-// Time as it is handed in to whoever waits: the worker's heap of timers in a run (worker/timers.ts), a clock turned by
-// hand in tests. Everything due is an absolute moment, so lateness never adds up.
+// The clock interface that is injected into code that waits: the worker's timer heap in a run (worker/timers.ts), and a
+// manual clock in tests. Deadlines are absolute times, so delays do not accumulate.
 
-/** A callback that waits for its time. */
+/** A scheduled callback. */
 export interface TimerEntry {
   readonly atMs: number;
-  /** Insertion order: entries of the same time fire in the order they came. */
+  /** Insertion order. Entries with the same time fire first in, first out. */
   readonly order: number;
-  /** Null when cancelled or fired. */
+  /** Null once canceled or fired. */
   callback: (() => void) | null;
 }
 
 export interface Clock {
-  /** Monotonic, ms as float. */
+  /** Monotonic time in fractional milliseconds. */
   readonly nowMs: () => number;
-  /**
-   * Calls back at `atMs` or as soon after as it can; never before, never within the call itself. Costs an entry in a
-   * heap.
-   */
+  /** Calls `callback` at or as soon as possible after `atMs`, never earlier and never synchronously. Costs one heap entry. */
   readonly at: (atMs: number, callback: () => void) => TimerEntry;
   readonly cancel: (entry: TimerEntry) => void;
-  /** Resolves at `atMs` (or at once when past), rejects never; resolves early with 'aborted' when the signal aborts. */
+  /** Resolves to 'due' at `atMs` (immediately if it has passed), or to 'aborted' when the signal aborts. Never rejects. */
   readonly until: (atMs: number, signal?: AbortSignal) => Promise<'due' | 'aborted'>;
 }

@@ -1,19 +1,19 @@
-// The deadlines of all that a stack waits for on few timers: time is cut into ticks, and every tick that somebody
-// waits for is one entry of the clock. To move a deadline back costs one store (the item moves on when its old tick
-// comes), which is what nearly every transaction does once. Nothing fires early; it may fire up to a tick late.
+// A timer wheel that serves all deadlines of a protocol stack with few timers. Time is divided into ticks, and each
+// occupied tick is one clock entry. Postponing a deadline, which nearly every transaction does once, costs one field
+// write: the item is moved when its old tick fires. Items never fire early, and fire at most one tick late.
 
 import type { Clock, TimerEntry } from './clock.ts';
 
 export interface WheelItem {
-  /** Infinity: waits for nothing. Set through `Wheel.wait`. */
+  /** Infinity if no deadline is set. Set through `TimerWheel.schedule`. */
   dueMs: number;
-  /** Number of the tick whose list holds it; 0 = in none. */
+  /** The tick whose slot holds this item, or 0 if none. */
   tick: number;
 }
 
 /**
- * Fine enough that a retransmission's gap (T1, 500 ms) stays right to a percent; coarse enough that a busy stack sets
- * 200 timers a second.
+ * Fine enough to keep a retransmission interval (T1, 500 ms) accurate to 1%, and coarse enough that a busy stack sets
+ * only 200 timers per second.
  */
 const TICK_MS = 5;
 
@@ -32,7 +32,7 @@ export class Wheel<Item extends WheelItem> {
     this.#onDue = onDue;
   }
 
-  /** Calls `onDue` at `dueMs`; Infinity takes an earlier wish back. */
+  /** Schedules `onDue` for `dueMs`. Infinity cancels the deadline. */
   wait(item: Item, dueMs: number): void {
     item.dueMs = dueMs;
     if (dueMs === Number.POSITIVE_INFINITY) return;
@@ -50,7 +50,7 @@ export class Wheel<Item extends WheelItem> {
     this.#slots.delete(tick);
     const nowMs = this.#clock.nowMs();
     for (const item of slot.items) {
-      // Left for an earlier tick meanwhile.
+      // The item has since moved to an earlier tick.
       if (item.tick !== tick) continue;
       item.tick = 0;
       if (item.dueMs <= nowMs) {

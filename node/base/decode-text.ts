@@ -1,36 +1,35 @@
-// The text in a file's bytes, whoever wrote them: Unicode by its byte order mark or by its zero bytes, strict UTF-8,
-// and else what Windows programs of the western and central half of Europe save. That last one is a guess, and comes
-// with a line by which a person can judge it. Bytes that are no text at all are named as what they are. Decoding is the
-// platform's (WHATWG Encoding).
+// Decodes a file's bytes as text, using the platform's WHATWG Encoding support. It tries UTF-16 (detected by byte order
+// mark or zero bytes), then strict UTF-8, then the legacy encodings of Western and Central Europe. A legacy encoding is
+// only a guess, so it is returned with a sample that the user can verify. Known binary formats are rejected by name.
 
 import { fail, ok, type Result } from './errors.ts';
 
 export interface DecodedText {
   readonly text: string;
-  /** A guess, and the first words that it was needed for. */
+  /** Set if the encoding was guessed, with the first word that depends on the guess. */
   readonly guess: { readonly encoding: string; readonly line: number; readonly sample: string } | null;
 }
 
-/** What files that are no text begin with. */
+/** Magic numbers of binary formats. */
 const MAGIC: readonly (readonly [string, string])[] = [
-  ['PK\u0003\u0004', 'a zip archive (.xlsx, .docx and .ods are some)'],
-  ['\u00d0\u00cf\u0011\u00e0', 'an old Excel or Word file, or one with a password'],
-  ['\u001f\u008b', 'compressed by gzip'],
+  ['PK\u0003\u0004', 'a zip archive (such as .xlsx, .docx or .ods)'],
+  ['\u00d0\u00cf\u0011\u00e0', 'a legacy or password-protected Excel or Word file'],
+  ['\u001f\u008b', 'a gzip file'],
   ['%PDF', 'a PDF file'],
-  ['\u0089PNG', 'a picture'],
-  ['\u00ff\u00d8\u00ff', 'a picture'],
-  ['GIF8', 'a picture'],
-  ['RIFF', 'a sound or film'],
-  ['ID3', 'a sound'],
-  ['\u007fELF', 'a program'],
+  ['\u0089PNG', 'an image'],
+  ['\u00ff\u00d8\u00ff', 'an image'],
+  ['GIF8', 'an image'],
+  ['RIFF', 'an audio or video file'],
+  ['ID3', 'an audio file'],
+  ['\u007fELF', 'an executable'],
   ['SQLite format 3', 'a database'],
 ];
 
-/** How much is looked at to tell UTF-16 from other bytes with zeros. */
+/** Number of bytes examined to distinguish UTF-16 from other data that contains zeros. */
 const LOOKED_AT = 4096;
 const SAMPLE_MAX = 30;
 
-/** Code page 850, which the platform does not know: what stands at 0x80 and after. */
+/** Code page 850, which TextDecoder does not support. DOS_LETTERS maps the bytes from 0x80 upward. */
 const DOS = 'ibm850';
 const DOS_LETTERS =
   'ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐' +
@@ -51,7 +50,7 @@ export function magicOf(bytes: Uint8Array): string | null {
   return MAGIC.find(([magic]) => start.startsWith(magic))?.[1] ?? null;
 }
 
-/** The encoding that byte order marks or zero bytes tell. */
+/** Detects UTF-16 by its byte order mark or by the pattern of zero bytes. */
 function unicodeOf(bytes: Uint8Array): string | null {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return 'utf-16le';
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return 'utf-16be';
@@ -74,14 +73,14 @@ function decoded(bytes: Uint8Array, encoding: string): string | null {
   }
 }
 
-/** Letters of windows-1250 that are signs in windows-1252, where nobody writes a sign: beside a letter. */
+/** Bytes that are letters in windows-1250 but symbols in windows-1252, next to a letter, where a symbol is implausible. */
 const CENTRAL =
   /[A-Za-z][\u00a3\u00a5\u00af\u00b3\u00b9\u00bc\u00be\u00bf]|[\u00a3\u00a5\u00af\u00b3\u00b9\u00bc\u00be][a-z\u00e0-\u00ff]|[\u009d\u008d]/;
-/** No language that windows-1252 is for has so many marked letters side by side. */
+/** No language that windows-1252 covers has three accented letters in a row. */
 const FOREIGN = /[\u00c0-\u00ff]{3}/;
 /**
- * What no language has: a sign between letters, but for apostrophes, dashes and l·l; an opening quote or a control
- * character behind one; marked capitals within a word; many marked letters side by side.
+ * Sequences that indicate a wrong encoding: a symbol between letters (except apostrophes, dashes and l·l), an opening
+ * quote or control character after a letter, accented capitals inside a word, or three accented letters in a row.
  */
 const ODD = new RegExp(
   [
@@ -95,7 +94,7 @@ const ODD = new RegExp(
     .join('|'),
   'gu',
 );
-/** So many words with letters that are not English are enough to tell; and so much on either side of a letter. */
+/** Sample size for detection: the number of non-ASCII words, and the characters on either side of a non-ASCII byte. */
 const WORDS_MAX = 2000;
 const LETTERS_MAX = 30;
 
@@ -116,8 +115,8 @@ function markedWords(bytes: Uint8Array): string[] {
 }
 
 /**
- * What programs of the western and central half of Europe save without a word about it: Windows, old Macs, and what
- * Excel still calls "CSV (MS-DOS)". The first that makes words; null when none does.
+ * Guesses a legacy encoding that programs in Western and Central Europe use without declaring it: Windows, classic Mac
+ * OS, or Excel's "CSV (MS-DOS)". Returns the most plausible one, or null if none is plausible.
  */
 function legacyOf(bytes: Uint8Array): string | null {
   const words = markedWords(bytes);
@@ -129,10 +128,10 @@ function legacyOf(bytes: Uint8Array): string | null {
   return FOREIGN.test(latin) || 2 * best.odd >= words.length ? null : best.encoding;
 }
 
-/** UTF-8 that was read as windows-1252: these two make no word. */
+/** Mojibake: a UTF-8 sequence decoded as windows-1252. */
 const MIXED = /\u00c3[^\0-\u007f\u00c0-\u00ff]/;
 
-/** Without what editors and MS-DOS put around a text: byte order marks, of which there may be two, and a final Ctrl-Z. */
+/** Strips leading byte order marks, of which there may be two, and a trailing MS-DOS Ctrl-Z. */
 function bare(text: string): string {
   const marks = /^\ufeff*/.exec(text)?.[0].length ?? 0;
   const end = /\u001a[\s\u001a]*$/.exec(text.slice(-SAMPLE_MAX))?.[0].length ?? 0;
@@ -146,7 +145,7 @@ export interface Utf8Text {
 
 const PIECE_BYTES = 65_536;
 
-/** As decodeText, for what is too large to be had twice: bytes that are UTF-8 stay where they are. */
+/** Like decodeText, but returns UTF-8 bytes and does not copy input that is already UTF-8. For large files. */
 export function utf8Of(bytes: Uint8Array, encoding?: string): Result<Utf8Text> {
   if (encoding === undefined && magicOf(bytes) === null && unicodeOf(bytes) === null && isUtf8(bytes)) {
     let start = 0;
@@ -158,7 +157,7 @@ export function utf8Of(bytes: Uint8Array, encoding?: string): Result<Utf8Text> {
   return decoded.ok ? ok({ bytes: Buffer.from(decoded.value.text), guess: decoded.value.guess }) : decoded;
 }
 
-/** Without zero bytes, too. */
+/** Returns whether the bytes are valid UTF-8 and contain no zero byte. */
 function isUtf8(bytes: Uint8Array): boolean {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   try {
@@ -170,12 +169,12 @@ function isUtf8(bytes: Uint8Array): boolean {
   return !bytes.includes(0);
 }
 
-/** With the line ends that parsers know: old programs save a lone CR. */
+/** Normalizes line endings to LF, including the lone CR that old programs write. */
 export const withLineFeeds = (text: string): string => (text.includes('\r') ? text.replace(/\r\n?/g, '\n') : text);
 
 const lineOf = (text: string, at: number): number => text.slice(0, at).split(/\r\n|[\r\n]/).length;
 
-/** `encoding`: what the user says that it is. */
+/** `encoding` is the encoding that the user declared, if any. */
 export function decodeText(bytes: Uint8Array, encoding?: string): Result<DecodedText> {
   const problem = (message: string, hint: string, line?: number): ReturnType<typeof fail> =>
     fail({ code: 'QUILT_NO_TEXT', message, hint, ...(line === undefined ? {} : { line, column: 1 }) });
@@ -183,19 +182,23 @@ export function decodeText(bytes: Uint8Array, encoding?: string): Result<Decoded
   if (magic !== null) return problem(`is ${magic}, not text`, 'save it as text in UTF-8');
   const known = encoding ?? unicodeOf(bytes);
   const text = decoded(bytes, known ?? 'utf-8');
-  if (text?.includes('\0') === true) return problem('holds zero bytes: it is no text', 'save it as text in UTF-8');
+  if (text?.includes('\0') === true) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
   if (text !== null) return ok({ text: bare(text), guess: null });
-  if (known !== null) return problem(`is not in ${known}`, 'save it as text in UTF-8');
+  if (known !== null) return problem(`is not valid ${known}`, 'save it as text in UTF-8');
   const latin = new TextDecoder('windows-1252').decode(bytes);
   const first = latin.search(/[^\0-\u007f]/);
   const line = lineOf(latin, first);
-  if (latin.includes('\0')) return problem('holds zero bytes: it is no text', 'save it as text in UTF-8');
+  if (latin.includes('\0')) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
   if (MIXED.test(latin)) {
     const lenient = new TextDecoder().decode(bytes);
-    return problem('is UTF-8, but not here', 'write the line anew, and save it as UTF-8', lineOf(lenient, lenient.indexOf('\ufffd')));
+    return problem(
+      'is UTF-8, but this line contains invalid bytes',
+      'retype the line, and save the file as UTF-8',
+      lineOf(lenient, lenient.indexOf('\ufffd')),
+    );
   }
   const guessed = legacyOf(bytes);
-  if (guessed === null) return problem('is neither UTF-8 nor any encoding that can be told from it', 'save it as UTF-8', line);
+  if (guessed === null) return problem('is not UTF-8, and its encoding could not be detected', 'save it as UTF-8', line);
   const guess = decoded(bytes, guessed) ?? latin;
   const word = /[^\s,;:|"'\t]*$/.exec(guess.slice(0, first))?.[0] ?? '';
   const sample = `${word}${/^[^\s,;:|"'\t]*/.exec(guess.slice(first))?.[0] ?? ''}`.slice(0, SAMPLE_MAX);

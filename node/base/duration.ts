@@ -1,24 +1,21 @@
-// Durations as people write them ('500ms', '10s', '1m30s', '1.5h', '2 minutes') and the milliseconds that the program
-// counts in. A bare number is refused on purpose: `over: 10` would be ten of what?
+// Parses and formats durations ('500ms', '10s', '1m30s', '1.5h', '2 minutes') as milliseconds. A bare number such as
+// `over: 10` is rejected because its unit is ambiguous.
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: MINUTE_MS, h: HOUR_MS, d: 24 * HOUR_MS };
 
-/**
- * Longest duration accepted: a week. Beyond it a typo is likelier than a wish, and timers of some runtimes wrap at 24.8
- * days.
- */
+/** Longest accepted duration: one week. A longer one is probably a typo, and timers in some runtimes overflow at 24.8 days. */
 export const DURATION_MS_MAX = 7 * unitMs.d!;
 
-/** An amount and its unit. A comma before three digits may stand for a thousand, and is no decimal one. */
+/** An amount and its unit. A comma followed by three digits may be a thousands separator, so it is not accepted as a decimal comma. */
 const PART =
   /(\d+(?:\.\d+|,\d{1,2}(?!\d))?)\s*(ms|msecs?|milliseconds?|secs?|seconds?|mins?|minutes?|hrs?|hours?|days?|[smhd])(?![a-z])\s*/y;
 
-/** The first letter, but for `ms`. */
+/** Abbreviates a unit to its first letter, except for `ms`. */
 const unitOf = (word: string): string => (/^(ms|milli)/.test(word) ? 'ms' : word.slice(0, 1));
 
-/** Milliseconds, or null when the text is no duration or longer than a week. */
+/** Returns milliseconds, or null if the text is not a duration or exceeds one week. */
 export function parseDuration(text: string): number | null {
   const written = text.trim().toLowerCase();
   if (written === '' || written.length > 40) return null;
@@ -32,10 +29,10 @@ export function parseDuration(text: string): number | null {
   return totalMs <= DURATION_MS_MAX ? totalMs : null;
 }
 
-/** What is wrong with a text that is no duration, for who wrote it. */
+/** Returns the error message for text that is not a valid duration. */
 export function durationComplaint(text: string): string {
   const [, one, other] = /^\s*(\d+):(\d+)\s*$/.exec(text) ?? [];
-  if (one !== undefined) return `${text.trim()} may be ${one}m${other}s or ${one}h${other}m: write which`;
+  if (one !== undefined) return `${text.trim()} is ambiguous: write ${one}m${other}s or ${one}h${other}m`;
   return 'expected a duration such as 500ms, 2s or 1m30s';
 }
 

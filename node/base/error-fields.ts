@@ -23,7 +23,7 @@ export type ReportError = (cause: string, example: string, fields?: ErrorFields)
 /** Keeps all fields together within the 512 characters that a window allows for one text. */
 const FIELD_LENGTH_MAX = { address: 120, request: 120, code: 50, tlsError: 120 } as const;
 
-/** The known fields of an untrusted object, shortened. Unknown fields and stages, which a later release may add, are dropped. */
+/** Returns the known fields of an untrusted object, truncated. Unknown fields and stages, which a later release may add, are dropped. */
 export function boundedFields(fields: Readonly<Partial<Record<keyof ErrorFields, unknown>>>): ErrorFields {
   const stage = ERROR_STAGES.find((known) => known === fields.stage);
   const texts = Object.entries(FIELD_LENGTH_MAX).flatMap(([name, lengthMax]) => {

@@ -1,15 +1,13 @@
-// The vocabulary of failure: problems shown to a person, and the exit codes, which scripts rely on. An expected error
-// is a value with a stable code, a sentence and what to do next; configuration errors are collected into a list so that
-// one look shows all of them. Programmer errors are assertions (assert.ts) and leave with exit code 1.
+// Defines user-facing problems and the exit codes that scripts rely on. An expected error is a value with a stable
+// code, a message and a hint, and configuration errors are collected so that all are reported together. Programming
+// errors are assertions (assert.ts) and exit with code 1.
 
-/**
- * One thing wrong with the user's input or surroundings. `code` is stable and searchable; `hint` says what to do next.
- */
+/** One error in the user's input or environment. `code` is stable and searchable, and `hint` suggests the next step. */
 export interface Problem {
   readonly code: `QUILT_${string}`;
   readonly message: string;
   readonly hint?: string;
-  /** File the problem is in, as the user named it. */
+  /** The file that contains the problem, as the user specified it. */
   readonly file?: string;
   /** 1-based line and column within `file`. */
   readonly line?: number;
@@ -23,7 +21,7 @@ export type Result<T> = { readonly ok: true; readonly value: T } | { readonly ok
 export const ok = <T>(value: T): Result<T> => ({ ok: true, value });
 export const fail = (...problems: Problem[]): { ok: false; problems: readonly Problem[] } => ({ ok: false, problems });
 
-/** Exit codes. Where k6 has a code for the same thing, the number is k6's. */
+/** Exit codes. They match those of k6 where it has an equivalent. */
 export const EXIT = {
   pass: 0,
   internalFault: 1,

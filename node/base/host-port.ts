@@ -1,6 +1,6 @@
-// host:port of what load is sent to: the unit in which a manifest lists its targets and a node refuses all others (P7).
-// Addresses are compared as text after normalising (lower case, default port of the scheme), so a target must be
-// written as it will be dialled.
+// Extracts `host:port` from target addresses. A manifest lists its targets in this form, and nodes refuse to send load
+// anywhere else (P7). Addresses are compared as text after normalization (lower case, default port of the scheme), so a
+// target must be written as it will be dialed.
 
 import type { ValidScenario } from '../plan/scenario-types.ts';
 
@@ -20,11 +20,11 @@ const defaultPorts: Readonly<Record<string, number>> = {
 const AUTHORITY = /^(?:([a-z][a-z0-9+.-]*):(?:\/\/)?)?(?:[^@/?#\s]*@)?(\[[0-9a-f:.]+\]|[a-z0-9._-]+)(?::(\d{1,5}))?(?:[/?#;].*)?$/i;
 
 /**
- * 'host:port' of a URL, a SIP URI or a plain host:port; null when there is no port to be known or the text is none of
- * these (or a template).
+ * Returns 'host:port' for a URL, a SIP URI or a plain host:port. Returns null if the port cannot be determined, or for
+ * any other text, such as a template.
  */
 export function hostPortOf(text: string): string | null {
-  // 'host:8080' looks like a scheme: a scheme is followed by // or is one of those that do without.
+  // Match plain host:port first, because 'host:8080' also looks like a URI with a scheme.
   const plain = /^(\[[0-9a-f:.]+\]|[a-z0-9._-]+):(\d{1,5})$/i.exec(text);
   const match = plain === null ? AUTHORITY.exec(text) : null;
   const host = plain?.[1] ?? match?.[2];
@@ -33,23 +33,23 @@ export function hostPortOf(text: string): string | null {
   return `${host.toLowerCase()}:${port}`;
 }
 
-/** The host as a URI writes it. */
+/** Formats a host for use in a URI, with brackets around an IPv6 address. */
 export const uriHost = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
-/** The host alone, without the brackets of an IPv6 address. */
+/** Returns the host of a host:port, without the brackets of an IPv6 address. */
 export const hostOf = (hostPort: string): string => hostPort.slice(0, hostPort.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 
 /**
- * As hostPortOf, and 'host:*' for any port of one host: where media goes is told by each call's answer, and only its
- * host is known before.
+ * Like hostPortOf, but also accepts 'host:*' for any port. Each call's SDP answer chooses the media port, so only the
+ * host is known in advance.
  */
 export function targetPatternOf(text: string): string | null {
   return /^(\[[0-9a-f:.]+\]|[a-z0-9._-]+):\*$/i.test(text) ? text.toLowerCase() : hostPortOf(text);
 }
 
 /**
- * Every host:port (or host:*) that this scenario may send load to, sorted: for the manifest. What only a meeting's
- * response will tell must be listed under `targets:`.
+ * Returns the sorted host:port and host:* patterns that a scenario may send load to, for the manifest. Addresses that
+ * appear only in a meeting's provisioning response must be listed under `targets:`.
  */
 export function targetsOf(scenario: ValidScenario): string[] {
   const texts = [...Object.values(scenario.targets), ...scenario.groups.flatMap((group) => group.targets)];
@@ -64,14 +64,17 @@ export function targetsOf(scenario: ValidScenario): string[] {
 
 export interface ListenAddress {
   readonly host: string;
-  /** 0 = any that is free. */
+  /** 0 selects any free port. */
   readonly port: number;
 }
 
 const LOOPBACK = '127.0.0.1';
 const PORT_MAX = 65_535;
 
-/** PORT, HOST:PORT or [IPv6]:PORT; null when it is none, `:PORT` among others: all interfaces must be written out. */
+/**
+ * Parses PORT, HOST:PORT or [IPv6]:PORT, and returns null otherwise. `:PORT` is rejected, so that listening on all
+ * interfaces must be explicit.
+ */
 export function parseListenAddress(text: string): ListenAddress | null {
   const match = /^(?:(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+)):)?(\d{1,5})$/i.exec(text);
   const port = Number(match?.[3] ?? Number.NaN);

@@ -1,12 +1,12 @@
-// A small subset of JSONPath (RFC 9535): member names and array indexes only, e.g. `$.items[0].id`, `items[-1]["odd
-// name"]`. No wildcards, filters or slices: a check or a capture names one place. Compiled before the run; looking up
-// never throws.
+// A subset of JSONPath (RFC 9535) with member names and array indexes only, such as `$.items[0].id` or `items[-1]["odd
+// name"]`. There are no wildcards, filters or slices, because a check or capture selects a single value. Paths are
+// compiled before the run, and lookups never throw.
 
 export type JsonPath = readonly (string | number)[];
 
 const STEP = /\.?([A-Za-z_$][\w$-]*)|\[\s*(-?\d+)\s*\]|\[\s*"((?:[^"\\]|\\.)*)"\s*\]|\[\s*'((?:[^'\\]|\\.)*)'\s*\]/y;
 
-/** Undefined when the text is not a path of this subset. */
+/** Returns undefined if the text is not a path in this subset. */
 export function parseJsonPath(text: string): JsonPath | undefined {
   const path: (string | number)[] = [];
   let from = 0;
@@ -25,7 +25,7 @@ export function parseJsonPath(text: string): JsonPath | undefined {
   return path;
 }
 
-/** The value at the path, or undefined. Negative indexes count from the end. */
+/** Returns the value at the path, or undefined. Negative indexes count from the end. */
 export function lookUp(value: unknown, path: JsonPath): unknown {
   let at = value;
   for (const step of path) {
@@ -36,12 +36,12 @@ export function lookUp(value: unknown, path: JsonPath): unknown {
   return at;
 }
 
-/** What a number of JavaScript may not hold to the last digit: from 2^53 on, which has 16 digits and begins with 9. */
+/** Matches integers that a JavaScript number may round: 2^53 has 16 digits and begins with 9. */
 const LONG_NUMBER = /9\d{15}|\d{17}/;
 
 /**
- * Parses text as JSON; undefined for what is not JSON (JSON has no undefined of its own). Whole numbers that a number
- * would round, as ids often are, keep their digits: jsonText writes them as they came.
+ * Parses JSON, or returns undefined for invalid input. Integers that would be rounded, such as long IDs, keep their
+ * digits, and jsonText writes them unchanged.
  */
 export function parseJson(text: string): unknown {
   try {
@@ -51,11 +51,11 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Newer than the compiler's library: the text of a number, and a value that is written as such a text. */
+/** Not yet in the compiler's library: the reviver's access to source text, and JSON.rawJSON. */
 type Reviver = (key: string, value: unknown, context: { readonly source?: string }) => unknown;
 const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => unknown };
 const keepDigits: Reviver = (_key, value, { source }) =>
   typeof value === 'number' && Number.isInteger(value) && !Number.isSafeInteger(value) && source !== undefined ? rawJSON(source) : value;
 
-/** How a JSON value appears in a capture or a comparison with a text: strings as they are, the rest as JSON. */
+/** Converts a JSON value to text for a capture or comparison: strings unchanged, other values as JSON. */
 export const jsonText = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));

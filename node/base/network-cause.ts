@@ -1,6 +1,6 @@
-// Short stable causes for what goes wrong between generator and target, from the error codes of Node, undici and
-// OpenSSL. The cause is what reports group by, so there are few; the example beside it keeps the detail. Exhaustion of
-// the generator's own sockets is told apart from everything that the target or the network does (P8).
+// Maps the error codes of Node.js, undici and OpenSSL to short, stable network error causes. Reports group by cause, so
+// there are few of them, and the accompanying example holds the detail. Socket exhaustion on the generator is kept
+// separate from errors of the target or the network (P8).
 
 import type { ErrorFields } from './error-fields.ts';
 
@@ -9,8 +9,8 @@ export interface NetworkCause {
   readonly cause: string;
 }
 
-/** What the fault `cut` did. It counts as the network's doing, which it plays. */
-export const CUT = { side: 'target', cause: 'cut', example: 'a fault of this run cut the connection' } as const;
+/** The error caused by the `cut` fault. It is attributed to the target's side, because it simulates a network failure. */
+export const CUT = { side: 'target', cause: 'cut', example: 'an injected fault cut the connection' } as const;
 
 const CAUSES: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connect-refused',
@@ -36,7 +36,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   UND_ERR_RES_EXCEEDED_MAX_SIZE: 'garbage',
 };
 
-/** Out of ports, descriptors or buffers: the measurement says nothing about the target any more. */
+/** The generator ran out of ports, descriptors or buffers, so the measurement no longer reflects the target. */
 const EXHAUSTED = new Set(['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM']);
 const UNSENDABLE = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH', 'ERR_INVALID_URL', 'UND_ERR_NOT_SUPPORTED']);
 
@@ -55,17 +55,17 @@ export function networkCause(error: { readonly code?: unknown; readonly name?: s
   return { side: 'target', cause: code === '' ? 'error' : code.toLowerCase().replaceAll('_', '-') };
 }
 
-/** Without Node's own advice about certificates, whose flag our commands do not take. */
+/** Removes the certificate advice of Node.js, which names a flag that our commands do not accept. */
 const withoutAdvice = (message: string): string => message.replace(/; if the root CA is installed locally.*/, '');
 
-/** What the system said, without the place at its end, which stands beside it already. */
+/** Returns the system's error message without the trailing address, which the caller already shows. */
 export function networkDetail(error: { readonly code?: unknown; readonly message?: string }, place: string): string {
   const whole = withoutAdvice(error.message ?? '');
   const said = whole.endsWith(` ${place}`) ? whole.slice(0, -place.length - 1) : whole;
   return said || (typeof error.code === 'string' ? error.code : 'no reason given');
 }
 
-/** The codes of the two TLS failures that need another fix than trusting the certificate. */
+/** Codes of the two TLS failures that trusting the certificate does not fix. */
 export const TLS_CODES = { notTls: 'ERR_SSL_WRONG_VERSION_NUMBER', wrongName: 'ERR_TLS_CERT_ALTNAME_INVALID' } as const;
 /** Node's and OpenSSL's messages for a server that does not use TLS. Their codes vary, and may be just EPROTO. */
 const NOT_TLS = /wrong version|packet length|unknown protocol|http request|before secure TLS connection was established/i;

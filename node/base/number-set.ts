@@ -1,5 +1,5 @@
-// A set of positive integers that mostly arrive in order, as sorted intervals: membership of millions of window numbers
-// in a few bytes, and its holes are the gaps that promise P6 wants shown.
+// A set of positive integers that mostly arrive in order, stored as sorted intervals. It holds millions of window
+// numbers in a few bytes, and its holes are the gaps that reports must show (P6).
 
 /** Inclusive ends; sorted, disjoint and not adjacent. */
 export interface NumberSet {
@@ -8,7 +8,7 @@ export interface NumberSet {
 
 export const createNumberSet = (): NumberSet => ({ intervals: [] });
 
-/** Adds `number`; false when it was there already. */
+/** Adds `number`. Returns false if it was already present. */
 export function addNumber(set: NumberSet, number: number): boolean {
   const { intervals } = set;
   // Searched from the end: new numbers are nearly always the highest.
@@ -28,7 +28,7 @@ export function addNumber(set: NumberSet, number: number): boolean {
   return true;
 }
 
-/** A binary search, because a member can scatter its window numbers and then have them looked up at will. */
+/** Uses binary search, because a malicious member could scatter its window numbers and then trigger many lookups. */
 export function hasNumber({ intervals }: NumberSet, number: number): boolean {
   let low = 0;
   let high = intervals.length;
@@ -44,10 +44,10 @@ export function hasNumber({ intervals }: NumberSet, number: number): boolean {
 
 export const highestNumber = (set: NumberSet): number => set.intervals.at(-1)?.last ?? 0;
 
-/** The highest n for which 1 to n are all in the set. */
+/** Returns the highest n for which the set contains all of 1 to n. */
 export const contiguousUpTo = ({ intervals: [head] }: NumberSet): number => (head?.first === 1 ? head.last : 0);
 
-/** What is missing of 1 to `upTo`, as inclusive intervals. */
+/** Returns the missing numbers from 1 to `upTo`, as inclusive intervals. */
 export function holesUpTo(set: NumberSet, upTo: number): { first: number; last: number }[] {
   const holes: { first: number; last: number }[] = [];
   let next = 1;

@@ -1,7 +1,7 @@
-// Names made of texts that were made for something else: a host, a path, the name of a file.
+// Derives scenario and group names from other text, such as a host, a path or a file name.
 
-/** Of letters, digits, _ and - alone, as scenarios and their groups have them; empty when nothing of it is left. */
+/** Reduces text to letters, digits, _ and -, as scenario and group names require. The result may be empty. */
 export const plainName = (text: string): string => text.replace(/[^\w-]+/g, '-').replace(/^-+|-+$/g, '');
 
-/** Of a file, without its folders and its ending. */
+/** Returns a file name without its folders and extension. */
 export const stemOf = (path: string): string => path.replace(/^.*\//s, '').replace(/\.\w+$/, '');

@@ -1,6 +1,6 @@
-// Which proxy leads to the internet, from the variables that command lines share (HTTPS_PROXY, HTTP_PROXY, NO_PROXY, and
-// the same in small letters, which win). This computer itself and the metadata service of a rented one are never behind
-// a proxy. What the words of NO_PROXY mean is Node's (http.Agent, `proxyEnv`).
+// Reads proxy settings from the conventional variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY; their lower-case forms
+// take precedence. Loopback addresses and cloud metadata services always bypass the proxy. NO_PROXY entries have the
+// syntax that Node.js defines (http.Agent, `proxyEnv`).
 
 export interface ProxySettings {
   readonly http_proxy?: string;
@@ -10,7 +10,7 @@ export interface ProxySettings {
 
 const NEVER = ['localhost', '127.0.0.1', '::1', '[::1]', '169.254.169.254', '169.254.170.2', 'metadata.google.internal'];
 
-/** Null without a proxy. */
+/** Returns null if no proxy is configured. */
 export function proxySettings(environment: (name: string) => string | undefined): ProxySettings | null {
   const read = (name: string): string | undefined => environment(name) ?? environment(name.toUpperCase());
   const [http, https] = [read('http_proxy'), read('https_proxy')];
@@ -22,6 +22,6 @@ export function proxySettings(environment: (name: string) => string | undefined)
   };
 }
 
-/** Other command lines take a name for all hosts below it too. */
+/** Makes a domain also match its subdomains, as other command-line tools do. */
 const withHostsBelow = (name: string): string[] =>
   name === '' ? [] : /^[a-z]/i.test(name) && name.includes('.') ? [name, `.${name}`] : [name];

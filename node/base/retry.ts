@@ -1,13 +1,15 @@
-// How long to wait before something is tried again: twice as long after each failure, up to a bound. Half of the wait is
-// left to chance, so that a hundred nodes or calls that failed together do not come back together. Whoever waits brings
-// the clock and the chance, and decides how often it is worth it.
+// Capped exponential backoff with jitter. Half of each delay is random, so that nodes or calls that failed together do
+// not retry together. The caller supplies the clock and the random number, and decides how many attempts to make.
 
 export interface RetryInit {
   readonly firstMs: number;
   readonly maxMs: number;
 }
 
-/** The wait by the number of failures in a row, from 1, and a chance from 0 up to 1; with 1 it is whole. */
+/**
+ * Returns a function that computes the delay from the number of consecutive failures (from 1) and a random number in
+ * [0, 1]. A random number of 1 gives the full delay.
+ */
 export const retryWaits =
   ({ firstMs, maxMs }: RetryInit) =>
   (failures: number, random: number): number =>

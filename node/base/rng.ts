@@ -1,5 +1,5 @@
-// Seeded randomness as a pure value: xoshiro128** (Blackman, Vigna 2018) seeded by splitmix32, and a stateless hash for
-// addressing random numbers by key, so that endpoint 17 draws the same think time on whichever node it runs.
+// Deterministic randomness: xoshiro128** (Blackman and Vigna 2018) seeded by splitmix32, and stateless hashes that
+// derive seeds from keys, so that endpoint 17 draws the same think time on any node.
 
 export interface Rng {
   /** Uniform integer in [0, 2^32). */
@@ -10,7 +10,7 @@ export interface Rng {
   below(below: number): number;
 }
 
-/** Finaliser of MurmurHash3: a bijection on 32-bit integers that spreads every input bit over every output bit. */
+/** The MurmurHash3 finalizer: a bijection on 32-bit integers in which every input bit affects every output bit. */
 export function mix32(value: number): number {
   let h = value | 0;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
@@ -18,7 +18,7 @@ export function mix32(value: number): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** 32-bit FNV-1a over UTF-16 code units, finalised by mix32. Not cryptographic: for placement and seeding only. */
+/** 32-bit FNV-1a over UTF-16 code units, finalized by mix32. Not cryptographic; use it only for placement and seeding. */
 export function hashString(text: string, seed = 0): number {
   let h = (0x811c9dc5 ^ seed) | 0;
   for (let index = 0; index < text.length; index++) h = Math.imul(h ^ text.charCodeAt(index), 0x01000193);
@@ -32,7 +32,7 @@ export function hashInts(...values: number[]): number {
   return h;
 }
 
-/** A generator that owns its state; the same seed gives the same sequence on every machine. */
+/** Creates a stateful generator. The same seed gives the same sequence on every machine. */
 export function createRng(seed: number): Rng {
   let s = seed >>> 0;
   const splitmix = (): number => {
@@ -59,5 +59,5 @@ export function createRng(seed: number): Rng {
   return { uint32, float, below: (below) => Math.floor(float() * below) };
 }
 
-/** The generator of one keyed thing, e.g. keyedRng(plan.seed, groupIndex, endpointIndex). */
+/** Creates a generator seeded from a key, such as keyedRng(plan.seed, groupIndex, endpointIndex). */
 export const keyedRng = (...key: number[]): Rng => createRng(hashInts(...key));

@@ -1,5 +1,5 @@
-// Commands as a person would type them: what a page did can be repeated in a terminal. Whatever a shell could read as
-// more than a word is quoted, because names in it may be hostile, and lines are there to be copied.
+// Formats arguments as a shell command line, so that an action in the web console can be repeated in a terminal. Any
+// argument with shell metacharacters is quoted, because names may be malicious and the line is meant to be copied.
 
 const shellWord = (text: string): string => (/^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 

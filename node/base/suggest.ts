@@ -1,7 +1,10 @@
-// "Did you mean": the nearest known word to a mistyped one, by edit distance over lower-case text (Levenshtein 1966,
-// with swapped neighbours as one edit: Damerau 1964, in the restricted form known as optimal string alignment).
+// "Did you mean" suggestions by case-insensitive edit distance. The metric is optimal string alignment: Levenshtein
+// (1966), with a transposition of adjacent characters counted as one edit (Damerau 1964).
 
-/** Edits (insert, delete, replace, swap neighbours) from one text to the other. Inputs are cut at 64 characters. */
+/**
+ * Returns the number of edits (insertion, deletion, substitution, transposition) between two strings. Inputs are
+ * truncated to 64 characters.
+ */
 export function editDistance(left: string, right: string): number {
   const a = left.slice(0, 64);
   const b = right.slice(0, 64);
@@ -21,7 +24,7 @@ export function editDistance(left: string, right: string): number {
   return rows[a.length]![b.length]!;
 }
 
-/** The closest of the known words when it is close enough to be a typo (a third of its letters), else null. */
+/** Returns the closest known word if it is close enough to be a typo (a third of its letters), otherwise null. */
 export function nearest(word: string, known: readonly string[]): string | null {
   let best: string | null = null;
   let bestDistance = Number.POSITIVE_INFINITY;
@@ -35,11 +38,11 @@ export function nearest(word: string, known: readonly string[]): string | null {
   return best !== null && bestDistance <= Math.max(1, Math.floor(Math.max(word.length, best.length) / 3)) ? best : null;
 }
 
-/** A hint for an unknown word: the likely meaning, or the list of what there is (at most twelve). */
+/** Returns a hint for an unknown word: the likely intended word, or up to twelve known ones. */
 export function suggestion(word: string, known: readonly string[]): string {
   const near = nearest(word, known);
   if (near !== null) return `did you mean ${near}?`;
-  if (known.length === 0) return 'there are none';
+  if (known.length === 0) return 'none are defined';
   const shown = known.slice(0, 12).join(', ');
   return `known: ${shown}${known.length > 12 ? `, and ${known.length - 12} more` : ''}`;
 }

@@ -1,5 +1,5 @@
-// A token bucket that can go into debt: whoever has any tokens may spend any amount, and then waits until it is repaid.
-// So an item larger than the burst still passes, and a cost that is known only afterward can be charged.
+// A token bucket that can go into debt: a caller with a positive balance may spend any amount, and must then wait until
+// the debt is repaid. This admits items larger than the burst, and costs that are known only afterward.
 
 export class TokenBucket {
   readonly #ratePerS: number;

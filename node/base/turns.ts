@@ -1,5 +1,5 @@
-// Work that may not all go on at once, such as calls of an API that throttles: each is begun in the order of asking, as
-// soon as fewer than the most are under way.
+// Limits the concurrency of asynchronous work, such as calls to a rate-limited API. Tasks start in submission order, as
+// soon as fewer than `limit` are running.
 
 export function takeTurns(most: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: Array<() => void> = [];
@@ -10,7 +10,7 @@ export function takeTurns(most: number): <T>(work: () => Promise<T>) => Promise<
     try {
       return await work();
     } finally {
-      // The place is handed on, or given up.
+      // Pass the slot to the next waiting task, or release it.
       const next = waiting.shift();
       if (next === undefined) running -= 1;
       else next();

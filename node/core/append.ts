@@ -1,6 +1,6 @@
-// Writing and receiving entries: the only way into the log. An own entry is sealed, folded in, persisted and announced;
-// kinds that everybody waits for also go by gossip at once, and what the coordinator counts is sent to it directly.
-// Entries of others are judged by log.ts, folded in and kept.
+// The only write path into the log. A local entry is sealed, applied to the facts, persisted and announced: kinds that
+// all nodes wait for are gossiped immediately, and kinds that the coordinator counts are sent to it directly. Entries
+// from other nodes are validated by log.ts, applied and stored.
 
 import { assignmentOf, chainOf } from './chain.ts';
 import type { Effects } from './events.ts';
@@ -12,9 +12,9 @@ import { countRefused, type NodeState } from './state.ts';
 import { noteProgress } from './sync.ts';
 
 /**
- * Waiting one anti-entropy round for these would delay the whole swarm; all others are spread in batches (cost:
- * messages flat in swarm size). A `release` is rare, and a successor must know of it when it decides whether its
- * predecessor was lost.
+ * Waiting one anti-entropy round for these kinds would delay the whole swarm. All others spread in batches, which keeps
+ * the message count per node independent of swarm size. `release` is rare, and a new coordinator needs it to decide
+ * whether its predecessor was lost.
  */
 const GOSSIPED: ReadonlySet<EntryKind> = new Set([
   'lead',
@@ -29,7 +29,7 @@ const GOSSIPED: ReadonlySet<EntryKind> = new Set([
   'release',
   'returned',
 ]);
-/** The coordinator counts these; it gets them directly. */
+/** Kinds that the coordinator counts, and therefore receives directly. */
 const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
   'hello',
   'accept',
@@ -46,7 +46,7 @@ const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
   'fault',
 ]);
 
-/** Who is there to exchange logs with. */
+/** Kinds that change the set of anti-entropy neighbors. */
 const CHANGES_NEIGHBOURS: ReadonlySet<EntryKind> = new Set(['hello', 'down', 'roster', 'bye']);
 
 function gossip(effects: Effects, entry: Entry): void {
@@ -55,14 +55,14 @@ function gossip(effects: Effects, entry: Entry): void {
   else effects.publish.push({ type: 'entries', entries: [entry] });
 }
 
-/** Sends entries directly; several in one step to one node become one message. */
+/** Sends entries directly. Entries for one node within one step are combined into one message. */
 export function sendEntries(effects: Effects, to: NodeId, entries: readonly Entry[]): void {
   const open = effects.send.find((sent) => sent.to === to && sent.message.type === 'entries');
   if (open?.message.type === 'entries') (open.message.entries as Entry[]).push(...entries);
   else effects.send.push({ to, message: { type: 'entries', entries: [...entries] } });
 }
 
-/** Appends one own entry and announces it. */
+/** Appends one local entry and announces it. */
 export function append<K extends EntryKind>(state: NodeState, effects: Effects, kind: K, body: EntryBodies[K]): Entry {
   const self = state.config.self;
   const entry = state.config.seal({ ...nextHeader(state.log, self), kind, body } as EntryDraft);
@@ -72,20 +72,23 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
   noteProgress(state, self, null);
   refreshDerived(state);
   const coordinator = state.coordinator?.node;
-  // Hundreds of nodes may answer one cue, and only the coordinator waits for that.
+  // Hundreds of nodes may report the outcome of one fault dispatch, and only the coordinator waits for those reports.
   if (GOSSIPED.has(kind) && (coordinator === self || !isWordEntry(entry))) gossip(effects, entry);
   if (coordinator !== undefined && coordinator !== self && FOR_COORDINATOR.has(kind)) sendEntries(effects, coordinator, [entry]);
   return entry;
 }
 
-/** First entry of a node, and again when it comes back: its last word before is void then. */
+/** Appends a node's first entry. A returning node appends it again, which voids its previous `bye`. */
 export function sayHello(state: NodeState, effects: Effects): void {
   const { incarnation, voter, role, capabilities, addresses, version } = state.config;
   append(state, effects, 'hello', { incarnation, voter, role, capabilities, addresses, version });
   state.sync.neighboursDirty = true;
 }
 
-/** Takes entries of others (verified outside). `from` already holds them. Returns how many were new and fitted. */
+/**
+ * Ingests entries from other nodes, whose signatures the caller has verified. `from` already holds them. Returns the
+ * number of new entries accepted.
+ */
 export function receive(state: NodeState, effects: Effects, entries: readonly Entry[], from: NodeId | null): number {
   const accepted: Entry[] = [];
   for (const entry of entries) {
@@ -110,7 +113,7 @@ export function receive(state: NodeState, effects: Effects, entries: readonly En
   return accepted.length;
 }
 
-/** Recomputes coordinator, chain and assignment when entries that matter to them have come. */
+/** Recomputes the coordinator, chain and assignment if relevant entries have arrived. */
 export function refreshDerived(state: NodeState): void {
   if (state.derivedVersion !== state.facts.chainVersion) {
     const { facts, config } = state;

@@ -9,9 +9,9 @@ import type { Plan, Shard, ShardId } from '../plan/plan-types.ts';
 import type { Capabilities, NodeId, RosterMember } from './messages.ts';
 
 export interface Assignment {
-  /** By shard id; null = nobody (lost under a tolerating policy, or unplaceable). */
+  /** Owner by shard ID. Null if the shard is unplaceable, or was lost under a policy that tolerates node loss. */
   readonly owners: readonly (NodeId | null)[];
-  /** By shard id; 0 = never owned. */
+  /** Epoch by shard ID. 0 if the shard has never had an owner. */
   readonly epochs: readonly number[];
   readonly unplaceable: readonly { readonly shard: ShardId; readonly reason: string }[];
 }
@@ -107,7 +107,7 @@ function fill({ sample: { costMillicores }, shards, eligible }: Batch, placed: M
   }
 }
 
-/** Moves shards from the busiest nodes to joiners for as long as that evens out the load. No node gives away its last shard. */
+/** Moves shards from the busiest nodes to joiners while that evens out the load. A node never gives up its last shard. */
 function moveToJoiners({ shards, eligible }: Batch, placed: Map<ShardId, Bin>, joiners: ReadonlySet<NodeId>): void {
   const shardsOf = Map.groupBy(shards, (shard) => placed.get(shard.id)!);
   const donors = createHeap(
@@ -142,9 +142,9 @@ export interface Placement {
   readonly previous: Assignment;
   /** Load nodes that are in the roster and not down. */
   readonly nodes: readonly RosterMember[];
-  /** Shards that need an owner or may change it; all others keep theirs. */
+  /** Shards that need an owner or may change owner. All others stay where they are. */
   readonly movable: ReadonlySet<ShardId>;
-  /** When given, a movable shard that has an owner moves only to one of these (joiners). */
+  /** If set, a movable shard that already has an owner may move only to one of these joiners. */
   readonly onlyTo: ReadonlySet<NodeId> | null;
 }
 
@@ -154,7 +154,7 @@ export function place({ plan, previous, nodes, movable, onlyTo }: Placement): As
     .filter(({ role }) => role === 'load')
     .map(({ node, capabilities }): Bin => ({ node, capabilities, filledMillicores: 0 }));
   const binOf = new Map<NodeId | null | undefined, Bin>(bins.map((bin) => [bin.node, bin]));
-  // A movable shard that has an owner keeps its room there until a joiner takes it.
+  // A movable shard keeps its capacity on its current owner until a joiner takes it.
   const placed = new Map<ShardId, Bin>();
   for (const shard of plan.shards) {
     const bin = binOf.get(previous.owners[shard.id]);
@@ -172,7 +172,7 @@ export function place({ plan, previous, nodes, movable, onlyTo }: Placement): As
   for (const batch of ownerless()) fill(batch, placed);
   if (onlyTo !== null) {
     for (const batch of batchesOf(owned, bins)) moveToJoiners(batch, placed, onlyTo);
-    // The moves may have made room for shards that had none.
+    // The moves may have freed capacity for shards that did not fit.
     for (const batch of ownerless()) fill(batch, placed);
   }
 
@@ -192,7 +192,7 @@ export function place({ plan, previous, nodes, movable, onlyTo }: Placement): As
   return { owners, epochs, unplaceable };
 }
 
-/** The first assignment of a plan over these nodes: what `plan` shows and what the sealed roster gives. */
+/** Computes the initial assignment of a plan to these nodes. The `plan` command shows it, and the sealed roster produces it. */
 export function assign(plan: Plan, nodes: readonly RosterMember[]): Assignment {
   const movable = new Set(plan.shards.map((shard) => shard.id));
   return place({ plan, previous: emptyAssignment(plan), nodes, movable, onlyTo: null });

@@ -1,7 +1,8 @@
-// The coordinator's decisions as one chain across terms. Decisions (roster, down, committee, phase) name their
-// predecessor; a new coordinator's `lead` names the last decision it builds on. The effective chain is the one that ends
-// in the highest effective term, so a decision that a deposed coordinator made and its successor never heard of is void
-// for everybody, whenever it arrives. From the chain follow committee, roster, phase, and, with the plan, the assignment.
+// Builds the chain of coordinator decisions across terms. Each decision (roster, down, committee, phase) references its
+// predecessor, and a new coordinator's `lead` entry references the last decision that it builds on. The effective chain
+// is the one that ends in the highest effective term, so a deposed coordinator's decision that its successor never
+// received is void on every node, whenever it arrives. The chain determines the committee, roster and phase and, with
+// the plan, the assignment.
 
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
@@ -25,28 +26,28 @@ import {
 import { firstCommittee, membersOf } from './quorum.ts';
 
 export interface ChainView extends ChainPosition {
-  /** Last decision, null before the first. */
+  /** The last decision, or null before the first. */
   readonly tip: DecisionRef | null;
   readonly decisions: readonly DecisionEntry[];
   readonly roster: ReadonlyMap<NodeId, RosterMember>;
   /** The members of the first roster. */
   readonly originals: ReadonlySet<NodeId>;
   readonly committee: Committee;
-  /** The decision that made the committee, and its position; null while the founder votes alone. */
+  /** The decision that established the committee, and its position. Null while the founder is the only voter. */
   readonly committeeDecision: (ChainPosition & { readonly decision: DecisionRef }) | null;
   /** The members of the committee, in the order in which they campaign. */
   readonly voters: ReadonlySet<NodeId>;
-  /** Present and former members. */
+  /** Current and former committee members. */
   readonly votersEver: ReadonlySet<NodeId>;
   readonly down: ReadonlySet<NodeId>;
-  /** By node that is down: how long it had been silent, or GAVE_BACK. */
+  /** For each node that is down: how long it had been silent, or RELEASED_SHARDS if it left voluntarily. */
   readonly silentMs: ReadonlyMap<NodeId, number>;
   readonly phase: Phase;
   /** T0 in swarm time once `running` was decided. */
   readonly t0SwarmMs: number | null;
   /** The term in which T0 was decided. */
   readonly startTerm: number | null;
-  /** The term in which the load was ended. */
+  /** The term in which draining was decided. */
   readonly endTerm: number | null;
   readonly endReason: EndReason | null;
   readonly endMessage: string;
@@ -77,7 +78,7 @@ export const emptyChain = (founder: NodeId): ChainView => ({
   manifest: null,
 });
 
-/** Decisions from first to `tip`, or null when one of them has not arrived yet */
+/** Returns the decisions from the first to `tip`, or null if one has not arrived yet. */
 function walk(facts: Facts, tip: DecisionRef | null): DecisionEntry[] | null {
   const decisions: DecisionEntry[] = [];
   for (let ref = tip; ref !== null; ) {
@@ -137,7 +138,7 @@ function foldDecisions(facts: Facts, founder: NodeId, term: number, decisions: r
   return { ...fold, voters: membersOf(fold.committee), down: new Set(silentMs.keys()) };
 }
 
-/** The effective chain under this coordinator; null while a part of it has not arrived. */
+/** Returns the effective chain under this coordinator, or null while part of it is missing. */
 export function chainOf(facts: Facts, founder: NodeId, coordinator: Coordinator | null): ChainView | null {
   if (coordinator === null) return emptyChain(founder);
   const last = facts.decisionLast.get(`${coordinator.term}/${coordinator.node}`);
@@ -149,7 +150,7 @@ function loadNodes(roster: ReadonlyMap<NodeId, RosterMember>, down: ReadonlySet<
   return [...roster.values()].filter((member) => member.role === 'load' && !down.has(member.node));
 }
 
-/** The shards of nodes that gave them back always move; those of lost nodes only if `reassign`. */
+/** Shards that a node released always move. Shards of a lost node move only if `reassign` is set. */
 function afterDown(plan: Plan, previous: Assignment, entry: EntryOf<'down'>, nodes: RosterMember[], reassign: boolean): Assignment {
   const movesOn = new Map(entry.body.nodes.map(({ node, silentMs }) => [node, reassign || silentMs === GAVE_BACK]));
   const movable = new Set<ShardId>();
@@ -172,27 +173,21 @@ function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, n
   return place({ plan, previous, nodes, movable, onlyTo: new Set(entry.body.add.map((member) => member.node)) });
 }
 
-/**
- * An assignment with the decisions that it follows from, so that the next decision costs its own shards and not all of
- * them.
- */
+/** An assignment with the state needed to update it incrementally, so that a decision costs only the shards that it affects. */
 export interface AssignmentFold {
   readonly plan: Plan;
   /**
-   * How many decisions are folded in, and the last of them. It names its predecessor: whoever has it in that place has
-   * all of them.
+   * The number of decisions applied, and the last of them. Each decision references its predecessor, so a chain with
+   * `last` at that position shares the whole prefix.
    */
   count: number;
   last: DecisionEntry | null;
   readonly roster: Map<NodeId, RosterMember>;
   readonly down: Set<NodeId>;
-  /**
-   * Load has started: from now on a lost node's shards are subject to the loss policy. Before, nothing is lost by
-   * placing them again.
-   */
+  /** Whether load has started. From then on, the node loss policy applies to a lost node's shards; before, they are always reassigned. */
   started: boolean;
   assignment: Assignment | null;
-  /** `${shard}.${epoch}` -> whose it was, also when the shard has moved on since. */
+  /** Maps `${shard}.${epoch}` to its owner, including past epochs. */
   readonly holders: Map<string, NodeId>;
 }
 
@@ -222,8 +217,8 @@ function foldAssignment(fold: AssignmentFold, entry: DecisionEntry, policy: Node
 }
 
 /**
- * The assignment after the last decision of `chain`, decision by decision. Goes on from `known` when that is the
- * beginning of this chain: the first decision costs shards x nodes, each later one little.
+ * Returns the assignment after the last decision of `chain`. Continues from `known` if that covers a prefix of the
+ * chain, because the first decision costs shards x nodes and later ones are cheap.
  */
 export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, known: AssignmentFold | null): AssignmentFold {
   const isBeginning = known !== null && known.plan === plan && known.count > 0 && chain.decisions[known.count - 1] === known.last;

@@ -1,7 +1,6 @@
-// What became different in a node's picture of the swarm, told once each, for people: who leads, who is lost or back,
-// which shards change hands and when the new owners have claimed them, what the operator ordered. Every node tells it
-// from its own copy of the log, so that a successor's list of what happened does not begin with its own term. Reports
-// are told to nobody else, and decide nothing.
+// Reports each change in a node's view of the swarm once, as an event for the operator: a new coordinator, lost and
+// returned nodes, shard handovers, and operator commands. Every node derives the events from its copy of the log, so
+// that a new coordinator's history does not begin with its term. The events are local and do not affect the protocol.
 
 import type { Effects } from './events.ts';
 import { claimKey, refKey, refOf } from './facts.ts';
@@ -26,7 +25,7 @@ export const createTold = (): ToldState => ({
   moved: new Map(),
 });
 
-/** A decision's moves are told pair by pair up to here; a wave of joiners takes from everybody. */
+/** Maximum number of (from, to) pairs reported individually per decision. A wave of joiners takes shards from every node. */
 const PAIRS_TOLD_MAX = 12;
 
 interface Moves {
@@ -45,7 +44,7 @@ function reportPairs(effects: Effects, { id, pairs }: Moves): void {
   effects.report.push({ event: 'moved-more', shards, pairs: rest.length, handover: id });
 }
 
-/** Shards that changed hands since the last report. */
+/** Reports the shards that changed owner since the last report. */
 function reportMoves(state: NodeState, effects: Effects): void {
   const { told, assignment } = state;
   const before = told.assignment;
@@ -69,7 +68,7 @@ function reportMoves(state: NodeState, effects: Effects): void {
     told.open.add({ id: moves.id, beganMs: state.nowMs, count: pending.length, from, pending });
     reportPairs(effects, moves);
   }
-  // In a run that goes on, a shard without a place is a hole in the load: the coordinator says so, once.
+  // An unplaceable shard leaves a gap in the load of a continuing run. The coordinator reports it once.
   const [misfit, ...more] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
   if (misfit === undefined || state.leader === null || state.leader.resigned) return;
   const others = more.length > 0 ? ` (and ${more.length} more)` : '';
@@ -77,8 +76,8 @@ function reportMoves(state: NodeState, effects: Effects): void {
 }
 
 /**
- * Handovers that are over: each shard is claimed by its new owner, or has moved on. Looks at the last of the pending
- * only, so it costs nothing while one is open.
+ * Reports completed handovers, in which every shard has been claimed by its new owner or has moved again. Checks only
+ * the last pending shard, so an open handover costs almost nothing.
  */
 function reportHandovers(state: NodeState, effects: Effects): void {
   const { told, facts, assignment } = state;
@@ -97,11 +96,11 @@ function reportHandovers(state: NodeState, effects: Effects): void {
   }
 }
 
-/** Shards of `node` in what was told last. */
+/** Counts the shards of `node` in the last reported assignment. */
 const ownedBefore = ({ told }: NodeState, node: NodeId): number =>
   (told.assignment?.owners ?? []).reduce((count, owner) => count + (owner === node ? 1 : 0), 0);
 
-/** Who was counted out, and who is back. Before the moves that follow from it. */
+/** Reports nodes that were declared down or have returned. Runs before the resulting moves are reported. */
 function reportDown(state: NodeState, effects: Effects): void {
   const { told, chain, facts } = state;
   if (told.down === chain.down || !state.chainComplete || chain.tip === null) return;
@@ -110,9 +109,10 @@ function reportDown(state: NodeState, effects: Effects): void {
   if (before === null) return;
   for (const [node, silentMs] of chain.silentMs) {
     if (before.has(node)) continue;
-    // Who gave its shards back, or said bye, was told of when it did.
+    // A node that released its shards or sent `bye` was already reported at that time.
     if (silentMs === GAVE_BACK || facts.leaving.has(node) || facts.byes.has(node)) continue;
-    // A successor counts from when it took the lead; whoever missed the lost coordinator's heartbeats knows better.
+    // A new coordinator measures silence from its election. A node that missed the lost coordinator's heartbeats has
+    // the more accurate value.
     const missedMs = Math.round(state.nowMs - (told.silentSinceMs.get(node) ?? state.nowMs));
     effects.report.push({ event: 'down', node, silentMs: Math.max(silentMs, missedMs), shards: ownedBefore(state, node) });
   }
@@ -164,7 +164,7 @@ function reportSilence(state: NodeState, effects: Effects, isNew: boolean): void
   }
 }
 
-/** Changes of the picture, told once each. */
+/** Reports each change in this node's view once. */
 export function reportChanges(state: NodeState, effects: Effects): void {
   reportDown(state, effects);
   reportMoves(state, effects);

@@ -1,5 +1,6 @@
-// A node that restarts has lost swarm time, and may not lead a run that has begun. Usually it learns the time from the
-// next coordinator. If it is the only voter there will be none, so it asks the members that still report to it.
+// Recovers swarm time after a restart. A restarted node has lost swarm time and must not lead a run in progress, so it
+// normally learns the time from the next coordinator. If it is the only voter, there will be no other coordinator, so
+// it requests the time from the members that still report to it.
 
 import { knowsSwarmTime, observe } from './clock.ts';
 import type { Effects } from './events.ts';

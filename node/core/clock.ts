@@ -1,32 +1,22 @@
-// Swarm time: each node estimates its offset to the coordinator's clock from round trips (Cristian 1989, with NTP's
-// rule that the sample with the smallest bound of error is the best one: half its round trip, plus what two clocks may
-// have drifted apart since). A new coordinator carries on with the offset it had, so swarm time does not jump when
-// coordinators change.
+// Maintains swarm time: each node estimates its offset to the coordinator's clock from round trips (Cristian 1989). As
+// in NTP, the best sample is the one with the smallest error bound, which is half its round trip plus the possible
+// drift since it was taken. A new coordinator keeps its offset, so swarm time does not jump on failover.
 
 import type { ClockState } from './state.ts';
 
-/**
- * Samples looked back on. Those taken close together before T0 are the best for a while; more than this would only be
- * older.
- */
+/** Number of samples retained. The burst taken before T0 stays the best for a while, and more samples would only be older. */
 const SAMPLES_MAX = 32;
-/**
- * How fast two machines' clocks may drift apart: 100 ppm each (RFC 5905 assumes 15). Larger forgets good samples
- * sooner.
- */
+/** Maximum relative drift of two machines' clocks: 100 ppm each (RFC 5905 assumes 15). A larger value discards good samples sooner. */
 const DRIFT_SHARE = 0.0002;
 
 export const createClock = (): ClockState => ({ offsetMs: 0, errorMs: Number.POSITIVE_INFINITY, term: 0, samples: [] });
 
-/**
- * Whether this node has ever learned, or made, swarm time. A node that has not would let it jump if it led a run that
- * has a T0.
- */
+/** Returns whether this node has learned or established swarm time. If a node without it led a run that has a T0, swarm time would jump. */
 export const knowsSwarmTime = (clock: ClockState): boolean => clock.errorMs < Number.POSITIVE_INFINITY;
 
 /**
- * One round trip with the coordinator of `term`: sent and received in own time, `swarmMs` read by the coordinator in
- * between.
+ * Records one round trip to the coordinator of `term`. `sentMs` and `receivedMs` are local times, and the coordinator
+ * read `swarmMs` between them.
  */
 export function observe(clock: ClockState, term: number, sentMs: number, receivedMs: number, swarmMs: number): void {
   const rttMs = receivedMs - sentMs;
@@ -41,7 +31,7 @@ export function observe(clock: ClockState, term: number, sentMs: number, receive
   clock.errorMs = errorMs(best);
 }
 
-/** This node leads: swarm time goes on as it knows it, or starts as its own clock. */
+/** Called on becoming coordinator. Swarm time continues from this node's estimate, or starts as its local clock. */
 export function lead(clock: ClockState, term: number): void {
   clock.samples.length = 0;
   clock.term = term;

@@ -1,6 +1,6 @@
-// Keeps the committee of voters complete. The coordinator chooses up to five voters and replaces those that are lost, in
-// two decisions: a joint committee of the old and the new voters, and, once both majorities have durably accepted that,
-// the new voters alone (Ongaro 2014, section 4.3). Every node stays connected to every voter.
+// Manages the membership of the committee of voters. The coordinator chooses up to five voters and replaces lost ones
+// by joint consensus (Ongaro 2014, section 4.3): it first decides a joint committee of old and new voters and, once
+// both majorities have durably accepted that, the new voters alone. Every node stays connected to every voter.
 
 import { append } from './append.ts';
 import { BOUNDS } from './config.ts';
@@ -13,17 +13,20 @@ import { hasQuorum, isJoint } from './quorum.ts';
 import type { LeaderState, NodeState } from './state.ts';
 
 /**
- * A voter that has voted in a later term may not accept a joint committee. If the change takes this many leases, the
+ * A voter that has voted in a later term cannot accept a joint committee. If the change takes this many leases, the
  * coordinator resigns, and its successor completes the change in a term that every voter accepts.
  */
 const CHANGE_LEASES_MAX = 4;
-/** With this many dedicated voters, load nodes vote only in place of lost ones. */
+/** With at least this many dedicated voters, load nodes become voters only to replace lost ones. */
 const DEDICATED_VOTERS_MIN = 3;
 
 interface Candidate {
   readonly node: NodeId;
   readonly isVoter: boolean;
-  /** It was there before the run began. Identities are free for anyone with the swarm key, so later ones only fill vacancies. */
+  /**
+   * Whether the node joined before the run began. Any holder of the swarm key can create identities, so later nodes
+   * only fill vacancies.
+   */
   readonly isOriginal: boolean;
   readonly isDedicated: boolean;
   readonly isRelayed: boolean;
@@ -31,7 +34,7 @@ interface Candidate {
   readonly region: string;
 }
 
-/** A sitting voter keeps its seat through a stall; a new one must be answering now. */
+/** A current voter keeps its seat through a stall, whereas a new one must be responsive. */
 function isAvailable(state: NodeState, leader: LeaderState, node: NodeId): boolean {
   const { chain, config, nowMs } = state;
   if (node === config.self) return true;
@@ -56,7 +59,7 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
   return candidates;
 }
 
-/** An even committee tolerates no more failures than the next smaller odd one. A committee never shrinks. */
+/** Returns the committee size, which never shrinks. An even size tolerates no more failures than the next smaller odd size. */
 function sizeFor(all: readonly Candidate[], sitting: number): number {
   const candidates = all.filter(({ isOriginal }) => isOriginal);
   const dedicated = candidates.filter(({ isDedicated }) => isDedicated).length;
@@ -64,7 +67,7 @@ function sizeFor(all: readonly Candidate[], sitting: number): number {
   return Math.max(sitting, count % 2 === 0 ? count - 1 : count);
 }
 
-/** Lower is better; earlier numbers outweigh later ones. */
+/** Returns a rank that is compared lexicographically. Lower is better. */
 function rankOf(candidate: Candidate, chosen: readonly Candidate[], self: NodeId): number[] {
   const sameVendor = chosen.filter(({ vendor }) => vendor === candidate.vendor);
   const sameRegion = sameVendor.filter(({ region }) => region === candidate.region);
@@ -77,11 +80,12 @@ function isBefore(a: readonly number[], b: readonly number[]): boolean {
   return (a[index] ?? 0) < (b[index] ?? 0);
 }
 
-/** The voters that the swarm should have, dedicated ones first. A lost voter keeps its seat until another can take it. */
+/** Returns the desired voters, dedicated ones first. A lost voter keeps its seat until it can be replaced. */
 function chooseVoters(state: NodeState, leader: LeaderState): NodeId[] {
   const { voters } = state.chain.committee;
   const candidates = candidatesOf(state, leader);
-  // An observer does not hand over to one witness while more are expected: the loss of that one would end the swarm.
+  // An observer does not hand over to a single witness while more are expected, because losing that witness would end
+  // the swarm.
   const wanted = Math.min(DEDICATED_VOTERS_MIN, state.config.expectWitnesses - 1);
   if (!state.config.voter && state.chain.phase === 'forming' && candidates.length < wanted) return [...voters];
   const size = sizeFor(candidates, voters.length);
@@ -110,10 +114,10 @@ function decide(state: NodeState, effects: Effects, leader: LeaderState, { voter
 
 function completeChange(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { committee, committeeDecision } = state.chain;
-  // As in Raft, counting acceptances commits only a decision of the current term.
+  // As in Raft, only a decision of the current term is committed by counting acceptances.
   if (committeeDecision?.term !== leader.term) return decide(state, effects, leader, committee);
   if (isAccepted(state.facts, committee, committeeDecision.decision)) {
-    // No later election counts without this proof, so it travels with the decision.
+    // Later elections are valid only with this proof, so it is published with the decision.
     effects.publish.push({
       type: 'entries',
       entries: [...(state.facts.acceptances.get(refKey(committeeDecision.decision))?.values() ?? [])],
@@ -134,7 +138,8 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   leader.nominees = voters.filter((node) => !chain.voters.has(node));
   if (leader.nominees.length === 0) return;
   if (!wasNominating) leader.committeeStepMs = nowMs;
-  // The lease depends on the new voters from the moment of the decision, so their last echo must hold until the next.
+  // The lease depends on the new voters as soon as the decision is made, so their last heartbeat acknowledgment must
+  // stay valid until the next one.
   const isFresh = (node: NodeId): boolean =>
     node === config.self || nowMs - (leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < actsForMs(state) - config.timing.heartbeatMs;
   const joint = { voters, outgoing: chain.committee.voters };
@@ -142,11 +147,14 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   else if (!wasNominating) sendHeartbeat(state, effects, leader);
 }
 
-/** The start waits for this, but not for nominees that answer too slowly to be voters. */
+/**
+ * Returns whether a committee change is in progress. The start of the run waits for it, but not for nominees that
+ * respond too slowly to be voters.
+ */
 export const isCommitteeChanging = ({ chain, config, nowMs }: NodeState, leader: LeaderState): boolean =>
   isJoint(chain.committee) || (leader.nominees.length > 0 && nowMs - leader.committeeStepMs < 2 * config.timing.leaseMs);
 
-/** Whether this node is a voter whose seat another member could take. It stays and votes until that has happened. */
+/** Returns whether this node is a voter that another member could replace. It stays and keeps voting until it is replaced. */
 export function needsReplacement(state: NodeState): boolean {
   const { chain, config } = state;
   if (!chain.voters.has(config.self) || chain.phase === 'sealed') return false;
@@ -156,7 +164,7 @@ export function needsReplacement(state: NodeState): boolean {
   );
 }
 
-/** The entry is a durable promise to vote for no candidate that lacks this decision (election.ts). */
+/** Accepts a joint committee. The entry is a durable promise not to vote for a candidate that lacks this decision (election.ts). */
 function acceptChange(state: NodeState, effects: Effects): void {
   const { chain, config, election, facts } = state;
   const change = chain.committeeDecision;
@@ -166,8 +174,8 @@ function acceptChange(state: NodeState, effects: Effects): void {
 }
 
 /**
- * A successor would otherwise pay for a handshake with every node within its first lease. The connections are outbound,
- * so they also work from behind NAT.
+ * Connects to the voters in advance, so that a new coordinator does not need a handshake with every node within its
+ * first lease. The connections are outbound, so they also work from behind NAT.
  */
 function connectToVoters(state: NodeState, effects: Effects): void {
   const { chain, config, election, facts, nowMs, sync } = state;
@@ -180,7 +188,7 @@ function connectToVoters(state: NodeState, effects: Effects): void {
   }
 }
 
-/** Every node's periodic part. */
+/** Periodic committee work that every node performs. */
 export function committeeTick(state: NodeState, effects: Effects): void {
   acceptChange(state, effects);
   connectToVoters(state, effects);

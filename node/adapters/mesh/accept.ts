@@ -1,11 +1,12 @@
-// Accepts waiting connections in batches. Node accepts one for each turn of the event loop, so a busy seed or voter whose
-// turns take 100 ms would need more than a minute for 1,000 nodes. Without Linux and koffi, nothing here has effect.
+// Accepts pending connections in batches. Node.js accepts one per event loop iteration, so a busy seed or voter with
+// 100 ms iterations would need more than a minute for 1,000 nodes. Requires Linux and koffi, and has no effect
+// otherwise.
 
 import { type Server, Socket } from 'node:net';
 import { loadKoffi } from '../../media/udp-linux-calls.ts';
 import { HANDSHAKES_MAX } from './handshakes.ts';
 
-/** A node with fewer inbound connections than this does without the time that loading koffi takes. */
+/** Up to this many inbound connections, a node avoids the cost of loading koffi. */
 export const SMALL_SWARM_CONNECTIONS = 16;
 const SOCK_NONBLOCK = 0o4000;
 const SOCK_CLOEXEC = 0o2000000;

@@ -1,6 +1,6 @@
-// Address book and dialling. The book is ours and small; libp2p's peer store writes through a datastore and is told
-// nothing that it does not learn by itself. Dial failures are sorted into what a person can act on: nobody there,
-// somebody there without our swarm key, or the wrong node.
+// Address book, address parsing and classification of dial errors. The mesh keeps its own small address book because
+// libp2p's peer store writes through a datastore. Dial failures are mapped to causes that an operator can act on: no
+// listener, a listener without the swarm key, or the wrong node.
 
 import type { PeerId } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -10,7 +10,7 @@ import { type NodeId, WIRE_VERSION } from '../../core/messages.ts';
 
 const ADDRESSES_PER_PEER_MAX = 16;
 
-/** The PeerId of a valid name, or null: names arrive from tickets and from other nodes' entries. */
+/** Parses a node ID, or returns null if it is invalid. IDs come from tickets and from other nodes' log entries. */
 export function parsePeer(peer: NodeId): PeerId | null {
   try {
     return peerIdFromString(peer);
@@ -19,7 +19,7 @@ export function parsePeer(peer: NodeId): PeerId | null {
   }
 }
 
-/** Valid addresses only, each ending in the peer's id; what does not parse or names another peer is left out. */
+/** Returns the valid addresses, each ending in the peer's ID. Skips addresses that do not parse or that name another peer. */
 export function parseAddresses(peer: NodeId, addresses: readonly string[]): Multiaddr[] {
   const parsed: Multiaddr[] = [];
   for (const address of addresses.slice(0, ADDRESSES_PER_PEER_MAX)) {
@@ -27,37 +27,37 @@ export function parseAddresses(peer: NodeId, addresses: readonly string[]): Mult
       const full = address.endsWith('/p2p-circuit') || peerOf(address) === null ? `${address}/p2p/${peer}` : address;
       if (peerOf(full) === peer) parsed.push(multiaddr(full));
     } catch {
-      // Not a multiaddr: somebody else's mistake, and the other addresses may still be good.
+      // The peer announced an invalid multiaddr. Its other addresses may still work.
     }
   }
   return parsed;
 }
 
-/** What is wrong with the first of these that is no multiaddr; null when all are. They come from a person's flags. */
+/** Validates addresses from command-line flags. Returns the problem with the first invalid multiaddr, or null. */
 export function addressProblem(addresses: readonly string[]): Problem | null {
   for (const address of addresses) {
     try {
       multiaddr(address);
     } catch {
-      const hint = 'write it like /ip4/203.0.113.5/tcp/7000 or /dns4/host.example/tcp/7000; port 0 takes any free one';
-      return { code: 'QUILT_ADDRESS', message: `${address} is no multiaddr`, hint };
+      const hint = 'use the form /ip4/203.0.113.5/tcp/7000 or /dns4/host.example/tcp/7000; port 0 selects any free port';
+      return { code: 'QUILT_ADDRESS', message: `${address} is not a valid multiaddr`, hint };
     }
   }
   return null;
 }
 
-/** What is wrong with addresses that others shall dial: what any has, and a port that nobody could know. */
+/** Validates announced addresses. Like addressProblem, but also rejects port 0, which peers cannot dial. */
 export function announceProblem(addresses: readonly string[]): Problem | null {
   const without = addresses.find((address) => /\/(tcp|udp)\/0(\/|$)/.test(address));
   if (without === undefined) return addressProblem(addresses);
   return {
     code: 'QUILT_ADDRESS',
-    message: `${without} is announced without its port`,
-    hint: 'name the port that others dial, and listen on it',
+    message: `the announced address ${without} has no port`,
+    hint: 'specify the port that peers should dial, and listen on it',
   };
 }
 
-/** The peer that an address leads to (the last /p2p/ part), or null when it names none. */
+/** Returns the destination peer of an address (its last /p2p/ component), or null if it has none. */
 export function peerOf(address: string): NodeId | null {
   const parts = address.split('/');
   return parts.at(-2) === 'p2p' ? (parts.at(-1) ?? null) : null;
@@ -68,7 +68,7 @@ export interface AddressBook {
   lookUp(peer: NodeId): readonly string[];
 }
 
-/** Bounded; the peer longest not learned of is forgotten first. */
+/** Creates an address book of at most `peersMax` peers, which evicts the least recently updated one. */
 export function createAddressBook(peersMax: number): AddressBook {
   const book = new Map<NodeId, readonly string[]>();
   return {
@@ -89,39 +89,39 @@ export const NO_ADDRESS: Problem = {
   hint: 'it has not announced one yet; a node behind NAT needs a seed that relays',
 };
 
-/** The problem with a peer that offers these protocols, if they are those of another wire version. */
+/** Returns a problem if the peer's protocols belong to another wire version, otherwise null. */
 export function versionProblem(protocols: readonly string[]): Problem | null {
   const versions = protocols.flatMap((protocol) => /^\/quilt\/(\d{1,9})\//.exec(protocol)?.[1] ?? []);
   if (versions.length === 0 || versions.includes(String(WIRE_VERSION))) return null;
   return {
     code: 'QUILT_WIRE_VERSION',
-    message: `the swarm speaks wire version ${versions[0]}, and this program speaks version ${WIRE_VERSION}`,
-    hint: 'run the same version of quilt-swarm on every node; quilt-swarm bundle packs the one that the seed runs',
+    message: `the swarm uses wire version ${versions[0]}, but this program uses version ${WIRE_VERSION}`,
+    hint: 'run the same version of quilt-swarm on every node; quilt-swarm bundle packages the version that the seed runs',
   };
 }
 
-/** `reached`: the peer's machine accepted a TCP connection, so the failure lies above it. */
+/** Classifies a dial error. `reached` means that the TCP connection was accepted, so the failure is in a higher layer. */
 export function dialProblem(error: unknown, reached: boolean): Problem {
   const text = describe(error);
   if (/UnexpectedPeer|expected peer|identity key/i.test(text)) {
     return {
       code: 'QUILT_DIAL_WRONG_PEER',
-      message: 'another node answered at that address',
-      hint: 'the address was reused since; the ticket or the data folder is older than the node',
+      message: 'a different node responded at that address',
+      hint: 'the address has been reused: the ticket or the data folder is older than the node that listens there',
     };
   }
   if (reached) {
     return {
       code: 'QUILT_DIAL_HANDSHAKE',
-      message: 'something answered, but the handshake failed: it does not hold this swarm key, or is no quilt node',
-      hint: 'use a ticket of this swarm; a node of another run may listen on that port',
+      message: 'connected, but the handshake failed: the peer does not have this swarm key, or is not a quilt-swarm node',
+      hint: 'use a ticket for this swarm; a node from another run may be listening on that port',
     };
   }
   if (/ECONNREFUSED/.test(text)) {
     return {
       code: 'QUILT_DIAL_REFUSED',
-      message: 'nobody listens at that address',
-      hint: 'check that the seed runs, and that its port is the one in the ticket',
+      message: 'nothing is listening at that address',
+      hint: 'check that the seed is running, and that its port matches the ticket',
     };
   }
   return {
@@ -131,7 +131,7 @@ export function dialProblem(error: unknown, reached: boolean): Problem {
   };
 }
 
-/** Name and message of an error and of what it wraps, for sorting only. */
+/** Returns the names and messages of an error and its causes. Used only for classification. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const inner = error instanceof AggregateError ? error.errors.map(describe).join(' ') : '';

@@ -1,7 +1,7 @@
-// Direct messages: one long-lived stream in each direction between two peers that talk, opened by the sender when it
-// first has something to say. Order is kept while the stream lives; what was queued or in flight when it died is
-// dropped and counted, because the protocol above repairs by state (version vectors, acknowledged windows) and a
-// replayed message would only be stale. One queue per peer, bounded in messages and bytes.
+// Sends direct messages over one long-lived stream per direction, which the sender opens on first use. Order is
+// preserved within a stream. Messages that are queued or in flight when delivery fails are dropped and counted, because
+// the protocol above recovers from state (version vectors, acknowledged windows) and a replayed message would be stale.
+// Each peer has one queue, limited in messages and bytes.
 
 import type { Stream } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
@@ -23,15 +23,15 @@ interface Outbox {
 export interface DirectInit {
   readonly limits: MeshLimits;
   readonly counters: MeshCounters;
-  /** Opens the stream, dialling if need be; null when the peer cannot be reached. Bounded in time. */
+  /** Opens the stream within a time limit, dialing if necessary. Resolves to null if the peer is unreachable. */
   readonly open: (peer: NodeId) => Promise<Stream | null>;
-  /** While the link to the peer is known to be down, resolves when that ends. Messages wait for it in the queue. */
+  /** If the link to the peer is known to be down, returns a promise for the end of the outage. Messages stay queued until then. */
   readonly outage: (peer: NodeId) => Promise<void> | undefined;
 }
 
 export interface Direct {
   send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
-  /** The last connection to the peer closed. */
+  /** Call when the last connection to the peer has closed. */
   forget(peer: NodeId): void;
   stop(): void;
 }
@@ -63,8 +63,8 @@ export function createDirect({ limits, counters, open, outage }: DirectInit): Di
   };
 
   /**
-   * Runs until the queue is empty; only one per outbox. A stream that dies meanwhile is replaced once per message, then
-   * the queue is dropped.
+   * Drains the queue; at most one pump runs per outbox. A failed stream is reopened once per message, and the queue is
+   * dropped if that fails.
    */
   const pump = async (peer: NodeId, outbox: Outbox): Promise<void> => {
     outbox.pumping = true;
@@ -84,8 +84,8 @@ export function createDirect({ limits, counters, open, outage }: DirectInit): Di
   };
 
   /**
-   * Writes while the stream takes more; on a dead stream the message in hand is dropped and the caller finds another
-   * stream for the rest.
+   * Writes queued messages, with backpressure. If the stream fails, the current message is dropped and the caller opens
+   * a new stream for the rest.
    */
   const writeQueued = async (stream: Stream, outbox: Outbox): Promise<void> => {
     for (let waiting = outbox.queue.shift(); waiting !== undefined; waiting = outbox.queue.shift()) {
@@ -97,7 +97,7 @@ export function createDirect({ limits, counters, open, outage }: DirectInit): Di
         waiting.settle(true);
         if (!canSendMore) await stream.onDrain();
       } catch {
-        // Closed or reset under us. `settle` again is harmless when the failure came from waiting for the drain.
+        // The stream was closed or reset. A second `settle` is harmless if the failure occurred while waiting for drain.
         drop(waiting);
         if (outbox.stream === stream) outbox.stream = null;
         return;

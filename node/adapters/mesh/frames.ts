@@ -1,7 +1,7 @@
-// Framing of direct streams and requests: four bytes of length, big endian, then the message. The decoder holds at most
-// one incomplete frame and never allocates by what a length claims, only by what arrived; a length beyond the bound is
-// final (`malformed`), because nothing after it can be trusted. `heldBytes` lets the sweep tell a slow frame from one
-// that stands still. Pure: no I/O, no clock.
+// Length-prefixed framing (32-bit big-endian) for direct streams and requests, without I/O or timers. The decoder
+// buffers at most one incomplete frame and allocates only for bytes received, never for a declared length. A length
+// above the limit is fatal (`malformed`), because the rest of the stream cannot be trusted. `bufferedBytes` lets the
+// sweep distinguish a slow frame from a stalled one.
 
 const HEADER_BYTES = 4;
 
@@ -9,11 +9,11 @@ export interface FrameDecoder {
   /** Returns the frames completed by this chunk, in order. Frames may be views into the chunk. */
   push(chunk: Uint8Array): Uint8Array[];
   readonly malformed: boolean;
-  /** Bytes of the incomplete frame held so far, header included. */
+  /** Buffered bytes of the incomplete frame, including its header. */
   readonly heldBytes: number;
 }
 
-/** One frame in one buffer: small messages then cost one encryption and one write. */
+/** Encodes a frame into a single buffer, so that a small message costs one encryption and one write. */
 export function encodeFrame(message: Uint8Array): Uint8Array {
   const frame = new Uint8Array(HEADER_BYTES + message.byteLength);
   new DataView(frame.buffer).setUint32(0, message.byteLength);
@@ -26,7 +26,7 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
   let heldBytes = 0;
   let malformed = false;
 
-  /** All held bytes as one array; the usual case, a single part, costs nothing. */
+  /** Returns all buffered bytes as one array. Does not copy in the common case of a single chunk. */
   const joined = (): Uint8Array => {
     if (parts.length > 1) {
       const whole = new Uint8Array(heldBytes);
@@ -40,7 +40,7 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
     return parts[0] ?? new Uint8Array(0);
   };
 
-  /** Bytes the frame at the head needs; joins parts only as far as the header requires. */
+  /** Bytes needed before decoding can continue, so that chunks are concatenated only when necessary. */
   let neededBytes = HEADER_BYTES;
 
   return {

@@ -1,20 +1,20 @@
-// Gossipsub as this swarm needs it. Traps, each guarded by the 20-node test:
-// - the peer score punishes more than 10 peers on one IP: at 15 nodes of one machine nothing is delivered and publish
-//   reports no error, so
-//   IPColocationFactorWeight is 0. The behaviour penalty is 0 too: an overloaded machine answers late and looks exactly like a liar, and every
-//   peer here holds the swarm key. Signatures are what protects (strict signing: a message whose author did not sign it is not passed on);
-// - verifying a signature costs about 0.1 ms and every message arrives three or four times: the fast message id drops
-//   copies before that. It is
-//   (author, sequence number), stored only after its signature was good, so nobody can block another's message with a forged one;
-// - publish refuses when nobody is subscribed: the first node of a swarm publishes to nobody, deliberately;
-//   anti-entropy delivers later.
+// Configures gossipsub for the swarm. The 20-node test covers each of these pitfalls:
+// - Peer scoring penalizes more than 10 peers per IP address. With 15 nodes on one machine, nothing is delivered and
+//   publish reports no error, so IPColocationFactorWeight is 0.
+// - The behavior penalty is also 0, because an overloaded peer looks like a malicious one, and every peer holds the
+//   swarm key. Strict signing provides the protection: a message without its author's signature is not forwarded.
+// - Verifying a signature takes about 0.1 ms and each message arrives three or four times, so duplicates are dropped
+//   first by fast message ID (author, sequence number). The ID is cached only after verification, so a forgery cannot
+//   suppress a real message.
+// - By default, publish fails without subscribers. The first node of a swarm has none, and anti-entropy delivers its
+//   entries later.
 
 import { type GossipSub, gossipsub, type Message, StrictSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
 import type { Connection, PeerId } from '@libp2p/interface';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
-/** The pubsub service, with the two methods that gossipsub leaves out of its own interface. */
+/** The pubsub service, including the two methods that gossipsub omits from its interface. */
 export type GossipService = GossipSub;
 
 const MIB = 1024 * 1024;
@@ -46,30 +46,31 @@ function configuredGossipsub(topics: readonly string[], limits: MeshLimits) {
     emitSelf: false,
     fallbackToFloodsub: false,
     canRelayMessage: false,
-    // Flooding own messages to all peers would make the seed's cost grow with the swarm.
+    // Flood publishing would make the seed's cost grow with the swarm.
     floodPublish: false,
-    // One encoding for all receivers of a published message.
+    // Encode a published message once for all receivers.
     batchPublish: true,
     allowPublishToZeroTopicPeers: true,
     ignoreDuplicatePublishError: true,
     doPX: false,
-    // Tags write to the peer store at every graft and prune, and only serve connection pruning, which we do not need.
+    // Tagging writes to the peer store on every GRAFT and PRUNE, and only serves connection pruning, which is not needed.
     tagMeshPeers: false,
     allowedTopics: [...topics],
-    // Four neighbours reach 200 nodes in about five hops; each more costs every node another copy of every message.
+    // With four mesh peers, a message reaches 200 nodes in about five hops. Each extra peer costs every node another
+    // copy of every message.
     D: 4,
     Dlo: 3,
     Dhi: 8,
     Dscore: 2,
     Dout: 1,
-    // Every lazy peer costs a message a second. Anti-entropy and status acknowledgements repair what gossip loses.
+    // Each lazy peer costs one message per second. Anti-entropy and status acknowledgments repair gossip losses.
     Dlazy: 1,
-    // A share of all peers would make the seed's heartbeat grow with the swarm; Dlazy alone is enough.
+    // Gossiping to a fraction of all peers would make the seed's heartbeat cost grow with the swarm. Dlazy is sufficient.
     gossipFactor: 0,
-    // Below 8 KiB the notice "do not send me this" costs more than the copy it saves.
+    // Below 8 KiB, an IDONTWANT message costs more than the duplicate that it prevents.
     idontwantMinDataSize: 8192,
     fastMsgIdFn: (message) => fastMessageId(message.from, message.seqno),
-    // One RPC carries several messages when a peer asks for what it missed; beyond this the stream is cut.
+    // An RPC carries several messages in reply to IWANT. A larger RPC closes the stream.
     maxInboundDataLength: 8 * MIB,
     maxOutboundBufferSize: 16 * MIB,
     maxInboundStreams: 4,
@@ -92,7 +93,7 @@ function fastMessageId(author: Uint8Array | undefined, sequence: Uint8Array | un
   return Buffer.concat([author ?? new Uint8Array(0), sequence ?? new Uint8Array(0)]).toString('latin1');
 }
 
-/** What one author may publish. Every node pays for it, so the first hop drops the rest. A small message counts as 2 KiB. */
+/** Publish rate limit per author. Every node pays for gossip, so the first hop drops the excess. A small message counts as 2 KiB. */
 const AUTHOR_BYTES_PER_S = 128 * 1024;
 const AUTHOR_BURST_BYTES = 2 * MIB;
 const MESSAGE_BYTES_MIN = 2048;
@@ -109,7 +110,10 @@ function createAuthorLimit(authorsMax: number): (author: string, bytes: number, 
   };
 }
 
-/** Refuses oversized messages and floods before they are passed on, and hands the rest to `deliver`. Call the result at every sweep. */
+/**
+ * Rejects oversized messages and floods before they are forwarded, and passes the rest to `deliver`. Call the returned
+ * function on every sweep.
+ */
 export function wireGossip(
   service: GossipService,
   topics: readonly string[],
@@ -126,7 +130,7 @@ export function wireGossip(
       if (!isTooLarge && message.type === 'signed' && allows(message.from.toString(), byteLength, elapsedMs))
         return TopicValidatorResult.Accept;
       counters.refusedGossip += 1;
-      // The neighbor that relayed a flood is not to blame for it.
+      // Do not penalize the neighbor that only relayed a flood.
       return isTooLarge ? TopicValidatorResult.Reject : TopicValidatorResult.Ignore;
     });
     service.subscribe(topic);
@@ -144,9 +148,9 @@ export function wireGossip(
 }
 
 /**
- * Whether gossip can leave on this connection. Identify or the stream's negotiation may have failed while the
- * connection lives on. The other side never writes on this stream; when it closed its end of it, it stopped listening
- * as well.
+ * Returns whether the connection has a working outbound gossip stream. Identify or stream negotiation can fail while
+ * the connection stays open. The peer never writes on this stream, so if it has closed its end, it has also stopped
+ * reading.
  */
 export function carriesGossip(connection: Connection): boolean {
   return connection.streams.some(

@@ -1,12 +1,13 @@
-// Admission control for inbound handshakes. One costs several milliseconds of CPU time, and a new voter gets one from every node in
-// the same second. Run all at once, they would block its event loop and then time out together. So a few run at a time,
-// in the order of arrival. Only peers that hold the swarm key get this far, so strangers cannot occupy the slots.
+// Admission control for inbound handshakes. Each costs several milliseconds of CPU time, and a new voter receives one
+// from every node in the same second. Run concurrently, they would block its event loop and time out together, so a
+// limited number run at a time, in order of arrival. Only peers with the swarm key reach this stage, so outsiders
+// cannot occupy the slots.
 
 import type { ConnectionEncrypter } from '@libp2p/interface';
 
-/** Enough to keep a core busy at a round trip of 300 ms. */
+/** Enough to keep one core busy at a round-trip time of 300 ms. */
 export const HANDSHAKES_MAX = 32;
-/** A peer that is slower than this continues without its slot. */
+/** A handshake that takes longer releases its slot and continues. */
 const SLOT_MS_MAX = 1000;
 
 export function limitHandshakes<Encrypter extends ConnectionEncrypter>(encrypter: Encrypter): Encrypter {
@@ -27,7 +28,7 @@ export function limitHandshakes<Encrypter extends ConnectionEncrypter>(encrypter
     const timer = setTimeout(slot.resolve, SLOT_MS_MAX).unref();
     void slot.promise.then(release);
     try {
-      if (connection.status !== 'open') throw new Error('the peer gave up before its handshake began');
+      if (connection.status !== 'open') throw new Error('the peer disconnected before its handshake began');
       return await secureInbound(connection, options);
     } finally {
       clearTimeout(timer);

@@ -1,17 +1,18 @@
-// The libp2p node underneath the mesh, and every setting of it that differs from the defaults, with its reason.
-// libp2p's defaults protect a node on a hostile public network from strangers; here everyone holds the swarm key, many
-// nodes share one address (one machine, one NAT), and all of them start in the same second. Traps that were met and
-// measured (guarded by test/integration/mesh-swarm.test.ts):
-// - inboundConnectionThreshold is 5 a second per host: the seventh node that dials from one machine gets ECONNRESET;
-// - a stream without traffic lives on, but a TCP connection without any is cut after 2 minutes: yamux keep-alives are
-//   needed, the connection
-//   monitor (a new stream per ping) is not;
-// - identify is what tells gossipsub of a peer; when it times out, the connection stays but carries no gossip for ever
-//   (see watch.ts);
-// - the relay server limits a relayed connection to 2 minutes and 128 KiB unless told otherwise;
-// - loggers are built per stream even when nobody listens, so a silent one is passed in;
-// - the swarm key's cipher dies for all connections of a process some hundred messages after it was given 640 KB at once
-//   (xsalsa20 1.2: whoever makes its memory grow leaves the others with a view of none).
+// Creates the libp2p node under the mesh, and documents each non-default setting. libp2p's defaults assume a hostile
+// public network, whereas here every peer holds the swarm key, many nodes share one IP address, and all start in the
+// same second.
+//
+// Known pitfalls, covered by test/integration/mesh-swarm.test.ts:
+// - inboundConnectionThreshold defaults to 5 per second per host, so the seventh node that dials from one machine gets
+//   ECONNRESET.
+// - An idle stream stays open, but an idle TCP connection is closed after 2 minutes. yamux keep-alives prevent this, so
+//   the connection monitor (a new stream per ping) is not needed.
+// - Gossipsub learns of peers through identify. If identify times out, the connection stays open but never carries
+//   gossip (see connection-monitor.ts).
+// - By default, the relay server limits a relayed connection to 2 minutes and 128 KiB.
+// - Loggers are created per stream even when logging is off, so a no-op logger is passed in.
+// - After a single input of 640 KB, the pre-shared key cipher fails for all connections of the process within a few
+//   hundred messages (in xsalsa20 1.2, an instance that grows the shared memory detaches the views of all others).
 
 import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
@@ -38,7 +39,7 @@ interface Transports {
 
 export type Host = Libp2p<{ gossip: GossipService; transports: Transports }>;
 
-/** Not started: handlers must be in place before the first connection. */
+/** Returns a host that is not yet started, so that handlers can be registered before the first connection. */
 export async function createHost(
   init: MeshInit,
   limits: MeshLimits,
@@ -57,11 +58,11 @@ export async function createHost(
   };
   return createLibp2p({
     start: false,
-    // libp2p would work out the public half by itself, in JavaScript: a tenth of what a node's start costs.
+    // libp2p would derive the public key in JavaScript, which takes a tenth of a node's startup time.
     privateKey: privateKeyFromRaw(Buffer.concat([init.privateKey, publicKeyOf(privateKeyObject(init.privateKey))])),
     addresses: { listen: listenAddresses(init), announce: [...(init.announce ?? [])] },
     transports: [
-      // A burst of joiners waits in the kernel's queue instead of being reset.
+      // A burst of joining nodes waits in the kernel's accept queue instead of being reset.
       tcp({
         backlog: limits.connectionsMax,
         inboundSocketInactivityTimeout: limits.silenceMsMax * 2,
@@ -82,8 +83,8 @@ export async function createHost(
 }
 
 /**
- * Every seed relays, also one that joined later: a second relay keeps the node reachable when the first seed dies, a
- * third adds nothing.
+ * Relay reservations per node. Every seed is a relay, including seeds that join later. A second relay keeps the node
+ * reachable if the first seed fails; a third adds nothing.
  */
 const RELAYS = 2;
 
@@ -95,21 +96,21 @@ const listenAddresses = ({ listen, relayed }: MeshInit): string[] => [
 function connectionManagerOptions(limits: MeshLimits) {
   return {
     maxConnections: limits.connectionsMax,
-    // Per second and host. All nodes of a machine, or behind one NAT, are one host and dial the seed in the same
-    // second.
+    // Per second and per host. All nodes on one machine or behind one NAT count as one host, and they dial the seed in
+    // the same second.
     inboundConnectionThreshold: limits.connectionsMax,
-    // Handshakes that run or wait for their turn (handshakes.ts).
+    // Counts both running and queued handshakes (handshakes.ts).
     maxIncomingPendingConnections: limits.connectionsMax,
     inboundUpgradeTimeout: limits.dialMsMax,
     dialTimeout: limits.dialMsMax,
-    // One dead address among several (a private one, seen from outside) must not use up the time of the others.
+    // One unreachable address, such as a private one dialed from outside, must not use up the whole dial timeout.
     addressDialTimeout: Math.ceil(limits.dialMsMax / 2),
     maxParallelDials: 32,
     maxDialQueueLength: 1024,
     maxPeerAddrsToDial: 16,
     outboundStreamProtocolNegotiationTimeout: limits.dialMsMax,
     inboundStreamProtocolNegotiationTimeout: limits.dialMsMax,
-    // Whom to stay connected to is the core's decision (effects.dial), not libp2p's.
+    // The core decides which peers to stay connected to (effects.dial), not libp2p.
     reconnectRetries: 0,
   };
 }
@@ -117,24 +118,23 @@ function connectionManagerOptions(limits: MeshLimits) {
 function muxerOptions({ relay, relayed }: MeshInit, limits: MeshLimits) {
   return {
     enableKeepAlive: true,
-    // Three pings within the time after which a silent connection is cut.
+    // Three pings within the idle timeout.
     keepAliveInterval: Math.ceil(limits.silenceMsMax / 3),
-    // Streams a peer may open on one connection, all protocols together. Relayed connections are streams of the relay's
-    // connection.
+    // Streams that a peer may open on one connection, across all protocols. Each relayed connection is a stream on the
+    // connection to the relay.
     maxInboundStreams: relay === true || relayed === true ? limits.connectionsMax : 512,
     maxOutboundStreams: limits.connectionsMax,
     streamOptions: {
-      // What a peer can make us buffer per stream while a handler is not reading.
+      // Limits how much a peer can make this node buffer per stream while the handler is not reading.
       maxStreamWindowSize: 1 * MIB,
       maxReadBufferLength: 2 * MIB,
-      // A stream that cannot be drained is reset instead of eating memory; the largest single thing written is a
-      // response.
+      // A stream that does not drain is reset instead of consuming memory. The largest single write is a response.
       maxWriteBufferLength: limits.responseBytesMax + limits.messageBytesMax,
     },
   };
 }
 
-/** Relays of a seed are for the swarm's own nodes: no data or time limit, one slot for every node. */
+/** Only swarm members use a seed's relay, so it has no data or duration limit, and one reservation for every node. */
 function relayServer({ connectionsMax }: MeshLimits) {
   return circuitRelayServer({
     maxInboundHopStreams: connectionsMax,

@@ -1,6 +1,6 @@
-// Runs libp2p's identify protocol only where it can tell something new. It costs a third of a connection's CPU time and
-// delays gossip by two round trips, while the log already names the wire version and the addresses of every member.
-// A node behind NAT identifies all its peers, because that is how libp2p finds relays.
+// Runs libp2p's identify protocol only when it can provide new information. It costs a third of a connection's CPU time
+// and delays gossip by two round trips, and the log already holds every member's wire version and addresses. A node
+// behind NAT identifies all its peers, because libp2p discovers relays that way.
 
 import { identify } from '@libp2p/identify';
 import type { Connection, IdentifyResult, PeerId, PeerStore } from '@libp2p/interface';
@@ -26,8 +26,8 @@ interface Gossipsub {
 }
 
 /**
- * libp2p rewrites a peer's whole record for every stream and every dial, to note the protocol or the time. Only the search
- * for relays reads those notes.
+ * Skips the peer store writes that record a protocol or timestamp. libp2p rewrites a peer's whole record for every
+ * stream and dial, and only relay discovery reads those fields.
  */
 function dropNotes(peerStore: PeerStore, self: PeerId): void {
   const merge = peerStore.merge.bind(peerStore);
@@ -42,7 +42,8 @@ export const identifyService =
   ({ limits, isRelayed, isMember }: IdentifyInit) =>
   (components: Components): unknown => {
     const { events, peerStore, peerId } = components;
-    // Under the load of a mass start the default 5 s is not enough, and a peer that was not identified carries no gossip.
+    // The default of 5 s is too short when many nodes start together, and a connection carries no gossip until it is
+    // identified.
     const service = identify({ timeout: limits.dialMsMax, maxMessageSize: MESSAGE_BYTES_MAX, runOnConnectionOpen: isRelayed })(components);
     if (isRelayed) return service;
     const gossipsub = (): Gossipsub => (components as unknown as { gossip: GossipService }).gossip as unknown as Gossipsub;
@@ -57,7 +58,7 @@ export const identifyService =
       if (!isMember(connection.remotePeer.toString())) service.identify(connection).catch(() => {});
       else queueMicrotask(() => events.safeDispatchEvent('peer:identify', { detail: resultOf(connection) }));
     });
-    // libp2p would tell gossipsub only if the peer's record named its protocol.
+    // libp2p notifies gossipsub only if the peer's record lists the gossipsub protocol.
     events.addEventListener('peer:disconnect', ({ detail: peer }) => gossipsub().onPeerDisconnected(peer));
     return service;
   };

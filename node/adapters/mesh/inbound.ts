@@ -1,22 +1,20 @@
-// What comes in on direct streams and requests. Each stream has one frame decoder and one listener; there is no timer
-// per stream. The sweep counts how often it found a stream with an unfinished frame that had not grown: two such finds
-// in a row cut it (slowloris), and a request that has not been asked in full by then is cut as well, grown or not, so
-// that dripping a byte a second does not help.
+// Handles inbound direct streams and requests, with one frame decoder and one listener per stream and no per-stream
+// timers. The periodic sweep defends against slowloris attacks: it aborts a stream whose incomplete frame has not grown
+// for two consecutive sweeps. It also aborts a request that is still incomplete after a fixed number of sweeps, so
+// trickling bytes does not keep it open.
 
 import type { Connection, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
 import { createFrameDecoder, encodeFrame, type FrameDecoder } from './frames.ts';
 import type { MeshCounters, MeshHandlers, MeshLimits, RequestProtocol } from './types.ts';
 
-/**
- * Sweeps that a request may take to arrive. With the default sweep of 5 s and 1 MiB this refuses links below 35 KB/s.
- */
+/** Number of sweeps within which a request must arrive. For 1 MiB at the default sweep interval of 5 s, this requires 35 KB/s. */
 const REQUEST_SWEEPS_MAX = 6;
 const STALLED_SWEEPS_MAX = 2;
 
 const THROTTLE_MS = 1000;
 
-/** Backpressure: a paused stream gets no window updates, so a flood waits at its sender and is not even decrypted here. */
+/** Applies backpressure. A paused stream sends no window updates, so a flood stays at its sender and is not even decrypted here. */
 function throttle(stream: Stream): void {
   if (stream.readStatus !== 'readable') return;
   stream.pause();
@@ -26,7 +24,7 @@ function throttle(stream: Stream): void {
 interface Inbound {
   readonly stream: Stream;
   readonly decoder: FrameDecoder;
-  /** Requests must be complete within a number of sweeps; a direct stream may be idle between frames for ever. */
+  /** A request must complete within REQUEST_SWEEPS_MAX sweeps, whereas a direct stream may be idle between frames indefinitely. */
   readonly request: boolean;
   heldBytes: number;
   stalledSweeps: number;
@@ -59,11 +57,11 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
       if (inbound.decoder.malformed) refuse(inbound, 'frame too large');
     });
     const ended = (): void => {
-      // A sender that ends within a frame lied about its length, or died.
+      // The stream ended in mid-frame: the sender declared a wrong length or crashed.
       if (open.delete(inbound) && inbound.decoder.heldBytes > 0) counters.malformed += 1;
     };
     stream.addEventListener('close', ended);
-    // The other side will say no more; close ours, or the stream would stay half open for ever.
+    // The peer has finished writing. Close this side too, or the stream would stay half-open forever.
     stream.addEventListener('remoteCloseWrite', () => {
       ended();
       if (!request) void stream.close().catch((error: Error) => stream.abort(error));
@@ -75,7 +73,7 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
     busy.set(from, (busy.get(from) ?? 0) + 1);
     try {
       const response = await handlers.request(from, protocol, bytes);
-      if (response.byteLength > limits.responseBytesMax) throw new Error('the answer is too large');
+      if (response.byteLength > limits.responseBytesMax) throw new Error('response too large');
       stream.send(encodeFrame(response));
       await stream.close({ signal: AbortSignal.timeout(limits.requestMsMax) });
     } catch (error) {
@@ -105,7 +103,7 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
       counters.requestsIn += 1;
       if ((busy.get(from) ?? 0) >= limits.requestsPerPeerMax) {
         counters.refusedRequests += 1;
-        stream.abort(new Error('too many requests at once'));
+        stream.abort(new Error('too many concurrent requests'));
         return;
       }
       let asked = false;
@@ -122,8 +120,8 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
         inbound.sweeps += 1;
         inbound.stalledSweeps = held > 0 && held === inbound.heldBytes ? inbound.stalledSweeps + 1 : 0;
         inbound.heldBytes = held;
-        if (inbound.stalledSweeps >= STALLED_SWEEPS_MAX) refuse(inbound, 'the frame does not progress');
-        else if (inbound.request && inbound.sweeps > REQUEST_SWEEPS_MAX) refuse(inbound, 'the request does not arrive');
+        if (inbound.stalledSweeps >= STALLED_SWEEPS_MAX) refuse(inbound, 'frame stalled');
+        else if (inbound.request && inbound.sweeps > REQUEST_SWEEPS_MAX) refuse(inbound, 'timed out receiving the request');
       }
     },
   };

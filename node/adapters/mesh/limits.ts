@@ -1,4 +1,4 @@
-// The bounds of the mesh, with the reason for each, and the counters that show when one was reached.
+// Default limits of the mesh, with their reasons, and the counters that show when a limit was reached.
 
 import type { MeshCounters, MeshLimits } from './types.ts';
 
@@ -6,23 +6,23 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export const DEFAULT_MESH_LIMITS: MeshLimits = {
-  // The largest entry (a roster of thousands of nodes, wire ENTRY_BYTES_MAX) with its envelope; bulk belongs on direct
+  // Fits the largest entry (a roster of thousands of nodes, ENTRY_BYTES_MAX) with its envelope. Bulk data uses direct
   // streams.
   gossipBytesMax: 1 * MIB + 64 * KIB,
-  // 400 entries (core BOUNDS.entriesPerMessageMax) or 30 windows fit.
+  // Fits 400 entries (the core's entriesPerMessageMax) or 30 windows.
   messageBytesMax: 4 * MIB,
   requestBytesMax: 1 * MIB,
-  // The scenario bundle with its data files.
+  // Fits the scenario bundle with its data files.
   responseBytesMax: 64 * MIB,
   requestsPerPeerMax: 16,
-  // About a minute of status reports and anti-entropy for a peer that is away.
+  // About one minute of status reports and anti-entropy for an unreachable peer.
   queueMessagesMax: 512,
   queueBytesMax: 16 * MIB,
   connectionsMax: 4096,
   bookPeersMax: 8192,
-  // On a machine that starts hundreds of nodes at once a handshake takes seconds of waiting for the CPU.
+  // When one machine starts hundreds of nodes concurrently, a handshake can wait seconds for the CPU.
   dialMsMax: 12_000,
-  // More than a round trip between any two regions.
+  // Longer than the round-trip time between any two regions.
   answerMsMax: 1_000,
   requestMsMax: 30_000,
   sweepMs: 5_000,

@@ -1,7 +1,7 @@
-// The yamux stream multiplexer, with three changes. Window updates are sent once half of the receive window is used, as in the
-// reference implementation: the JavaScript package answers every data frame with one, which doubles the packets of a node
-// that exchanges small messages. And bulk data goes in small frames, as the socket has room, so that heartbeats pass it.
-// Finally, the many tiny frames that open streams share packets.
+// The yamux stream multiplexer, with three changes. Window updates are sent once half of the receive window is used, as
+// in the reference implementation; the JavaScript package sends one per data frame, which doubles the packet count for
+// small messages. Bulk data is sent in small frames as the socket has room, so that heartbeats are not blocked behind
+// it. The many tiny frames that open streams are coalesced into shared packets.
 
 import type { Socket } from 'node:net';
 import { yamux } from '@chainsafe/libp2p-yamux';
@@ -17,7 +17,7 @@ interface YamuxStream {
   readonly recvWindow: number;
   readonly recvWindowCapacity: number;
   readonly state: number;
-  /** Empty until it is negotiated. */
+  /** Empty until negotiated. */
   readonly protocol: string;
   sendWindowUpdate(): void;
   sendData(data: Bytes): { readonly sentBytes: number; readonly canSendMore: boolean };
@@ -35,16 +35,16 @@ const OPENING_STATES: readonly number[] = [0, 2];
 
 /** A frame fits into one Noise message. */
 const FRAME_BYTES_MAX = 60 * 1024;
-/** Frames up to this size do not wait for a saturated connection to drain. The stream's window still bounds them. */
+/** Frames up to this size do not wait for a saturated connection to drain. The stream's window still limits them. */
 const SMALL_FRAME_BYTES = 1024;
 
-/** The frames that share a packet fit into one Noise message. */
+/** Coalesced frames must fit into one Noise message. */
 const HELD_FRAMES_MAX = 32;
 
-/** How soon a stream that found no room in the socket looks again. */
+/** Polling interval of a stream that is waiting for room in the socket. */
 const ROOM_POLL_MS = 10;
 
-/** The layers under the muxer: noise, the swarm key's cipher and TCP. A relayed connection ends without a socket. */
+/** The layers under the muxer: Noise, the pre-shared key cipher and TCP. A relayed connection has no socket at the bottom. */
 interface Layer {
   readonly stream?: Layer;
   readonly maConn?: Layer;
@@ -52,7 +52,7 @@ interface Layer {
 }
 const socketUnder = (layer: Layer | undefined): Socket | undefined => layer && (layer.socket ?? socketUnder(layer.stream ?? layer.maConn));
 
-/** After a call of the returned function, small frames wait for the end of the current task and then leave in one packet. */
+/** Returns a function that corks the muxer: small frames are held until the end of the current task and then sent in one packet. */
 function createCork(muxer: YamuxMuxer): () => void {
   const send = muxer.send.bind(muxer);
   let held: Uint8Array[] | null = null;
@@ -65,7 +65,7 @@ function createCork(muxer: YamuxMuxer): () => void {
     try {
       uncork();
     } catch {
-      // The connection has closed, and its streams learn that from their own events.
+      // The connection has closed. Its streams receive their own close events.
     }
   };
   muxer.send = (frame) => {
@@ -84,7 +84,7 @@ function createCork(muxer: YamuxMuxer): () => void {
 }
 
 function adjust(stream: YamuxStream, socket: Socket | undefined, cork: () => void): YamuxStream {
-  // The stream keeps what was not sent, and offers it again while the connection takes more.
+  // The stream keeps unsent data and retries while the connection accepts more.
   const sendData = stream.sendData.bind(stream);
   let poll: NodeJS.Timeout | undefined;
   stream.sendData = (data) => {
@@ -99,7 +99,8 @@ function adjust(stream: YamuxStream, socket: Socket | undefined, cork: () => voi
     poll = poll?.refresh() ?? setTimeout(() => stream.onMuxerDrain(), ROOM_POLL_MS).unref();
     return { sentBytes: 0, canSendMore: false };
   };
-  // A stream waits only after a frame of its own saturated the connection. Otherwise the oldest would starve the others.
+  // A stream waits for drain only after one of its own frames saturated the connection. Otherwise the oldest stream
+  // would starve the others.
   stream.onMuxerNeedsDrain = () => {};
   const sendWindowUpdate = stream.sendWindowUpdate.bind(stream);
   stream.sendWindowUpdate = () => {

@@ -1,6 +1,6 @@
-// The Noise encrypter of libp2p, with two costs removed. The package converts its X25519 keys to and from DER for every
-// operation, which takes OpenSSL longer than the operation itself. And it builds an error with a stack trace after every
-// packet, to learn that no further packet is waiting.
+// libp2p's Noise encrypter, with two optimizations. The package converts its X25519 keys to and from DER for every
+// operation, which takes OpenSSL longer than the operation itself. It also creates an error with a stack trace after
+// every packet, only to detect that no further packet is buffered.
 
 import { createPublicKey, diffieHellman, generateKeyPairSync, type JsonWebKey, type KeyObject } from 'node:crypto';
 import { noise } from '@chainsafe/libp2p-noise';

@@ -1,7 +1,8 @@
-// Makes a connection usable soon after an outage. TCP doubles its retransmission timeout, so after 8 s without a link it
-// may wait as long again. Where Linux allows it, the timeout is capped at one second (socket.ts). Everywhere, the
-// dialing side notices silence after a send and replaces the connection once the peer is reachable. A peer whose kernel
-// accepts connections is merely slow or paused, and is left alone: a handshake from every node would slow it further.
+// Restores a connection quickly after a network outage. TCP backs off exponentially, so after an 8 s outage it may wait
+// another 8 s; where Linux allows it, the retransmission timeout is capped at one second (socket.ts). On all platforms,
+// the dialing side detects silence after a send and replaces the connection once the peer is reachable. A peer whose
+// kernel still accepts connections is only slow or paused and is not redialed right away, because a handshake from
+// every node would slow it further.
 
 import { connect, type Socket } from 'node:net';
 import type { Connection, StreamMuxer } from '@libp2p/interface';
@@ -10,13 +11,13 @@ import type { Host } from './host.ts';
 import { capRetransmissionTimeout } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
-/** The following times are multiples of `limits.answerMsMax`. A new dial starts this often while the link is down. */
+/** Interval between dials while the link is down. This and the following times are multiples of `limits.responseMsMax`. */
 const DIAL_PERIOD = 0.25;
-/** A dial that the peer has not answered by then is given up; later ones are under way. */
+/** A dial without a response is abandoned after this time. Later dials are already in progress. */
 const UNANSWERED_DIAL = 2;
-/** A reachable peer that stays silent this long is dialed anyway, because a NAT may have forgotten the connection. */
+/** A reachable peer that stays silent this long is redialed anyway, because a NAT may have dropped its mapping. */
 const SLOW_PEER = 12;
-/** Connections opened closer together than this come from two peers dialing each other. */
+/** Connections opened within this time of each other are a simultaneous dial by both peers. */
 const SIMULTANEOUS = 2;
 
 /** The private members of libp2p's connection. A relayed connection has no socket. */
@@ -26,10 +27,10 @@ interface Internals {
 }
 const internalsOf = (connection: Connection): Internals => connection as unknown as Internals;
 
-/** Sockets are read once more after the timer, because on a busy process the answer may be waiting already. */
+/** Lets the event loop poll sockets once more after the timer, because in a busy process the response may already be waiting. */
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(setImmediate, ms, resolve).unref());
 
-/** Whether the peer's kernel accepts a connection from the same local address. If not, the link is down or has changed. */
+/** Returns whether the peer's kernel accepts a connection from the same local address. If not, the link is down or has changed. */
 function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Socket, timeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const probe = connect({ host: remoteAddress, port: remotePort, timeout: timeoutMs }).unref();
@@ -63,7 +64,7 @@ export class Recovery {
     });
   }
 
-  /** A message for `peer` was queued, so something should come back. */
+  /** Call after queuing a message for `peer`. Starts watching the connection for inbound traffic. */
   expectAnswer(peer: NodeId): void {
     const connection = this.#dialed.get(peer);
     if (connection === undefined || this.#watched.has(peer)) return;
@@ -71,12 +72,15 @@ export class Recovery {
     void this.#watch(peer, connection).finally(() => this.#watched.delete(peer));
   }
 
-  /** While the link to `peer` is down, resolves when that ends. What is written meanwhile would be lost with the connection. */
+  /**
+   * If the link to `peer` is down, returns a promise for the end of the outage. Data written until then would be lost
+   * with the connection.
+   */
   outage(peer: NodeId): Promise<void> | undefined {
     return this.#outages.get(peer);
   }
 
-  /** A peer dials again only when it has given up its earlier connection. */
+  /** Closes older connections to the same peer, because a peer redials only after abandoning its previous connection. */
   #onOpen(opened: Connection): void {
     const { socket } = internalsOf(opened).maConn;
     if (socket !== undefined) capRetransmissionTimeout(socket);
@@ -84,7 +88,7 @@ export class Recovery {
     for (const earlier of this.#host.getConnections(opened.remotePeer)) {
       if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.answerMsMax) continue;
       this.#counters.replaced += 1;
-      earlier.abort(new Error('a new connection replaces this one'));
+      earlier.abort(new Error('replaced by a newer connection'));
     }
   }
 
@@ -112,8 +116,8 @@ export class Recovery {
   }
 
   /**
-   * Dials at a fixed rate until the old connection speaks or closes, because a single dial would back off like the old
-   * connection. The first dial that the peer answers goes on alone.
+   * Dials at a fixed rate until the old connection receives data or closes, because a single dial would back off like
+   * the old connection. Once the peer responds to one dial, the others are aborted.
    */
   async #redial(silent: Connection, isSilent: () => boolean): Promise<void> {
     const { answerMsMax } = this.#limits;

@@ -1,5 +1,5 @@
-// Keeps a node behind NAT reachable when a relay dies. Its hello names only the relay that it had first, so a dialer also
-// tries every relay to which it is connected itself. A node that is reached through a relay dials back directly, so that
+// Keeps a node behind NAT reachable when a relay fails. The node's hello entry names only its first relay, so a dialer
+// also tries every relay that it is connected to. A node that is reached through a relay dials back directly, so that
 // the connection does not depend on a third machine.
 
 import type { IdentifyResult } from '@libp2p/interface';

@@ -1,12 +1,13 @@
-// The asking side of request and response: one stream, one frame each way, bounded in bytes and time. Every way it can
-// fail is a problem with a code, because the caller has a choice: ask another peer, ask again, or tell the user.
+// Client side of the request/response protocols: one stream with one frame in each direction, limited in size and time.
+// Each failure is a problem with a distinct code, so that the caller can try another peer, retry, or report it to the
+// user.
 
 import type { Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { createFrameDecoder, encodeFrame } from './frames.ts';
 import type { MeshLimits } from './types.ts';
 
-/** Settles exactly once, within limits.requestMsMax; the stream is closed or aborted afterwards. */
+/** Sends a request and resolves within limits.requestMsMax. The stream is then closed or aborted. */
 export function askOnStream(stream: Stream, bytes: Uint8Array, limits: MeshLimits): Promise<Result<Uint8Array>> {
   return new Promise((resolve) => {
     const decoder = createFrameDecoder(limits.responseBytesMax);
@@ -34,16 +35,16 @@ export function askOnStream(stream: Stream, bytes: Uint8Array, limits: MeshLimit
 
 const TIMED_OUT: Problem = {
   code: 'QUILT_REQUEST_TIMEOUT',
-  message: 'the peer did not answer in time',
-  hint: 'it may be overloaded or partitioned; ask another node or try again',
+  message: 'the peer did not respond in time',
+  hint: 'it may be overloaded or partitioned; try another node, or retry',
 };
 const TOO_LARGE: Problem = {
   code: 'QUILT_RESPONSE_TOO_LARGE',
-  message: 'the answer is larger than this node accepts',
-  hint: 'a scenario bundle must stay below 64 MiB; move large data files to a place the endpoints can read',
+  message: 'the response exceeds the size limit of this node',
+  hint: 'a scenario bundle must be smaller than 64 MiB; move large data files to a location that the endpoints can read',
 };
 const REFUSED: Problem = {
   code: 'QUILT_REQUEST_REFUSED',
-  message: 'the peer refused the request or went away before it answered',
-  hint: 'it may be too busy, not know the answer, or run another version; ask another node',
+  message: 'the peer rejected the request or disconnected before responding',
+  hint: 'it may be too busy, lack the requested data, or run another version; try another node',
 };

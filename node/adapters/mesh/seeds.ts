@@ -1,18 +1,18 @@
-// Keeps a few of the ticket's seeds connected. Each node ranks the seeds in an order of its own, so that a large swarm
-// spreads over them, and takes the next one at once when a dial fails. Dialing again at every sweep heals a swarm that
-// fell apart into parts that know no address of each other.
+// Keeps a few of the ticket's seeds connected. Each node ranks the seeds by rendezvous hashing, so that a large swarm
+// spreads across them, and tries the next one immediately when a dial fails. Redialing on every sweep reconnects
+// partitions that have no addresses for each other.
 
 import type { Problem, Result } from '../../base/errors.ts';
 import { hashString } from '../../base/rng.ts';
 import type { NodeId } from '../../core/messages.ts';
 import { NO_ADDRESS, peerOf } from './dial.ts';
 
-/** A relayed node needs a slot on two seeds, and nodes that each keep only one can form islands. */
+/** A relayed node needs reservations on two seeds, and nodes that each keep only one seed can form disconnected groups. */
 const SEEDS_KEPT = 3;
 
 export interface SeedKeeperInit {
   readonly self: NodeId;
-  /** Multiaddrs with /p2p/ID; a seed may have several. */
+  /** Multiaddrs with /p2p/ID. A seed may have several. */
   readonly seeds: readonly string[];
   readonly isConnected: (peer: NodeId) => boolean;
   readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<Result<null>>;
@@ -20,7 +20,7 @@ export interface SeedKeeperInit {
 
 export interface SeedKeeper {
   keep(): Promise<void>;
-  /** Why the last failed dial of the latest round failed. */
+  /** Returns the problem of the last failed dial in the most recent round. */
   problem(): Problem | null;
 }
 

@@ -1,20 +1,21 @@
-// TCP control for connections that carry heartbeats beside bulk data. At 300 ms and 1 % loss TCP moves about 60 kB/s, so
-// a full socket buffer would delay a heartbeat by many seconds and cost the coordinator its lease. Bulk data therefore
-// waits in its own stream, where other streams can pass it, until the kernel is about to run dry. TCP_NOTSENT_LOWAT does
-// not suffice, because the kernel still fills its last segment to 64 kB. Without Linux and koffi, nothing here has effect.
+// TCP tuning for connections that carry both heartbeats and bulk data. At 300 ms RTT and 1% loss, TCP moves about 60
+// kB/s, so a full socket buffer would delay a heartbeat by many seconds and cost the coordinator its lease. Bulk data
+// therefore waits in its stream, where other streams can overtake it, until the kernel's send queue is nearly empty
+// (TCP_NOTSENT_LOWAT is not enough, because the kernel still fills its last segment to 64 kB). Requires Linux and
+// koffi, and has no effect otherwise.
 
 import type { Socket } from 'node:net';
 import { loadKoffi } from '../../media/udp-linux-calls.ts';
 
 const IPPROTO_TCP = 6;
 const TCP_INFO = 11;
-/** Linux 6.15 and later. Older kernels refuse it, and recovery.ts makes up for that. */
+/** Linux 6.15 and later. Older kernels reject the option, and recovery.ts compensates. */
 const TCP_RTO_MAX_MS = 44;
 /** The smallest value that Linux accepts. */
 const RETRANSMISSION_MS_MAX = 1000;
 /** Indexes of 32-bit words in struct tcp_info. */
 const INFO = { segmentBytes: 4, roundTripUs: 17, congestionWindow: 20, unsentBytes: 36, words: 37 };
-/** The kernel may hold what it can send in this time, and at least two segments. */
+/** The kernel may queue as much as it can send in this time, and at least two segments. */
 const QUEUE_US = 50_000;
 
 interface Calls {
@@ -32,7 +33,7 @@ function loadCalls(): Calls | null {
   };
 }
 
-/** Null for a connection within one machine, which needs none of this. */
+/** Returns null for a connection within one machine, which needs no tuning. */
 function callsFor(socket: Socket): Calls | null {
   if (socket.remoteAddress === socket.localAddress) return null;
   if (calls === undefined) calls = loadCalls();
@@ -49,7 +50,7 @@ export function capRetransmissionTimeout(socket: Socket): void {
 const info = new Uint32Array(new ArrayBuffer(INFO.words * Uint32Array.BYTES_PER_ELEMENT));
 const infoBytes = new Uint32Array(new ArrayBuffer(Uint32Array.BYTES_PER_ELEMENT));
 
-/** How much bulk data the socket can take now without delaying what follows; Infinity where that is unknown. */
+/** Returns how much bulk data the socket can accept without delaying later writes, or Infinity if unknown. */
 export function bulkRoomBytes(socket: Socket): number {
   infoBytes[0] = info.byteLength;
   const isRead = callsFor(socket)?.getsockopt(descriptorOf(socket), IPPROTO_TCP, TCP_INFO, info, infoBytes) === 0;

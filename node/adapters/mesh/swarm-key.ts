@@ -1,8 +1,8 @@
-// Encrypts connections with the swarm's pre-shared key (libp2p's pnet), and works around two faults of its cipher.
+// Encrypts connections with the swarm's pre-shared key (libp2p's pnet), and works around two bugs in its cipher.
 //
-// All streams of the package xsalsa20 share one WebAssembly memory of at most 64 MB, and each keeps its own view of it.
-// When one grows the memory, the views of the others become empty, so each of them grows it again, until the process ends
-// with a RangeError. And pnet never frees a stream's state, so a few thousand connections are enough to start that.
+// All xsalsa20 streams share one WebAssembly memory of at most 64 MB, but each keeps a separate view of it. When one
+// stream grows the memory, the other views are detached, so each of those streams grows it again until the process dies
+// with a RangeError. pnet also never frees a stream's state, so a few thousand connections are enough to trigger this.
 
 import { preSharedKey } from '@libp2p/pnet';
 
@@ -15,13 +15,13 @@ interface CipherState {
 /** The private fields of pnet's connection. test/integration/mesh-swarm-key.test.ts fails if they change. */
 type Ciphers = Record<'inboundXor' | 'outboundXor', { readonly _xor: CipherState }>;
 
-/** The most that the cipher is given at once, which bounds its memory. */
+/** Maximum input per cipher call, which limits the cipher's memory. */
 const CIPHER_BYTES_MAX = 256 * 1024;
 
 const unusedStates = new FinalizationRegistry<CipherState>((state) => state.finalize());
 let sharedView: Uint8Array | undefined;
 
-/** Makes every stream read and write the same view, which is then always the latest. */
+/** Makes all streams use one shared view, which is therefore always current. */
 function shareView(state: CipherState): void {
   if (!Object.hasOwn(state, '_memory')) return;
   if (state._memory?.length !== 0) sharedView = state._memory;

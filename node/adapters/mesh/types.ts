@@ -1,7 +1,7 @@
-// The mesh as the rest of the node sees it: peers by name, bytes in, bytes out. Nothing of libp2p shows here, and
-// nothing here knows what the bytes mean. Three ways to speak, each with its own promise: `publish` reaches everybody,
-// sooner or later, perhaps not (anti-entropy repairs); `send` reaches one peer in order while the stream lives;
-// `request` gets one answer or one problem. Every expected failure is a value.
+// The interface between the mesh and the rest of the node: peers are node IDs, payloads are opaque bytes, and no libp2p
+// type is exposed. `publish` is a best-effort broadcast whose losses anti-entropy repairs, `send` delivers to one peer
+// in order while the stream lasts, and `request` returns one response or one problem. Expected failures are returned as
+// values.
 
 import type { Problem, Result } from '../../base/errors.ts';
 import type { NodeId } from '../../core/messages.ts';
@@ -9,88 +9,82 @@ import type { NodeId } from '../../core/messages.ts';
 export const GOSSIP_TOPICS = ['entries', 'heartbeats'] as const;
 export type GossipTopic = (typeof GOSSIP_TOPICS)[number];
 
-/** control: small questions of an operator's command. blob: content-addressed bulk (the scenario bundle). */
+/** `control` carries small requests from operator commands. `blob` carries content-addressed bulk data (the scenario bundle). */
 export const REQUEST_PROTOCOLS = ['control', 'blob'] as const;
 export type RequestProtocol = (typeof REQUEST_PROTOCOLS)[number];
 
 /**
- * What the node does with what arrives. All but `request` are synchronous: put it into the bounded inbox and return.
- * A throw is a programmer error and ends the process; hostile bytes are the handler's to refuse.
+ * Handlers for inbound traffic. All except `request` are synchronous and should only enqueue into the bounded inbox.
+ * They must reject malformed input without throwing, because an exception terminates the process.
  */
 export interface MeshHandlers {
   /**
-   * `from` is the author whose signature the mesh has checked, not the neighbour that passed it on. Never called for
-   * own messages.
+   * `from` is the author, whose signature the mesh has verified, not the neighbor that forwarded the message. Never
+   * called for this node's messages.
    */
   gossip(from: NodeId, topic: GossipTopic, bytes: Uint8Array): void;
-  /** If it or `delivery` returns false, the sender's queue is full, and the mesh stops reading that stream for a second. */
+  /** This handler and `delivery` return false if the sender's queue is full. The mesh then pauses that stream for one second. */
   message(from: NodeId, bytes: Uint8Array): unknown;
-  /** A message of `sendDelivery`. A peer that takes no part in a run leaves it out. */
+  /** Receives messages from `sendDelivery`. Omitted by peers that do not take part in a run. */
   delivery?(from: NodeId, bytes: Uint8Array): unknown;
-  /** A rejection refuses the request: the asker gets QUILT_REQUEST_REFUSED. */
+  /** If the promise rejects, the requester receives QUILT_REQUEST_REFUSED. */
   request(from: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Uint8Array>;
-  /** The first connection to this peer opened; the last one closed. */
+  /** Called when the first connection to a peer opens. `peerDown` is called when the last one closes. */
   peerUp(peer: NodeId): void;
   peerDown(peer: NodeId): void;
 }
 
 export interface MeshLimits {
-  /** One gossip message. Grows every node's traffic by this much times its mesh degree. */
+  /** Maximum size of a gossip message. Each message costs every node its size times the mesh degree. */
   readonly gossipBytesMax: number;
-  /** One direct message. A peer may make us hold this much per stream before a frame is complete. */
+  /** Maximum size of a direct message, and so the most that a peer can make this node buffer per stream. */
   readonly messageBytesMax: number;
-  /** One request; one answer (a scenario bundle with its CSV files). */
+  /** Maximum sizes of a request and a response. The largest response is a scenario bundle with its CSV files. */
   readonly requestBytesMax: number;
   readonly responseBytesMax: number;
-  /** Requests of one peer that we work on at once. */
+  /** Maximum number of concurrent requests per peer. */
   readonly requestsPerPeerMax: number;
-  /** Direct messages waiting for one slow or unreachable peer; the newest are dropped (and counted) beyond it. */
+  /** Maximum number of direct messages queued for one slow or unreachable peer. Further messages are dropped and counted. */
   readonly queueMessagesMax: number;
   readonly queueBytesMax: number;
   /**
-   * Open connections. Every node sends its status reports to the coordinator on a connection of its own, so this bounds the
-   * size of a swarm.
+   * Maximum number of open connections. Every node connects directly to the coordinator to send status reports, so this
+   * limits the swarm size.
    */
   readonly connectionsMax: number;
-  /** Peers in the address book. */
+  /** Maximum number of peers in the address book. */
   readonly bookPeersMax: number;
   readonly dialMsMax: number;
   /** A peer that sends nothing for this long after a direct message is pinged, and then probed (recovery.ts). */
   readonly answerMsMax: number;
   readonly requestMsMax: number;
-  /** Period of the one housekeeping timer; a frame that made no progress for two of them is cut off. */
+  /** Interval of the housekeeping timer. A frame that makes no progress for two intervals is aborted. */
   readonly sweepMs: number;
-  /**
-   * A connection that delivered nothing for this long (pings included) is dead: it is cut, so that it can be dialled
-   * anew.
-   */
+  /** A connection that receives nothing for this long, not even pings, is closed so that it can be redialed. */
   readonly silenceMsMax: number;
 }
 
 export interface MeshInit {
   /** The 32-byte Ed25519 seed of this node (identity.ts). */
   readonly privateKey: Uint8Array;
-  /** The 32-byte pre-shared key of the swarm: whoever lacks it cannot even start a handshake. */
+  /** The swarm's 32-byte pre-shared key. A peer without it cannot start a handshake. */
   readonly swarmKey: Uint8Array;
   readonly swarmId: string;
-  /** Multiaddrs to listen on, such as /ip4/0.0.0.0/tcp/0; none = dial only. */
+  /** Multiaddrs to listen on, such as /ip4/0.0.0.0/tcp/0. If empty, the node only dials. */
   readonly listen: readonly string[];
-  /** Multiaddrs to tell others instead of those listened on (public address of a NATed instance). */
+  /** Multiaddrs to announce instead of the listen addresses, such as the public address of an instance behind NAT. */
   readonly announce?: readonly string[];
   /** Multiaddrs with /p2p/ID. Up to three of these seeds are kept connected. */
   readonly seeds: readonly string[];
-  /** Offer relaying to nodes that cannot be dialled (seeds do). */
+  /** Whether to act as a circuit relay for nodes that cannot be dialed. Seeds do. */
   readonly relay?: boolean;
-  /** This node cannot be dialled: reserve a relay slot on the seeds and announce that address. */
+  /** Set if this node cannot be dialed. It then makes relay reservations on the seeds and announces the relayed address. */
   readonly relayed?: boolean;
   readonly limits?: Partial<MeshLimits>;
   readonly handlers: MeshHandlers;
 }
 
-/**
- * A flat record of numbers, all counting up from the start of the node, except `connections`. (A type, so that it
- * passes for any such record.)
- */
+/** Counters since node start, except for the gauge `connections`. A type alias, so that it is assignable to any record of numbers. */
 export type MeshCounters = {
   gossipOutMessages: number;
   gossipOutBytes: number;
@@ -102,56 +96,58 @@ export type MeshCounters = {
   directInBytes: number;
   requestsOut: number;
   requestsIn: number;
-  /** On the wire, handshakes and encryption included; what relays carried counts at the relay's socket. */
+  /** Bytes on the wire, including handshakes and encryption. Relayed traffic is counted at the socket to the relay. */
   wireOutBytes: number;
   wireInBytes: number;
   connections: number;
   dials: number;
   dialsFailed: number;
-  /** Inbound connections that never finished their handshake: wrong swarm key, port scanners, rubbish. */
+  /** Inbound connections that never completed the handshake: wrong swarm key, port scanners or garbage. */
   refusedConnections: number;
-  /** Frames larger than allowed, frames that stalled, streams cut within a frame. */
+  /** Oversized frames, stalled frames, and streams that ended in mid-frame. */
   malformed: number;
-  /** Gossip refused for its size, or because its author publishes too much. */
+  /** Gossip messages rejected for their size or their author's publish rate. */
   refusedGossip: number;
-  /** Own messages refused because they exceed the bound: a fault of this node, shown. */
+  /** Outbound messages rejected for exceeding the size limit, which indicates a bug in this node. */
   refusedOwn: number;
-  /**
-   * Direct messages that were queued or in flight when their peer could not be reached, or that found the queue full.
-   */
+  /** Direct messages dropped because the queue was full, or because the peer became unreachable while they were queued or in flight. */
   dropped: number;
   refusedRequests: number;
-  /** Connections closed because the peer speaks another wire version. */
+  /** Connections closed because the peer uses another wire version. */
   refusedVersion: number;
   /** Dials to a peer whose connection was silent, and connections that a newer one replaced. */
   redials: number;
   replaced: number;
-  /** Connections cut because nothing came in for silenceMsMax, or because their gossip stream had died. */
+  /** Connections closed because nothing arrived for silenceMsMax, or because their gossip stream had failed. */
   cutSilent: number;
   cutGossipless: number;
 };
 
 export interface Mesh {
   readonly self: NodeId;
-  /** Own multiaddrs with /p2p/ID, as others should dial them. Changes when a relay slot comes or goes. */
+  /** Returns the multiaddrs, with /p2p/ID, at which peers should dial this node. They change with its relay reservations. */
   addresses(): string[];
-  /** Connects, or confirms that it is connected; ends within limits.dialMsMax. */
+  /** Connects to a peer unless already connected. Resolves within limits.dialMsMax. */
   dial(peer: NodeId, addresses: readonly string[]): Promise<Result<null>>;
-  /** True when handed to the gossip layer (which may know no peer yet); false when it is too large. */
+  /** Resolves to true if gossipsub accepted the message, even if it has no peers yet, and to false if the message is too large. */
   publish(topic: GossipTopic, bytes: Uint8Array): Promise<boolean>;
   /**
-   * One message on the long-lived stream to `peer`, opened (and dialled from the address book) on demand. Order is kept
-   * per peer. True when handed to the connection, which is not yet delivery; false when dropped.
+   * Sends a message on the long-lived stream to `peer`, dialing from the address book if necessary. Order is preserved
+   * per peer. Resolves to true once the message is written, which does not imply delivery, and to false if it is
+   * dropped.
    */
   send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
-  /** Like `send`, on a stream and a queue of its own, so that no heartbeat queues behind windows. */
+  /** Like `send`, but with a separate stream and queue, so that heartbeats never wait behind windows. */
   sendDelivery(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   request(peer: NodeId, protocol: RequestProtocol, bytes: Uint8Array): Promise<Result<Uint8Array>>;
-  /** Remembers where a member can be reached, and replaces what was known. It is taken to speak this wire version. */
+  /** Records a member's addresses, replacing earlier ones. The member is assumed to use this wire version. */
   learn(peer: NodeId, addresses: readonly string[], isRelay?: boolean): void;
   peers(): NodeId[];
   disconnect(peer: NodeId): Promise<void>;
-  /** Whether a peer of this wire version is connected, and else why no seed could be reached; null while that is being tried. */
+  /**
+   * Returns whether a peer with this wire version is connected and, if not, why no seed was reachable. `problem` is
+   * null while the first dials are in progress.
+   */
   seedState(): { readonly connected: boolean; readonly problem: Problem | null };
   counters(): MeshCounters;
   stop(): Promise<void>;

@@ -1,8 +1,8 @@
-// Watches the connections: counts what goes over the wire and what was refused before it got in, and cuts what only
-// looks alive. A dead TCP connection (partition, pulled cable, stopped process) accepts writes for minutes and would
-// keep both ends from dialling anew; keep-alive pings come every third of silenceMsMax, so a socket that read nothing
-// in all that time is dead. A connection without a gossip stream is cut for the same reason. libp2p's events do not
-// tell either, hence the sockets' own byte counts, read in one sweep for the whole node.
+// Monitors connections: counts wire bytes and rejected handshakes, and closes connections that only appear to be alive.
+// A dead TCP connection (partition, unplugged cable, paused process) accepts writes for minutes and would keep both
+// ends from redialing. Keep-alive pings arrive three times per silenceMsMax, so a socket that reads nothing in that
+// time is closed, as is a connection without a gossip stream. libp2p's events report neither condition, so one sweep
+// per node reads the sockets' byte counters.
 
 import type { Socket } from 'node:net';
 import type { Connection, ConnectionGater, MultiaddrConnection, PeerId } from '@libp2p/interface';
@@ -18,11 +18,11 @@ interface Watched {
 
 export interface Watch {
   readonly gater: ConnectionGater;
-  /** Peers that accepted a connection of ours below the handshake: tells "refused our key" from "nobody there". */
+  /** Returns whether the peer accepted a TCP connection. Distinguishes a rejected key from an unreachable peer. */
   reached(peer: string): boolean;
   forgetReached(peer: string): void;
   sweep(connections: readonly Connection[]): void;
-  /** Adds the bytes of all sockets, living and dead, to the counters. */
+  /** Updates the counters with the bytes of all sockets, open and closed. */
   countWire(): void;
 }
 
@@ -35,8 +35,8 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
   const sweepsMax = Math.max(1, Math.ceil(limits.silenceMsMax / limits.sweepMs));
 
   const watch = (wire: MultiaddrConnection, inbound: boolean): boolean => {
-    // The socket is not in the interface; a transport without one (a relayed connection) is watched through its relay's
-    // connection.
+    // The socket is not part of the interface. A relayed connection has none, and is monitored through the connection
+    // to its relay.
     const socket = (wire as { socket?: Socket }).socket;
     watched.set(wire, { wire, socket, readBytes: 0, silentSweeps: 0 });
     wire.addEventListener('close', () => {
@@ -56,12 +56,12 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
       entry.silentSweeps = progressed ? 0 : entry.silentSweeps + 1;
       if (entry.silentSweeps <= sweepsMax) continue;
       counters.cutSilent += 1;
-      entry.wire.abort(new Error('nothing received, keep-alive pings included'));
+      entry.wire.abort(new Error('nothing received, not even keep-alive pings'));
     }
   };
 
   const sweepGossipless = (connections: readonly Connection[]): void => {
-    // Gossipsub uses one connection of a pair that dialed each other at once; the other is only idle.
+    // After a simultaneous dial, gossipsub uses one of the two connections. The other is idle but healthy.
     const gossiping = new Set(connections.filter(carriesGossip).map(({ remotePeer }) => remotePeer.toString()));
     for (const connection of connections) {
       const sweeps = gossiping.has(connection.remotePeer.toString()) ? 0 : (gossiplessSweeps.get(connection) ?? 0) + 1;
