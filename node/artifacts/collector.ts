@@ -1,9 +1,8 @@
-// One node's artifacts, from its folder to the store, during the run and after it: the follower and the sinks make
-// segments, the ledger remembers them, the uploader sends them, and a list of all of them goes to the store beside
-// them, so that the coordinator can tell what must be there without asking the node (manifest.ts). Disk is bounded by
-// the spool's share, memory by one compressor a sink and the uploader's parts. After a crash `start` finds what was
-// made and not confirmed, salvages what was half made, and goes on. When it may run, and how long the end may take, the
-// node decides.
+// Collects one node's artifacts and uploads them to the store during and after a run. The file follower and the sinks
+// produce segments, the ledger records them, and the uploader sends them together with a list from which the
+// coordinator builds the manifest (manifest.ts). Disk use is limited by the spool quota, and memory use by one
+// compressor per sink plus the upload buffers. After a crash, `startCollector` uploads unconfirmed segments, salvages
+// partial ones and resumes.
 
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -22,7 +21,7 @@ import type { ArtifactClock, ArtifactStore, StoreProblem } from './store.ts';
 import { createUploader, type OutgoingFile, type Uploader, type UploaderCounters } from './uploader.ts';
 
 export interface ArtifactCollectorInit {
-  /** The node's own; its spool and ledger go into `.artifacts` there. */
+  /** The node's data folder. The spool and the ledger are kept in its `.artifacts` subfolder. */
   readonly folder: string;
   readonly store: ArtifactStore;
   readonly runId: string;
@@ -37,40 +36,40 @@ export interface ArtifactCollectorInit {
 }
 
 export interface CollectorLimits extends RotationRules {
-  /** Packed bytes on disk that the store has not confirmed. */
+  /** Maximum compressed bytes on disk that the store has not yet confirmed. */
   readonly spoolBytesMax: number;
   readonly filesMax: number;
   readonly filesAtOnce: number;
-  /** Unpacked bits a second that are read from files: bounds what packing costs the load beside it. */
+  /** Read rate limit in uncompressed bits per second. Limits the CPU that compression takes from load generation. */
   readonly readBps: number;
   readonly scanMs: number;
 }
 
 export interface CollectorCounters extends UploaderCounters {
-  /** In files, for want of room in the spool. */
+  /** Bytes left in their source files because the spool is full. */
   readonly heldBackBytes: number;
   readonly filesLeftOut: number;
-  /** Could not be read or packed, for the reasons noted. */
+  /** Files that could not be read or compressed. The reasons are reported through `onNote`. */
   readonly troubledFiles: number;
   readonly lostBytes: number;
 }
 
 export interface CollectorEnd {
-  /** Everything is in the store, confirmed, the final list included. */
+  /** True if the store has confirmed everything, including the final list. */
   readonly isWhole: boolean;
-  /** Still on this machine. */
+  /** Files that were not uploaded and remain on this machine. */
   readonly left: readonly OutgoingFile[];
   readonly counters: CollectorCounters;
 }
 
 export interface ArtifactCollector {
   /**
-   * For output that is not to be on disk unpacked; `path` names it, like a file that the folder has not. The same path
-   * gives the same sink.
+   * Returns a sink for output that must not be written to disk uncompressed. `path` is a virtual file name that must
+   * not exist in the folder. The same path returns the same sink.
    */
   sink(path: string): Sink;
   counters(): CollectorCounters;
-  /** Takes what is left of every file, and waits for the store until `signal` aborts. Can be called once. */
+  /** Collects the remainder of every file and waits for the uploads until `signal` aborts. Call it only once. */
   finish(signal: AbortSignal): Promise<CollectorEnd>;
 }
 
@@ -86,13 +85,13 @@ const LIMITS: CollectorLimits = {
 const SPOOL_FOLDER = '.artifacts';
 const LEDGER_NAME = 'ledger.jsonl';
 /**
- * Apart, because after a crash what was half made of a file is made again from the file, and of a sink there is nothing
- * else.
+ * Separate folders, because crash recovery differs: a partial segment of a file is rebuilt from the file, but a partial
+ * segment of a sink is the only copy.
  */
 const FROM_FILES = 'files';
 const FROM_SINKS = 'sinks';
 
-/** Throws what the file system says about the folder. */
+/** Throws file system errors for the folder. */
 export async function startCollector(init: ArtifactCollectorInit): Promise<ArtifactCollector> {
   const limits = { ...LIMITS, ...init.limits };
   const spool = join(init.folder, SPOOL_FOLDER);
@@ -178,8 +177,8 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
 }
 
 /**
- * Sends what a dead process had sealed, makes whole what it had half made of a sink, and removes what will be made
- * again from its file.
+ * Recovers after a crash: uploads sealed segments, salvages partial sink segments, and deletes partial segments that
+ * can be rebuilt from their source file.
  */
 async function goOn({ spool, packing, sealed, send }: Parts, { onNote }: ArtifactCollectorInit, before: Ledger): Promise<void> {
   for (const home of [FROM_FILES, FROM_SINKS]) {
@@ -196,9 +195,7 @@ async function goOn({ spool, packing, sealed, send }: Parts, { onNote }: Artifac
   }
 }
 
-/**
- * `name` is the hidden one of a segment in the making, or the final one when the ledger did not hear of it any more.
- */
+/** `name` is the hidden name of an unfinished segment, or the final name if the process died before the ledger recorded it. */
 async function salvage(
   folder: string,
   name: string,
@@ -215,7 +212,7 @@ async function salvage(
   const { rawBytes, ...hashed } = salvaged;
   const [, source = '', digits] = found;
   const fromByte = Number(digits);
-  onNote(`${source}: ${rawBytes} bytes of a segment that was cut short are saved`);
+  onNote(`${source}: recovered ${rawBytes} bytes from a truncated segment`);
   await sealed({ key, ...hashed, source, generation: 0, fromByte, toByte: fromByte + rawBytes }, sinkInode(source), path);
 }
 
@@ -246,7 +243,7 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts)
   const turn = async (): Promise<void> => {
     await follower.scan(clock.nowMs(), false, ending.signal);
     for (const sink of sinks.values()) await sink.tick();
-    // A list of the files so far, for the case that the node dies.
+    // Upload an interim list in case the node dies.
     if (segments.size > listedCount && clock.nowMs() - listedMs >= limits.ageMsMax) {
       listedMs = clock.nowMs();
       listedCount = segments.size;
@@ -263,7 +260,7 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts)
 
   return {
     sink(path) {
-      assert(keyComplaint(path) === null, `a sink is named like a key: ${path}`);
+      assert(keyComplaint(path) === null, `a sink name must be a valid key: ${path}`);
       const sink = sinks.get(path) ?? parts.sinkOf(path);
       sinks.set(path, sink);
       return sink;
@@ -282,7 +279,7 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts)
       const isListed = await sendList(isComplete, signal)
         .then(() => true)
         .catch((error) => {
-          onNote(`artifacts: the list of files is missing: ${error.message}`);
+          onNote(`artifacts: could not write the file list: ${error.message}`);
           return false;
         });
       await uploader.idle(signal);

@@ -1,7 +1,6 @@
-// Back from the store to files: which runs it holds, and of one run the sources that somebody wants, unpacked, each as
-// far as its segments are there without a hole. For whoever makes a report on another machine long after the run (P6);
-// nothing of the run's own disks is needed. What the lists say is only trusted as far as bytes and hashes agree. What
-// the files mean is the caller's.
+// Lists the runs in a store and downloads selected files of one run. Each file is decompressed and reassembled up to
+// the first missing segment. This lets another machine rebuild a report long after the run, without the disks of the
+// original nodes (P6). The nodes' file lists are trusted only where sizes and hashes match.
 
 import { createReadStream, createWriteStream } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
@@ -16,9 +15,9 @@ import { type ArtifactStore, type StoreResult, stored } from './store.ts';
 export interface FetchOrder {
   readonly store: ArtifactStore;
   readonly runId: string;
-  /** By the source's path within its node's folder. */
+  /** Selects files by their path relative to the node's folder. */
   readonly isWanted: (source: string, node: string) => boolean;
-  /** Empty; gets one file a source and generation. */
+  /** An empty folder that receives one file per source and generation. */
   readonly folder: string;
   readonly signal: AbortSignal;
 }
@@ -28,21 +27,21 @@ export interface FetchedFile {
   readonly source: string;
   readonly generation: number;
   readonly path: string;
-  /** False when its end, or what comes after a hole, is not in the store. */
+  /** False if a segment is missing or corrupt, in which case the file ends before that segment. */
   readonly isWhole: boolean;
 }
 
 export interface FetchedRun {
-  /** All that have anything in the store. */
+  /** All nodes that have objects in the store. */
   readonly nodes: readonly string[];
-  /** In the order of node, source, generation. */
+  /** Sorted by node, source and generation. */
   readonly files: readonly FetchedFile[];
 }
 
-/** More names than a person chooses from. */
+/** Maximum number of run or node names to list. */
 const NAMES_MAX = 5_000;
 
-/** Names directly below `prefix`, by one question a name: what is below each is skipped. */
+/** Lists the names directly below `prefix`, with one request per name that skips the keys below it. */
 async function namesBelow(store: ArtifactStore, prefix: string, signal: AbortSignal): Promise<StoreResult<readonly string[]>> {
   const names: string[] = [];
   for (let after = ''; names.length < NAMES_MAX; ) {
@@ -51,7 +50,7 @@ async function namesBelow(store: ArtifactStore, prefix: string, signal: AbortSig
     const key = page.value.items[0]?.key;
     if (key === undefined) break;
     const [name = '', ...rest] = key.slice(prefix.length).split('/');
-    // The character after the slash sorts behind everything below the name.
+    // '0' follows '/' in ASCII, so this sorts after every key below the name.
     after = rest.length === 0 ? key : `${prefix}${name}0`;
     if (rest.length > 0) names.push(name);
   }
@@ -84,7 +83,7 @@ export async function fetchRun(order: FetchOrder): Promise<StoreResult<FetchedRu
   return stored({ nodes: nodes.value, files });
 }
 
-/** Whether all of it was there. */
+/** Returns whether the file is complete. */
 async function fetchFile(
   { store, runId, signal }: FetchOrder,
   node: string,

@@ -1,6 +1,5 @@
-// Files on their way to and from a store: hashing one, and receiving one so that it appears whole and compared, or not
-// at all. A file that is being received is called `.NAME.part` until its bytes are on disk and their SHA-256 is the
-// promised one; a cut-off transfer leaves nothing under the real name.
+// Hashes local files and writes downloads atomically. A download is named `.NAME.part` until it is synced to disk and
+// its SHA-256 has been verified, so an interrupted transfer leaves nothing under the final name.
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -15,7 +14,7 @@ export interface HashedFile {
   readonly sha256: string;
 }
 
-/** Throws what the file system or the signal says. */
+/** Throws file system errors and abort errors. */
 export async function hashFile(path: string, signal: AbortSignal): Promise<HashedFile> {
   const hash = createHash('sha256');
   let sizeBytes = 0;
@@ -26,10 +25,7 @@ export async function hashFile(path: string, signal: AbortSignal): Promise<Hashe
   return { sizeBytes, sha256: hash.digest('hex') };
 }
 
-/**
- * With those above it. Node's own recursive mkdir never returns, and burns a core, where the kernel refuses to make
- * anything (/proc).
- */
+/** Creates a folder and its parents. Node's recursive mkdir spins forever where the kernel refuses to create anything (/proc). */
 export async function makeFolders(path: string): Promise<void> {
   try {
     await mkdir(path);
@@ -44,17 +40,14 @@ export async function makeFolders(path: string): Promise<void> {
 
 const isFolder = async (path: string): Promise<boolean> => (await stat(path).catch(() => null))?.isDirectory() === true;
 
-/**
- * Writes the bytes to `path`; `sha256` null = there is nothing to compare with. Throws what the source or the file
- * system says.
- */
+/** Writes `source` to `path` and verifies it against `sha256`, unless that is null. Throws errors from the source and the file system. */
 export async function receiveFile(
   source: AsyncIterable<Uint8Array>,
   path: string,
   sha256: string | null,
 ): Promise<StoreResult<HashedFile>> {
   await makeFolders(dirname(path));
-  // A leading dot: no key of a store begins with one.
+  // The leading dot avoids collisions, because no store key begins with a dot.
   const partPath = join(dirname(path), `.${basename(path)}.part`);
   const hash = createHash('sha256');
   let sizeBytes = 0;
@@ -77,8 +70,8 @@ export async function receiveFile(
     await rm(partPath, { force: true });
     return refused(
       'corrupt',
-      `${path}: the bytes received hash to ${received.sha256} instead of ${sha256}`,
-      'fetch it again; when it stays, the object was altered in the store',
+      `${path}: the downloaded data has hash ${received.sha256} instead of ${sha256}`,
+      'download it again; if the error persists, the object was modified in the store',
     );
   }
   await rename(partPath, path);
@@ -87,12 +80,12 @@ export async function receiveFile(
 
 const FULL_CODES = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
 
-/** What went wrong with a file of this machine, as a problem. */
+/** Converts a local file system error to a StoreProblem. */
 export function localProblem(error: unknown, path: string): StoreProblem {
   const { code = 'unknown', message } = error as NodeJS.ErrnoException;
   const isFull = FULL_CODES.has(code);
   const { problems } = isFull
-    ? refused('full', `${path}: no room (${code})`, 'free some space, or name another place')
-    : refused('local-file', `${path}: ${message}`, 'look at the file and the rights on its folder');
+    ? refused('full', `${path}: no space left (${code})`, 'free some disk space, or choose another location')
+    : refused('local-file', `${path}: ${message}`, 'check the file and the permissions of its folder');
   return problems[0] as StoreProblem;
 }

@@ -1,7 +1,7 @@
-// Cuts the growing files of a node's folder into segments, one at a time: looks which files have enough that is new
-// (rotation.ts), packs that range into the spool and writes it into the ledger. A file that was rotated away is deleted
-// once the store has all of it; the others stay for whoever writes them. Symbolic links are not followed, and when the
-// spool is full the files simply wait where they are: nothing is lost, and the disk is not filled twice.
+// Follows the growing files in a node's folder and splits them into segments. When a file has enough new data
+// (rotation.ts), that range is compressed into the spool and recorded in the ledger. A rotated file is deleted once the
+// store has all of it; other files are left to their writers. Symbolic links are not followed, and when the spool is
+// full the data stays in the source files, so nothing is lost.
 
 import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
@@ -18,13 +18,13 @@ export interface FollowerInit {
   readonly before: Ledger;
   readonly rules: RotationRules;
   readonly packing: Packing;
-  /** By path relative to the folder, with slashes. */
+  /** Selects files by their slash-separated path relative to the folder. */
   readonly isWanted: (path: string) => boolean;
-  /** Looked at, at most; more are counted. */
+  /** Maximum number of files to follow. Additional files are only counted. */
   readonly filesMax: number;
-  /** Bytes that may still go into the spool. */
+  /** Returns the free space in the spool, in bytes. */
   readonly roomBytes: () => number;
-  /** Bounds how fast files are read, and thereby what packing costs: bits a second of unpacked bytes. */
+  /** Limits the read rate, in uncompressed bits per second, and thus the CPU cost of compression. */
   readonly readPacer: Pacer;
   readonly onSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
   readonly onNote: (note: string) => void;
@@ -32,11 +32,11 @@ export interface FollowerInit {
 
 export interface Follower {
   /**
-   * Packs everything that is due; `isFinal` = every file is closed, and all of it is due. Trouble with one file is
-   * noted and does not keep the others.
+   * Compresses all data that is due. With `isFinal`, every file is treated as closed, so all data is due. An error in
+   * one file is reported and does not block the others.
    */
   scan(nowMs: number, isFinal: boolean, signal: AbortSignal): Promise<void>;
-  /** The segment is in the store: its source is deleted when it was rotated away and this was the last of it. */
+  /** Records that the store has the segment. Deletes the source file if it was rotated and this was its last unconfirmed segment. */
   confirmed(segment: SealedSegment): Promise<void>;
   counters(): { readonly heldBackBytes: number; readonly filesLeftOut: number; readonly troubledFiles: number };
 }
@@ -97,7 +97,7 @@ export function createFollower(init: FollowerInit): Follower {
         } catch (error) {
           if (signal.aborted) return;
           troubledFiles += 1;
-          init.onNote(`${path} is not collected for now: ${(error as Error).message}`);
+          init.onNote(`could not collect ${path}, will retry: ${(error as Error).message}`);
         }
       }
     },
@@ -118,7 +118,7 @@ interface Range {
   readonly packing: Packing;
 }
 
-/** Throws when the source has less than the range, or `signal` aborts; then nothing is left. */
+/** Throws if the source is shorter than the range or `signal` aborts. The partial segment is then deleted. */
 async function packRange(
   from: string,
   { fromByte, bytes, path, packing }: Range,
@@ -130,7 +130,7 @@ async function packRange(
   const tidier = createTidier('minor', 8 * MEBIBYTE);
   try {
     file = await open(from);
-    // One buffer for the whole range: the segment has taken what it holds when `write` resolves.
+    // One buffer serves the whole range, because the segment has consumed it by the time `write` resolves.
     const buffer = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, bytes));
     for (let taken = 0; taken < bytes; ) {
       signal.throwIfAborted();
@@ -141,7 +141,7 @@ async function packRange(
       taken += bytesRead;
       tidier.passed(bytesRead);
     }
-    if (segment.rawBytes() !== bytes) throw new Error(`${from} became shorter while it was read`);
+    if (segment.rawBytes() !== bytes) throw new Error(`${from} was truncated while it was being read`);
     return await segment.seal();
   } catch (error) {
     await segment.discard();
@@ -151,7 +151,7 @@ async function packRange(
   }
 }
 
-/** Relative, with slashes; sorted, so that every scan has the same order. */
+/** Returns relative, slash-separated paths, sorted so that every scan uses the same order. */
 export async function filesBelow(folder: string): Promise<string[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];

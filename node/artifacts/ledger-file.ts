@@ -1,19 +1,19 @@
-// The ledger on disk: read once, then only appended to, each line synced before its caller goes on. A segment is
-// written down before it is sent and struck off before it is deleted, so whatever moment a node dies in, the file that
-// the store has not confirmed is still there and still known. What the lines mean is ledger.ts.
+// The append-only ledger file. It is read once when opened, and each appended line is synced before the caller
+// continues. A segment is recorded before it is uploaded and marked as confirmed before it is deleted, so an
+// unconfirmed segment survives a crash at any point. The record format is defined in ledger.ts.
 
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type Ledger, type LedgerLine, ledgerLine, readLedger } from './ledger.ts';
 
 export interface LedgerFile {
-  /** As it was when the file was opened. */
+  /** Contents of the ledger when the file was opened. */
   readonly before: Ledger;
   append(line: LedgerLine): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Throws what the file system says. */
+/** Throws file system errors. */
 export async function openLedger(path: string): Promise<LedgerFile> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
@@ -21,7 +21,7 @@ export async function openLedger(path: string): Promise<LedgerFile> {
     throw error;
   });
   const file = await open(path, 'a', 0o600);
-  // A line that was cut short must not swallow the next one.
+  // Terminate a truncated last line so that it does not corrupt the next record.
   if (text !== '' && !text.endsWith('\n')) await file.appendFile('\n');
   let writing: Promise<void> = Promise.resolve();
   const write = async (line: LedgerLine): Promise<void> => {
@@ -32,7 +32,7 @@ export async function openLedger(path: string): Promise<LedgerFile> {
     before: readLedger(text),
     append(line) {
       const written = writing.then(() => write(line));
-      // The next line is tried even when this one failed; who wrote this one hears of it.
+      // A failed write is reported to its caller and does not block the next one.
       writing = written.catch(() => undefined);
       return written;
     },

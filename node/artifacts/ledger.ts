@@ -1,10 +1,9 @@
-// The ledger of one node's artifacts: which segments it made of which files, and which of them the store has confirmed.
-// One JSON object a line, appended and synced before anything relies on it, so that after a crash a node knows what it
-// has yet to send and where each file goes on, and the last line may be cut short. The same records, without the local
-// bookkeeping, are the list by which the coordinator knows what must be there (manifest.ts). Reading and appending is
-// ledger-file.ts.
+// The ledger records which segments a node produced from which files, and which of them the store has confirmed. It
+// holds one JSON object per line, and the last line may be truncated. After a crash, the node uses it to find pending
+// uploads and the offset at which to resume each file. The same segment records form the list from which the
+// coordinator builds the manifest (manifest.ts); file I/O is in ledger-file.ts.
 
-/** A finished file in the node's spool, and thereby a promise that this object will be in the store. */
+/** A finished segment in the node's spool, which is expected to appear in the store. */
 export interface SealedSegment {
   readonly key: string;
   readonly sizeBytes: number;
@@ -12,7 +11,7 @@ export interface SealedSegment {
   /** Path of the source, relative to the node's folder. */
   readonly source: string;
   readonly generation: number;
-  /** Range of unpacked bytes. */
+  /** Byte range in the uncompressed source. */
   readonly fromByte: number;
   readonly toByte: number;
 }
@@ -21,7 +20,7 @@ export type LedgerLine =
   | ({ readonly kind: 'sealed'; readonly inode: string } & SealedSegment)
   | { readonly kind: 'confirmed'; readonly key: string };
 
-/** Where a source goes on, and the name under which its segments are filed: the one it had when it was first seen. */
+/** The resume position of a source file. Its segments are stored under the name that the file had when it was first seen. */
 export interface SourceMark {
   readonly source: string;
   readonly generation: number;
@@ -31,13 +30,13 @@ export interface SourceMark {
 export interface Ledger {
   readonly segments: ReadonlyMap<string, SealedSegment>;
   readonly confirmed: ReadonlySet<string>;
-  /** By inode: a file that its writer rotated away is still the same file. */
+  /** Keyed by inode, so that a file keeps its identity when it is rotated. */
   readonly sources: ReadonlyMap<string, SourceMark>;
-  /** Lines that could not be read: at most the last one, unless somebody wrote into the file. */
+  /** Number of unparsable lines. Only the last line can be affected, unless the file was modified externally. */
   readonly brokenLines: number;
 }
 
-/** Of one node: 6 TB in segments of 64 MB. */
+/** Maximum segments per node: 6 TB in segments of 64 MB. */
 export const SEGMENTS_MAX = 100_000;
 
 export function readLedger(text: string): Ledger {
@@ -76,7 +75,7 @@ function parseLine(text: string): LedgerLine | null {
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 
-/** For lists that come from elsewhere: a node may have been broken when it wrote its own. */
+/** Validates a segment record from another node, whose list may be corrupt. */
 export function isSegment(value: unknown): value is SealedSegment {
   if (typeof value !== 'object' || value === null) return false;
   const { key, sha256, source, sizeBytes, generation, fromByte, toByte } = value as Partial<Record<keyof SealedSegment, unknown>>;

@@ -1,8 +1,7 @@
-// The coordinator's part: reads each node's list from the store, asks the store what it holds for the run, and writes
-// the manifest there, with what is missing. Only lists pass through here, never the files, so it costs the same for
-// gigabytes and for terabytes. Sizes come from listing; hashes from a HEAD each, some at once, and only for objects
-// that are promised. It can be repeated at any time, also by another machine long after the run (P6): same store, same
-// text.
+// Builds the manifest of a run on the coordinator: reads each node's file list from the store, compares it with the
+// stored objects, and uploads the result, including any gaps. Only lists are transferred, never the files themselves.
+// Sizes come from the listing, and hashes from concurrent HEAD requests for the expected objects. Any machine can
+// repeat this later and gets the same text from the same store (P6).
 
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -23,17 +22,17 @@ import { type ArtifactStore, type ListedArtifact, refused, type StoreResult, sto
 export interface ManifestOrder {
   readonly store: ArtifactStore;
   readonly runId: string;
-  /** Everybody who had something to deliver. */
+  /** All nodes that are expected to upload artifacts. */
   readonly roster: readonly string[];
   readonly signal: AbortSignal;
 }
 
-/** More and a small store throttles; fewer and a run of a terabyte takes minutes. */
+/** With more, a small store throttles; with fewer, a run of one terabyte takes minutes. */
 const HEADS_AT_ONCE = 16;
 /** 6 TB in segments of 64 MB. */
 const OBJECTS_MAX = 100_000;
 
-/** What must be there, what is missing: by asking the store, without writing to it. */
+/** Builds the manifest without writing to the store. */
 export const surveyRun = (order: ManifestOrder): Promise<StoreResult<ArtifactManifest>> => inScratch((folder) => survey(order, folder));
 
 export const writeManifest = (order: ManifestOrder): Promise<StoreResult<ArtifactManifest>> =>
@@ -46,11 +45,11 @@ export const writeManifest = (order: ManifestOrder): Promise<StoreResult<Artifac
     return put.ok ? surveyed : put;
   });
 
-/** What the nodes of the roster say that they put there; whoever has said nothing is not in it. */
+/** Returns the file list of each node in the roster. Nodes that have not uploaded a list are omitted. */
 export const nodeLists = (order: ManifestOrder): Promise<StoreResult<ReadonlyMap<string, NodeList>>> =>
   inScratch((folder) => readLists(order, null, folder));
 
-/** Those of the roster whose final list is in the store. */
+/** Returns the nodes in the roster whose final list is in the store. */
 export async function finishedNodes(order: ManifestOrder): Promise<StoreResult<readonly string[]>> {
   const lists = await nodeLists(order);
   return lists.ok ? stored([...lists.value.values()].filter(({ isFinal }) => isFinal).map(({ node }) => node)) : lists;
@@ -91,8 +90,8 @@ async function listRun({ store, runId, signal }: ManifestOrder): Promise<StoreRe
 }
 
 /**
- * A list that cannot be read is as good as none: the node then has a gap. A store that does not answer is a problem.
- * `listed` null = ask for each.
+ * An unreadable list counts as missing, which is reported as a gap. An unreachable store is an error. If `listed` is
+ * null, the list of every node is requested.
  */
 async function readLists(
   { store, runId, roster, signal }: ManifestOrder,
@@ -105,7 +104,7 @@ async function readLists(
     const key = `${nodePrefix(runId, node)}${LIST_NAME}`;
     if (listed?.has(key) === false) continue;
     const got = await store.getFile(key, path, signal);
-    // Between the listing and now, or while it is replaced: the next look finds it.
+    // The list was removed after the listing or is being replaced. The next attempt will find it.
     if (!got.ok && ['corrupt', 'not-found'].includes(got.problems[0]?.cause ?? '')) continue;
     if (!got.ok) return got;
     const list = parseNodeList(await readFile(path, 'utf8'), node);

@@ -1,24 +1,24 @@
-// What must be in the artifact store after a run, by node and file with size and SHA-256, and what of it is missing:
-// pure comparison of the nodes' own lists with what the store says it holds. A node that never delivered its list is a
-// gap with a name, not silence. `holes` are ranges of a source that no segment covers: bytes that were lost between a
-// node's file and its list. Asking the store, and writing the manifest into it, is manifest-writer.ts.
+// Builds the artifact manifest of a run: the expected files of each node, with size and SHA-256, and the gaps. It is a
+// pure comparison of the nodes' file lists with the objects in the store. A node that never uploaded its list is
+// reported as a gap, and so is a hole, which is a byte range of a source that no segment covers. Store access is in
+// manifest-writer.ts.
 
 import { canonicalJson } from '../base/canonical.ts';
 import type { ArtifactsSummary } from '../report/summary-types.ts';
 import type { SealedSegment } from './ledger.ts';
 
-/** A node's own word on what it put into the store. */
+/** The list of segments that a node reports having uploaded. */
 export interface NodeList {
   readonly version: 1;
   readonly node: string;
-  /** False while the run goes on, and when the node ended with segments it could not deliver. */
+  /** False during the run, and if the node stopped with segments that it could not upload. */
   readonly isFinal: boolean;
   readonly segments: readonly SealedSegment[];
   /** Bytes that the node had to drop, by source. */
   readonly lostBytes: Readonly<Record<string, number>>;
 }
 
-/** What the store says about an object; null hash = it was not asked or does not know. */
+/** Object metadata reported by the store. The hash is null if it was not requested or is unknown. */
 export interface HeldArtifact {
   readonly sizeBytes: number;
   readonly sha256: string | null;
@@ -28,7 +28,7 @@ export type GapKind = 'no-list' | 'not-final' | 'absent' | 'wrong-size' | 'wrong
 export interface ArtifactGap {
   readonly kind: GapKind;
   readonly node: string;
-  /** Full key, source file or node: what the sentence is about. */
+  /** The affected key, source file or node. */
   readonly what: string;
   readonly detail: string;
 }
@@ -40,26 +40,26 @@ export interface ArtifactManifest {
   readonly fileCount: number;
   readonly totalBytes: number;
   readonly gaps: readonly ArtifactGap[];
-  /** When more were found than `gaps` holds. */
+  /** Number of gaps that did not fit in `gaps`. */
   readonly gapsLeftOut: number;
 }
 
-/** A summary is on a screen; the manifest in the store holds all of them. */
+/** Maximum gaps shown in the summary. The manifest in the store lists the rest. */
 const GAPS_SHOWN = 20;
-/** A manifest is read by people; a store that lost everything must not make it a copy of the lists. */
+/** Keeps the manifest readable when the store has lost everything. */
 const GAPS_MAX = 10_000;
 
-/** `RUN/NODE/` before each key of a node, `RUN/` before the manifest. */
+/** Returns the key prefix of a node's objects, `RUN/NODE/`. The manifest is stored under `RUN/`. */
 export const nodePrefix = (runId: string, node: string): string => `${runId}/${node}/`;
 export const LIST_NAME = 'files.json';
 export const MANIFEST_NAME = 'artifacts.json';
 
 export interface ManifestFacts {
   readonly runId: string;
-  /** Everybody who had something to deliver. */
+  /** All nodes that are expected to upload artifacts. */
   readonly roster: readonly string[];
   readonly lists: ReadonlyMap<string, NodeList>;
-  /** By full key, as the store has them. */
+  /** Stored objects by full key. */
   readonly held: ReadonlyMap<string, HeldArtifact>;
 }
 
@@ -78,10 +78,10 @@ export function buildManifest(facts: ManifestFacts): ArtifactManifest {
   };
 }
 
-/** Same facts, same text. */
+/** Serializes the manifest deterministically. */
 export const manifestText = (manifest: ArtifactManifest): string => `${canonicalJson(manifest)}\n`;
 
-/** The manifest as the summary shows it. `names` are the nodes' short ones. */
+/** Condenses the manifest for the run summary. `names` maps node IDs to short names. */
 export function artifactsSummary(store: string, manifest: ArtifactManifest, names: ReadonlyMap<string, string>): ArtifactsSummary {
   const { fileCount, totalBytes, gaps, gapsLeftOut } = manifest;
   const shown = gaps.slice(0, GAPS_SHOWN).map((gap) => ({ ...gap, name: names.get(gap.node) ?? gap.node }));
@@ -91,17 +91,17 @@ export function artifactsSummary(store: string, manifest: ArtifactManifest, name
 
 function gapsOfNode({ runId, lists, held }: ManifestFacts, node: string): ArtifactGap[] {
   const list = lists.get(node);
-  if (list === undefined) return [{ kind: 'no-list', node, what: node, detail: 'never delivered the list of its files' }];
+  if (list === undefined) return [{ kind: 'no-list', node, what: node, detail: 'never uploaded its file list' }];
   const gaps: ArtifactGap[] = [];
   if (!list.isFinal)
-    gaps.push({ kind: 'not-final', node, what: node, detail: 'its last list was not its final one: later files are unknown' });
+    gaps.push({ kind: 'not-final', node, what: node, detail: 'its final file list was not uploaded: later files are unknown' });
   for (const segment of list.segments) {
     const key = `${nodePrefix(runId, node)}${segment.key}`;
     const gap = gapOf(segment, held.get(key));
     if (gap !== null) gaps.push({ ...gap, node, what: key });
   }
   for (const [source, bytes] of Object.entries(list.lostBytes)) {
-    if (bytes > 0) gaps.push({ kind: 'lost', node, what: source, detail: `${bytes} bytes were dropped: the disk's share was full` });
+    if (bytes > 0) gaps.push({ kind: 'lost', node, what: source, detail: `${bytes} bytes were dropped: the disk quota was exhausted` });
   }
   return [...gaps, ...holesOf(list)];
 }
@@ -113,7 +113,7 @@ function gapOf(segment: SealedSegment, held: HeldArtifact | undefined): Pick<Art
   if (held.sha256 === segment.sha256) return null;
   return {
     kind: 'wrong-hash',
-    detail: held.sha256 === null ? 'the store knows no hash of it' : `hash ${held.sha256} instead of ${segment.sha256}`,
+    detail: held.sha256 === null ? 'the store has no hash for it' : `hash ${held.sha256} instead of ${segment.sha256}`,
   };
 }
 
@@ -124,7 +124,8 @@ function holesOf(list: NodeList): ArtifactGap[] {
   for (const { source, generation, fromByte, toByte } of inOrder) {
     const file = `${source}#${generation}`;
     const end = ends.get(file) ?? 0;
-    if (fromByte > end) gaps.push({ kind: 'hole', node: list.node, what: source, detail: `bytes ${end} to ${fromByte} are in no file` });
+    if (fromByte > end)
+      gaps.push({ kind: 'hole', node: list.node, what: source, detail: `bytes ${end} to ${fromByte} are not in any segment` });
     ends.set(file, Math.max(end, toByte));
   }
   return gaps;

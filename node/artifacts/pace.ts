@@ -1,24 +1,25 @@
-// A bit rate limit as a pure token bucket: how long to wait before the next bytes may go. Uploads during a run share
-// the network card with the load, so they must neither exceed their share nor come in bursts that the media of the test
-// would hear: the bucket holds only a tenth of a second. Time comes in as a number; who waits is the caller.
+// A pure token bucket that limits a bit rate by computing the wait before the next bytes may be sent. Uploads during a
+// run share the network interface with the load, so they must not exceed their limit or send bursts that disturb the
+// media under test. The bucket therefore holds only 100 ms of traffic. The caller supplies the time and does the
+// waiting.
 
 import { assert } from '../base/assert.ts';
 
 export interface Pace {
   readonly rateBps: number;
-  /** Moment until which what was let go occupies the line. */
+  /** Time until which the bytes already released occupy the link. */
   readonly busyUntilMs: number;
 }
 
-/** Longer, and a pause is followed by a burst; shorter, and a late timer costs rate. */
+/** A larger value allows a burst after a pause; a smaller one loses throughput when a timer fires late. */
 const BURST_MS = 100;
 
 export function createPace(rateBps: number): Pace {
-  assert(rateBps > 0, 'a rate is more than zero bits a second');
+  assert(rateBps > 0, 'the rate must be greater than zero bits per second');
   return { rateBps, busyUntilMs: Number.NEGATIVE_INFINITY };
 }
 
-/** The pace after these bytes went at `nowMs`, and how long whoever sends next has to wait. */
+/** Accounts for `bytes` sent at `nowMs`. Returns the new state and the wait before the next send. */
 export function spend(pace: Pace, bytes: number, nowMs: number): { readonly pace: Pace; readonly waitMs: number } {
   const fromMs = Math.max(pace.busyUntilMs, nowMs - BURST_MS);
   const busyUntilMs = fromMs + (bytes * 8_000) / pace.rateBps;

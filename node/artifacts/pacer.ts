@@ -1,16 +1,16 @@
-// Waits as the pace says (pace.ts): one for all uploads of a node, so that the bound is on their sum. Bytes are taken
-// before they are sent, in small pieces, so a bound of 10 Mbit/s is kept within a tenth of a second and not only on
-// average.
+// Throttles transfers with a token bucket (token-bucket.ts). All uploads of a node share one pacer, so the limit
+// applies to their sum. Bytes are reserved in small chunks before they are sent, so the limit holds over any 100 ms and
+// not only on average.
 
 import { createPace, spend } from './pace.ts';
 import { type ArtifactClock, pause } from './store.ts';
 
 export interface Pacer {
-  /** Resolves when these bytes may go, or when `signal` aborts. */
+  /** Resolves when the bytes may be sent, or when `signal` aborts. */
   take(bytes: number, signal?: AbortSignal): Promise<void>;
 }
 
-/** What is sent at once. Smaller pieces cost a timer each, larger ones are bursts. */
+/** Bytes sent per write. Each chunk costs a timer, and larger chunks cause bursts. */
 export const PIECE_BYTES = 64 * 1024;
 const never = new AbortController().signal;
 
@@ -25,7 +25,7 @@ export function createPacer(clock: ArtifactClock, rateBps: number): Pacer {
   };
 }
 
-/** The bytes in pieces, each when it may go. */
+/** Yields `bytes` in chunks at the pacer's rate. */
 export async function* paced(bytes: Uint8Array, pacer: Pacer, signal?: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
   for (let offset = 0; offset < bytes.byteLength; offset += PIECE_BYTES) {
     const piece = bytes.subarray(offset, offset + PIECE_BYTES);

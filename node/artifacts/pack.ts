@@ -1,8 +1,7 @@
-// A segment in the making: bytes go in, zstd or gzip of them goes to a file, and the SHA-256 of what is in the file is
-// known when it is sealed, so that it is read only once more, by the upload. The file has a hidden name until it is
-// whole and on disk. Writing waits for the disk, so memory stays at the compressor's few megabytes. A segment that a
-// dead process left can be salvaged up to its last flush. Compression runs in Node's thread pool, not in the event
-// loop.
+// Writes a segment: compresses its bytes to a file with zstd or gzip and computes the SHA-256 on the way, so that only
+// the upload reads the file again. The file has a hidden name until it is complete and synced, and after a crash it can
+// be salvaged up to its last flush. Writes apply backpressure from the disk, which limits memory use to the
+// compressor's few megabytes. Compression runs in Node's thread pool.
 
 import { createHash } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
@@ -14,23 +13,23 @@ import { constants, createGunzip, createGzip, createZstdCompress, createZstdDeco
 import type { HashedFile } from './files.ts';
 import type { Packing } from './rotation.ts';
 
-/** Logs shrink to about a tenth at the lowest levels; the next ones cost twice the time for a few per cent. */
+/** Logs shrink to about a tenth at the lowest level. Higher levels take twice the time to gain a few percent. */
 const ZSTD_LEVEL = 1;
 const GZIP_LEVEL = 1;
 
 export interface OpenSegment {
-  /** Unpacked bytes so far. */
+  /** Uncompressed bytes written so far. */
   readonly rawBytes: () => number;
   write(chunk: Uint8Array): Promise<void>;
-  /** What was written so far can be salvaged. */
+  /** Flushes the compressor, so that the data written so far can be salvaged. */
   flush(): Promise<void>;
-  /** The file stands under its name, synced. */
+  /** Finishes the file, syncs it and gives it its final name. */
   seal(): Promise<HashedFile>;
-  /** Nothing of it is left. */
+  /** Deletes the partial file. */
   discard(): Promise<void>;
 }
 
-/** Where a segment is while it is made. */
+/** Returns the temporary path of a segment while it is being written. */
 export const openPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.open`);
 
 export async function openSegment(path: string, packing: Packing): Promise<OpenSegment> {
@@ -48,7 +47,7 @@ export async function openSegment(path: string, packing: Packing): Promise<OpenS
     }
   };
   const done = pipeline(packer, hashed, createWriteStream(openPath, { mode: 0o600, flush: true }));
-  // Whoever writes or seals hears of a failure; in between nobody may be waiting.
+  // `write` and `seal` report failures. This prevents an unhandled rejection between those calls.
   done.catch(() => undefined);
   const settled = (act: (done: (error?: Error | null) => void) => void): Promise<void> =>
     Promise.race([
@@ -88,7 +87,7 @@ function flushOf(packer: Duplex, packing: Packing, finished: () => void): void {
   (packer as unknown as { flush(kind: number, finished: () => void): void }).flush(kind, finished);
 }
 
-/** Unpacks; a file that is cut short gives what is readable of it. */
+/** Decompresses a file. A truncated file yields its readable part. */
 export async function* unpack(path: string, packing: Packing): AsyncGenerator<Uint8Array, void, undefined> {
   const unpacker =
     packing === 'gzip'
@@ -99,7 +98,7 @@ export async function* unpack(path: string, packing: Packing): AsyncGenerator<Ui
   yield* source.pipe(unpacker) as AsyncIterable<Uint8Array>;
 }
 
-/** Makes a whole segment of one that a dead process left; null = there was nothing readable in it. */
+/** Rebuilds a valid segment from the partial file of a crashed process. Returns null if nothing was readable. */
 export async function salvageSegment(path: string, packing: Packing): Promise<(HashedFile & { readonly rawBytes: number }) | null> {
   const leftPath = `${openPathOf(path)}.left`;
   await rename(openPathOf(path), leftPath);
@@ -107,7 +106,7 @@ export async function salvageSegment(path: string, packing: Packing): Promise<(H
   try {
     for await (const chunk of unpack(leftPath, packing)) await segment.write(chunk);
   } catch {
-    // Cut in the middle of a block: what came before it is in.
+    // The file ends in the middle of a block. The earlier blocks have been copied.
   }
   const rawBytes = segment.rawBytes();
   const sealed = rawBytes === 0 ? null : await segment.seal();

@@ -1,13 +1,12 @@
-// Whether an upload that was interrupted goes on or begins again, as pure decisions over three facts: what stands in
-// the state file beside the source, what is to be uploaded now, and which parts the store says it has (S3 API,
-// ListParts). It goes on only when all of them agree; in doubt it begins again, which costs bytes and never
-// correctness. A part counts as sent when the store lists it under the tag that we recorded, or under the MD5 of its
-// bytes (the answer came, but we died before writing it down).
+// Decides whether an interrupted multipart upload resumes or restarts. It resumes only if the local state file, the
+// requested upload and the store's part list (S3 ListParts) agree; restarting costs bandwidth but never correctness. A
+// part counts as uploaded if the store lists it with the recorded ETag or with the MD5 of its bytes. The MD5 covers a
+// crash between receiving the response and recording it.
 
 export interface SentPart {
-  /** From 1. */
+  /** Part number, starting at 1. */
   readonly number: number;
-  /** The store's ETag, with its quotes as given. */
+  /** The store's ETag, including any quotes. */
   readonly tag: string;
   readonly sizeBytes: number;
 }
@@ -27,49 +26,49 @@ export type UploadOrder = Omit<UploadState, 'version' | 'uploadId' | 'parts'>;
 
 export type ListedParts =
   | { readonly kind: 'listed'; readonly parts: readonly SentPart[] }
-  /** The store has forgotten the upload: completed, aborted or expired. */
+  /** The upload no longer exists: it was completed, aborted or has expired. */
   | { readonly kind: 'gone' }
-  /** The store does not know the call, or refuses it. */
+  /** The store does not support ListParts or rejected the request. */
   | { readonly kind: 'unlisted'; readonly why: string };
 
 export type ResumePlan =
   | { readonly kind: 'fresh'; readonly why: string; readonly abandonedUploadId: string | null }
   | { readonly kind: 'resume'; readonly uploadId: string; readonly recorded: readonly SentPart[]; readonly listed: readonly SentPart[] };
 
-/** S3 takes at most this many parts. */
+/** S3 limit on the number of parts. */
 export const PARTS_MAX = 10_000;
 const STATE_CHARACTERS_MAX = 4_000_000;
 const MEBIBYTE = 1024 * 1024;
 
 /**
- * The least part size that is at least `wantedBytes` and keeps the file within PARTS_MAX parts. Same file, same size:
- * an upload can only resume with equal parts.
+ * Returns the smallest part size that is at least `wantedBytes` and keeps the file within PARTS_MAX parts. The result
+ * is deterministic, because an upload can only resume with the same part size.
  */
 export function partBytesFor(sizeBytes: number, wantedBytes: number): number {
   const leastBytes = Math.ceil(sizeBytes / PARTS_MAX);
   return Math.max(wantedBytes, Math.ceil(leastBytes / MEBIBYTE) * MEBIBYTE);
 }
 
-/** Why the state does not fit the order, or null when the store may be asked for its parts. */
+/** Returns why the saved state does not match the requested upload, or null if it matches. */
 export function mismatchOf(state: UploadState, order: UploadOrder): string | null {
-  if (state.store !== order.store || state.key !== order.key) return 'it was on its way to another place';
-  if (state.sizeBytes !== order.sizeBytes || state.sha256 !== order.sha256) return 'the file has changed since';
-  if (state.partBytes !== order.partBytes) return 'it was cut into parts of another size';
+  if (state.store !== order.store || state.key !== order.key) return 'the destination has changed';
+  if (state.sizeBytes !== order.sizeBytes || state.sha256 !== order.sha256) return 'the file has changed';
+  if (state.partBytes !== order.partBytes) return 'the part size has changed';
   return null;
 }
 
 export function planResume(state: UploadState, listed: ListedParts): ResumePlan {
   const { uploadId, parts } = state;
-  if (listed.kind === 'gone') return { kind: 'fresh', why: 'the store no longer knows the upload', abandonedUploadId: null };
+  if (listed.kind === 'gone') return { kind: 'fresh', why: 'the upload no longer exists in the store', abandonedUploadId: null };
   if (listed.kind === 'unlisted') {
-    return { kind: 'fresh', why: `the store does not list the parts it has (${listed.why})`, abandonedUploadId: uploadId };
+    return { kind: 'fresh', why: `the store did not list the uploaded parts (${listed.why})`, abandonedUploadId: uploadId };
   }
   return { kind: 'resume', uploadId, recorded: parts, listed: listed.parts };
 }
 
 const bare = (tag: string): string => tag.replaceAll('"', '').toLowerCase();
 
-/** The tag of the part when the store has exactly these bytes already, else null. */
+/** Returns the part's ETag if the store already has exactly these bytes, otherwise null. */
 export function tagOfSent(
   plan: ResumePlan,
   part: { readonly number: number; readonly sizeBytes: number; readonly md5: string },
@@ -78,21 +77,19 @@ export function tagOfSent(
   const listed = plan.listed.find(({ number }) => number === part.number);
   if (listed === undefined || listed.sizeBytes !== part.sizeBytes) return null;
   if (bare(listed.tag) === part.md5) return listed.tag;
-  // Not an MD5: the store encrypts. Then our own record must say the same.
+  // An encrypting store returns ETags that are not MD5 hashes, so the ETag must match the recorded one.
   const recorded = plan.recorded.find(({ number }) => number === part.number);
   return recorded !== undefined && bare(recorded.tag) === bare(listed.tag) && !isMd5(listed.tag) ? listed.tag : null;
 }
 
 const isMd5 = (tag: string): boolean => /^[0-9a-f]{32}$/.test(bare(tag));
 
-/**
- * Whether the tag says that the store has other bytes than those sent. Stores that encrypt give tags that say nothing.
- */
+/** Returns true if the ETag shows that the store received different bytes. The ETags of an encrypting store cannot be checked. */
 export function isOtherThanSent(tag: string, md5: string, isEncrypted: boolean): boolean {
   return !isEncrypted && isMd5(tag) && bare(tag) !== md5;
 }
 
-/** Null when the text is not a state file of ours: cut short, from another version, or somebody else's. */
+/** Returns null if the text is not a valid state file: truncated, from another version, or from another program. */
 export function parseUploadState(text: string): UploadState | null {
   if (text.length > STATE_CHARACTERS_MAX) return null;
   let value: Partial<UploadState>;

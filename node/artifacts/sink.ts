@@ -1,8 +1,7 @@
-// Output that never touches the disk unpacked: a producer (a simulator's stdout, a capture) writes into a sink, which
-// packs it as it comes, seals a segment when it is full or old, and begins the next. A producer must not be held up by
-// a disk, so writing returns at once: what does not fit, into memory or into the spool's share of the disk, is dropped
-// and counted, and the manifest shows it as lost. A segment that a killed node left half made is salvaged at the next
-// start (collector.ts).
+// A sink compresses output as it arrives (a simulator's stdout, a packet capture), so that it is never on disk
+// uncompressed. It seals a segment when the segment is full or old, and then starts the next. Writes never block the
+// producer: data that fits neither in memory nor in the spool quota is dropped, counted and shown as lost in the
+// manifest. A partial segment left by a crash is salvaged at the next start (collector.ts).
 
 import type { HashedFile } from './files.ts';
 import { type OpenSegment, openSegment } from './pack.ts';
@@ -11,29 +10,26 @@ import type { Packing, RotationRules } from './rotation.ts';
 export interface SinkInit {
   readonly rules: RotationRules;
   readonly packing: Packing;
-  /** Where the segment that begins at this byte is made. */
+  /** Returns the path of the segment that starts at this offset. */
   readonly pathOf: (fromByte: number) => string;
   readonly fromByte: number;
   readonly roomBytes: () => number;
   readonly nowMs: () => number;
-  /** Also the promise that the next segment waits for. */
+  /** The next segment waits for the returned promise. */
   readonly onSealed: (file: HashedFile, fromByte: number, toByte: number) => Promise<void>;
   readonly onProblem: (error: unknown) => void;
 }
 
 export interface Sink {
-  /** False when it was dropped. */
+  /** Returns false if the chunk was dropped. */
   write(chunk: Uint8Array): boolean;
-  /** Seals what is old, and makes the rest salvageable. */
+  /** Seals the current segment if it is old enough, and otherwise flushes it so that it can be salvaged. */
   tick(): Promise<void>;
   close(): Promise<void>;
   lostBytes(): number;
 }
 
-/**
- * Waiting for the compressor. A simulator that writes faster than 4 MB in the time of one write of the disk loses
- * lines.
- */
+/** Maximum bytes queued for the compressor. A simulator that writes more than 4 MB during one disk write loses lines. */
 const QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 
 export function createSink(init: SinkInit): Sink {
@@ -46,7 +42,7 @@ export function createSink(init: SinkInit): Sink {
   let isClosed = false;
   let work: Promise<void> = Promise.resolve();
 
-  /** One thing after the other; a failure (the disk is full) drops the segment in the making, and is told. */
+  /** Serializes operations. A failure, such as a full disk, discards the current segment and is reported. */
   const inTurn = (act: () => Promise<void>): Promise<void> => {
     work = work.then(act).catch(async (error) => {
       lostBytes += segment?.rawBytes() ?? 0;

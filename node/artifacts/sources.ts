@@ -1,6 +1,6 @@
-// The growing files that a follower knows, by their inode: one that its writer rotates away (`x.log` to `x.log.1`) goes
-// on under its first name, and one that was emptied, or replaced by a new file of the same name, begins a new
-// generation, so that no two ranges ever share a key. Begins with what the ledger remembers of an earlier life.
+// Tracks the followed files by inode, starting from the state in the ledger. A rotated file (`x.log` to `x.log.1`)
+// continues under its original name. A file that is truncated, or replaced by a new file with the same name, starts a
+// new generation, so that no two byte ranges have the same key.
 
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import type { Ledger, SourceMark } from './ledger.ts';
 
 export interface Source extends SourceMark {
   readonly inode: string;
-  /** Where it is now, and how long; null = it has not been seen in this life. */
+  /** Current path, or null if this process has not seen the file yet. */
   path: string | null;
   sizeBytes: number;
   takenBytes: number;
@@ -17,10 +17,10 @@ export interface Source extends SourceMark {
 }
 
 export interface Sources {
-  /** Looks at the file; null = it is gone. */
+  /** Updates and returns the state of the file, or null if the file no longer exists. */
   see(path: string, nowMs: number): Promise<Source | null>;
   find(source: string, generation: number): Source | undefined;
-  /** It was deleted. */
+  /** Removes a source whose file was deleted. */
   forget(source: Source): void;
 }
 
@@ -53,7 +53,7 @@ export function createSources(folder: string, before: Ledger): Sources {
       throw error;
     });
     if (found === null) return null;
-    // A file system gives the inode of a deleted file away again; not with the same birth.
+    // File systems reuse inode numbers, so the birth time is part of the identity.
     const inode = `${found.ino}-${found.birthtimeMs}`;
     const sizeBytes = Number(found.size);
     let source = sources.get(inode) ?? begin(inode, path, nowMs);

@@ -1,9 +1,8 @@
-// The contract of an artifact store: where the nodes of a run leave their logs, windows and captures, and where the
-// report is rebuilt from (P6). Every node writes to it by itself, so that terabytes pass through no single node.
-// Implementations are adapters (dir-store.ts, s3-store.ts); test/compliance/artifact-store.ts runs the same suite over
-// all. Each object carries the SHA-256 of its bytes as metadata of our own, because most S3 clones verify nothing; a
-// put is confirmed only when the store itself says that the object is there with that size and hash, and a get is
-// compared. Nothing expected throws: a failure is a value with a cause, which says whether trying again helps.
+// The interface of an artifact store, which holds the logs, windows and captures of a run and from which the report can
+// be rebuilt (P6). Every node uploads directly, so no single node carries all the data. Each object has its SHA-256 as
+// custom metadata, because most S3-compatible stores verify nothing: an upload is confirmed only when the store reports
+// that size and hash, and downloads are verified. Expected failures are returned as values whose cause shows whether a
+// retry can help; test/compliance/artifact-store.ts runs one suite against all implementations.
 
 import type { Problem } from '../base/errors.ts';
 
@@ -54,17 +53,14 @@ const CODES: Readonly<Record<StoreCause, StoreProblem['code']>> = {
   'wrong-endpoint': 'QUILT_STORE_WRONG_ENDPOINT',
 };
 
-/**
- * Passes by itself, as far as one can know. The others want somebody to change something; an uploader keeps the file
- * for both.
- */
+/** Causes that are likely to be transient. The others need operator action. The uploader keeps the file in both cases. */
 const PASSING: ReadonlySet<StoreCause> = new Set<StoreCause>(['corrupt', 'slow', 'store-fault', 'throttled', 'unreachable']);
 export const isPassing = ({ cause }: StoreProblem): boolean => PASSING.has(cause);
 
 export interface ArtifactInfo {
   readonly key: string;
   readonly sizeBytes: number;
-  /** Lower-case hex; null = the object was not put by this program. */
+  /** Lowercase hex, or null if the object was not uploaded by this program. */
   readonly sha256: string | null;
 }
 
@@ -75,66 +71,61 @@ export interface ListedArtifact {
 
 export interface ArtifactPage {
   readonly items: readonly ListedArtifact[];
-  /** Pass it as `after` for the next page; null = this was the last. */
+  /** Pass this as `after` to get the next page. Null on the last page. */
   readonly next: string | null;
 }
 
 export interface PutOptions {
   readonly signal: AbortSignal;
-  /** Of the file, when it is known already; else the file is read once more for it. */
+  /** Hash of the file, if already known. Otherwise the file is read an extra time to compute it. */
   readonly sha256?: string;
-  /** Sentences for the log: an upload was resumed, or began again, and why. */
+  /** Receives log messages, such as why an upload was resumed or restarted. */
   readonly onNote?: (note: string) => void;
 }
 
-/** A put that the store has confirmed. */
+/** An upload that the store has confirmed. */
 export interface PutReceipt extends ArtifactInfo {
   readonly sha256: string;
-  /** Bytes that an interrupted upload had left there, and that were not sent again. */
+  /** Bytes reused from an interrupted upload. */
   readonly resumedBytes: number;
 }
 
-/**
- * Keys are what `keyComplaint` of address.ts lets pass. Every call ends soon after `signal` aborts, with the cause
- * 'aborted'.
- */
+/** Keys must pass `validateKey` (address.ts). Every call ends with the cause 'aborted' soon after `signal` aborts. */
 export interface ArtifactStore {
-  /** As the operator wrote it; without credentials. */
+  /** The address as the operator wrote it, without credentials. */
   readonly address: string;
   /**
-   * Replaces what is there. Interrupted, it leaves nothing under the key, and may leave a file `${path}.upload` that
-   * lets the next try resume.
+   * Uploads a file, replacing any existing object. An interrupted upload leaves nothing under the key, and may leave a
+   * file `${path}.upload` from which the next attempt resumes.
    */
   putFile(key: string, path: string, options: PutOptions): Promise<StoreResult<PutReceipt>>;
-  /** The file appears whole and compared, or not at all. */
+  /** Downloads an object atomically: the file appears only when it is complete and verified. */
   getFile(key: string, path: string, signal: AbortSignal): Promise<StoreResult<ArtifactInfo>>;
-  /** Null = there is no such object. */
+  /** Returns null if the object does not exist. */
   head(key: string, signal: AbortSignal): Promise<StoreResult<ArtifactInfo | null>>;
   /**
-   * Keys that begin with `prefix`, sorted, at most `limit` (and LIST_PAGE_MAX, the default) a page; after '' comes the
-   * first.
+   * Lists the keys that begin with `prefix`, in sorted order. A page holds at most `limit` keys (default and maximum:
+   * LIST_PAGE_MAX). Pass '' as `after` for the first page.
    */
   list(prefix: string, after: string, signal: AbortSignal, limit?: number): Promise<StoreResult<ArtifactPage>>;
-  /** What is not there is deleted. */
+  /** Succeeds even if the object does not exist. */
   delete(key: string, signal: AbortSignal): Promise<StoreResult<null>>;
-  /**
-   * Writes, reads and deletes a small object. Everything wrong with the store, each with what to do; empty = it works.
-   */
+  /** Writes, reads and deletes a small object. Returns every problem found, each with a hint, or an empty list if the store works. */
   check(signal: AbortSignal): Promise<readonly StoreProblem[]>;
   close(): void;
 }
 
 export const LIST_PAGE_MAX = 1000;
 
-/** The part of a clock that this folder needs; the runtime's clock is one. */
+/** The subset of the runtime's clock that artifact collection needs. */
 export interface ArtifactClock {
-  /** Monotonic, ms. */
+  /** Monotonic time in milliseconds. */
   readonly nowMs: () => number;
-  /** Calls back once after about `ms`; the answer cancels it. */
+  /** Calls `callback` once after about `ms`. Returns a function that cancels the timer. */
   readonly after: (ms: number, callback: () => void) => () => void;
 }
 
-/** Resolves after about `ms`, or at once when `signal` is aborted. */
+/** Resolves after about `ms`, or immediately when `signal` aborts. */
 export function pause(clock: ArtifactClock, ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted || ms <= 0) return Promise.resolve();
   return new Promise((resolve) => {

@@ -1,14 +1,14 @@
-// Keeps buffers that have passed from piling up. Each piece of a file that is packed or sent leaves a buffer behind,
-// outside of the heap; V8 looks for those only after some 64 MB of them, which for a node is as much as everything else
-// it holds. So every few megabytes it is told to look: a minor collection for what lives shortly (about 1 ms), a major
-// one for what waits for a network (about 10 ms). Node hands that function out only to contexts made after the flag was
-// set. Where it does not, memory is a few tens of megabytes higher, and nothing else changes.
+// Triggers garbage collection during large transfers. Each compressed or uploaded chunk leaves an off-heap buffer
+// behind, and V8 only collects those after about 64 MB, which would double a node's memory use. A minor collection
+// (about 1 ms) frees short-lived buffers, and a major one (about 10 ms) frees those that waited for the network. Node
+// exposes `gc` only to contexts created after the flag is set; if it is unavailable, memory use is a few tens of
+// megabytes higher.
 
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 export interface Tidier {
-  /** So many bytes went through buffers that nobody holds any more. */
+  /** Records that buffers with this many bytes have become garbage. */
   passed(bytes: number): void;
 }
 
@@ -23,7 +23,7 @@ function collector(): Collect | null {
   return typeof found === 'function' ? (found as Collect) : null;
 }
 
-/** More often than each `bytesBetween` costs time, less often memory. */
+/** `bytesBetween` is the interval between collections. A smaller value costs CPU time, and a larger one costs memory. */
 export function createTidier(kind: Kind, bytesBetween: number): Tidier {
   let bytesSince = 0;
   return {

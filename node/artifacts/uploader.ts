@@ -1,14 +1,13 @@
-// Sends finished files to the store, a few at once, until the store has confirmed each: only then is its owner told,
-// who may delete it. There is no last try: a store that is down, slow or full leaves files on this machine's disk,
-// bounded by whoever makes them, and a mistake of the operator's (denied, no such bucket) can be put right while the
-// run goes on. What is wrong is told at once and again when it changes, not at every try. After a failure a sender
-// waits, longer each time, with jitter.
+// Uploads finished files with limited concurrency, and notifies the owner only after the store has confirmed a file.
+// Retries are unlimited and use exponential backoff with jitter: files stay on disk while the store is down, slow or
+// full, and an operator can fix a configuration error (access denied, missing bucket) during the run. The producer
+// limits disk use. A problem is reported when it first occurs and when its cause changes, not on every retry.
 
 import { backOffMs } from './rotation.ts';
 import { type ArtifactClock, type ArtifactStore, pause, type StoreProblem } from './store.ts';
 
 export interface OutgoingFile {
-  /** In the store. */
+  /** Key in the store. */
   readonly key: string;
   readonly path: string;
   readonly sizeBytes: number;
@@ -18,11 +17,11 @@ export interface OutgoingFile {
 export interface UploaderInit {
   readonly store: ArtifactStore;
   readonly clock: ArtifactClock;
-  /** 0 up to 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
-  /** Files in flight; each holds the store's part buffers. */
+  /** Maximum concurrent uploads. Each one holds the store's part buffers. */
   readonly filesAtOnce: number;
-  /** The store has it. Rejecting means that this could not be written down, and sends it again. */
+  /** Called when the store has confirmed the file. If the promise rejects, the file is uploaded again. */
   readonly onConfirmed: (file: OutgoingFile) => Promise<void>;
   readonly onProblem: (problem: StoreProblem, file: OutgoingFile) => void;
   readonly onNote: (note: string) => void;
@@ -39,12 +38,12 @@ export interface UploaderCounters {
 
 export interface Uploader {
   add(file: OutgoingFile): void;
-  /** Not confirmed yet, those in flight first. */
+  /** Returns the unconfirmed files, starting with those in flight. */
   waiting(): readonly OutgoingFile[];
   counters(): UploaderCounters;
   /** Resolves when nothing is waiting, or `signal` aborts. */
   idle(signal: AbortSignal): Promise<void>;
-  /** Gives up what is in flight; it stays on disk, and resumes when it is added again. */
+  /** Aborts the uploads in flight. Their files stay on disk and resume when they are added again. */
   stop(): Promise<void>;
 }
 
@@ -62,14 +61,14 @@ export function createUploader(init: UploaderInit): Uploader {
   let failedTries = 0;
   let waitingBytes = 0;
 
-  /** Null = confirmed. */
+  /** Returns null if the upload was confirmed. */
   const send = async (file: OutgoingFile): Promise<StoreProblem | null> => {
     const put = await store.putFile(file.key, file.path, { signal: stopping.signal, sha256: file.sha256, onNote: init.onNote });
     if (!put.ok) return put.problems[0] as StoreProblem;
     try {
       await init.onConfirmed(file);
     } catch (error) {
-      const message = `${file.path}: sent, but not written down: ${(error as Error).message}`;
+      const message = `${file.path}: uploaded, but could not be recorded: ${(error as Error).message}`;
       return { cause: 'local-file', code: 'QUILT_STORE_LOCAL_FILE', message, hint: 'free some space in the data folder' };
     }
     confirmedFiles += 1;
@@ -106,7 +105,7 @@ export function createUploader(init: UploaderInit): Uploader {
     if (senders.size >= init.filesAtOnce || stopping.signal.aborted) return;
     const sender = work().finally(() => {
       senders.delete(sender);
-      // One that came after the last look at the queue.
+      // A file may have been added after the last check of the queue.
       if (queue.length > 0) start();
       if (senders.size > 0) return;
       for (const callback of idleCallbacks) callback();

@@ -1,7 +1,7 @@
-// The contract of an endpoint type (level 1). A new endpoint type is one new file (or folder with index.ts) in this
-// folder that exports `endpointType: EndpointType`. The registry finds it by scanning the folder; the compliance suite
-// then tests it because it exists. An endpoint never throws for what the target does: failures of the target are data
-// (ctx.fail), failures of the generator are ctx.broken.
+// The interface of an endpoint type. To add a type, add a file (or a folder with an index.ts) to this folder that
+// exports `endpointType: EndpointType`; the registry discovers it, and the compliance suite tests it automatically. An
+// endpoint never throws because of the target's behavior. It reports target errors with `context.fail` and generator
+// errors with `context.reportGeneratorError`.
 
 import type { ZodType } from 'zod';
 import type { Clock } from '../base/clock.ts';
@@ -14,54 +14,52 @@ import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { ScoredMedia } from '../report/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../report/stats-types.ts';
 
-/** What a check may ask of the machine; paths are relative to the scenario. */
+/** Read-only access to the machine for validation. Paths are relative to the scenario. */
 export interface MachineFacts {
   fileExists(path: string): boolean;
   commandExists(name: string): boolean;
-  /** What is in a file, or why it cannot be read. */
+  /** Returns the contents of a file, or the reason why it cannot be read. */
   read(path: string): Result<Uint8Array>;
 }
 
 export interface EndpointType<Options = unknown> {
-  /** The word in a scenario's `type:`. */
+  /** The value of `type:` in a scenario. */
   readonly type: string;
   readonly summary: string;
-  /** Shape of the group's `behavior:` (strict object; unknown keys are errors). */
+  /** Schema of the group's `behavior:`. It must be a strict object, so that unknown keys are errors. */
   readonly options: ZodType<Options>;
-  /** Checks beyond shape, e.g. a program that is not there. `key` is relative to the behaviour. */
+  /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
   readonly check?: (options: Options, facts: MachineFacts) => Problem[];
-  /**
-   * What is taken as it stands, and hardly meant: notes of `validate`. `written`: the behaviour without its defaults.
-   */
+  /** Warnings of `validate` about options that are valid but probably unintended. `written` is the behavior before defaults are applied. */
   readonly remarks?: (options: Options, written: unknown, facts: MachineFacts) => Problem[];
   /**
-   * host:port (or URLs) this behaviour will send load to, so that the manifest can list them (P7). Templates with
-   * ${meeting.x} return the template.
+   * Returns the host:port pairs or URLs that this behavior sends load to, for the manifest's target allowlist (P7).
+   * Templates such as ${meeting.x} are returned unexpanded.
    */
   readonly targets: (options: Options) => readonly string[];
   readonly metrics: readonly MetricDeclaration[];
-  /** Metrics that these options add (exec: what the program says it reports). */
+  /** Additional metrics that depend on the options, such as those that an `exec` program declares. */
   readonly metricsOf?: (options: Options) => readonly MetricDeclaration[];
   /**
-   * All values that a tag of its metrics can have with these options, e.g. the names of the requests: a threshold on
-   * another one could never be judged.
+   * All values that each metric tag can have with these options, such as the request names. A threshold on any other
+   * value could never be evaluated.
    */
   readonly tagValues?: (options: Options) => Readonly<Record<string, readonly string[]>>;
   /**
-   * Template names of its own beside those of EndpointContext.values, e.g. 'message.id'; 'captured.NAME' of a
-   * `captures:` map is known without.
+   * Template names in addition to those of EndpointContext.values, such as 'message.id'. The 'captured.NAME' entries of
+   * a `captures:` map need not be listed.
    */
   readonly names?: readonly string[];
-  /** Thousandths of a core that one active endpoint needs, measured; 0.5 is allowed. */
+  /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
   readonly costMillicores: (options: Options) => number;
   /**
-   * Bits a second that one active endpoint sends, headers included: what traffic costs is estimated from it. Left out:
-   * nobody can know, and the estimate says so.
+   * Bits per second that one active endpoint sends, including headers. Used to estimate traffic cost. If omitted, the
+   * estimate states that the traffic is unknown.
    */
   readonly uplinkBps?: (options: Options) => number;
   /**
-   * Connections that one active endpoint holds all the time it is there. A worker has only so many, and nodes start more
-   * workers for more. Left out: few at a time, which nobody needs to count.
+   * Connections that one active endpoint keeps open for its whole session. A worker has a connection limit, so nodes
+   * start more workers as needed. Omit it if the type holds only a few connections at a time.
    */
   readonly connections?: (options: Options) => HeldConnections;
   /**
@@ -69,15 +67,18 @@ export interface EndpointType<Options = unknown> {
    * endpoint runs with its options unchanged and is asked to leave after that time.
    */
   readonly once?: (options: Options, stayMs: number) => OncePlan<Options>;
-  /** Called once per worker and group (and part of its `impairment`) before the run: shared agents, pools, compiled templates. */
+  /**
+   * Called before the run, once per worker and group (and per part of its `impairment`), to create shared state:
+   * agents, pools, compiled templates.
+   */
   readonly prepare: (group: GroupContext<Options>) => Promise<EndpointFactory>;
 }
 
-/** Describes how `run --once` plays one endpoint of a group. */
+/** Describes how `run --once` runs one endpoint of a group. */
 export interface OncePlan<Options> {
   /** The options for a single pass, without repetition, reconnection or long waits. */
   readonly options: Options;
-  /** The endpoint ends by itself, as a journey or a call does. Otherwise it is asked to leave. */
+  /** True if the endpoint finishes without being asked to leave, as a journey or a call does. */
   readonly endsItself?: boolean;
   /**
    * Set if other endpoints may depend on this one (a callee, a publisher, a listener): it starts first and leaves last. The
@@ -94,7 +95,10 @@ export interface OncePlan<Options> {
 
 export interface Admission {
   (url: string): void;
-  /** They match host:port in lower case, for a program that must decide by itself. Left out: it may admit nothing. */
+  /**
+   * Patterns that match the lowercase host:port of allowed targets, for an external program that must enforce the
+   * allowlist itself. If omitted, the program must allow nothing.
+   */
   readonly patterns?: readonly RegExp[];
 }
 
@@ -103,11 +107,14 @@ export interface GroupContext<Options> {
   readonly options: Options;
   readonly recorder: Recorder;
   readonly clock: Clock;
-  /** Since 1970, for what a target compares with its own calendar, as a token's expiry. Never for measuring. */
+  /**
+   * Unix time in milliseconds, for values that a target compares with its own clock, such as a token's expiry. Never
+   * use it for measurements.
+   */
   readonly wallNowMs: () => number;
-  /** Refuses (throws TargetRefused) any host that the manifest does not list. Call before connecting anywhere. */
+  /** Throws for any host that the manifest does not list. Call it before every connection. */
   readonly admitTarget: Admission;
-  /** What an endpoint type knows about the generator itself (P8): it marks the window of this second. */
+  /** Reports problems of the generator itself (P8), which are recorded in the current window. */
   readonly health: GeneratorNotes;
   /** Folder for files of this run (logs of external programs). */
   readonly workFolder: string;
@@ -119,36 +126,39 @@ export interface GroupContext<Options> {
 
 export interface EndpointFactory {
   readonly create: (context: EndpointContext) => Endpoint;
-  /** Brings the recorder up to date with what is counted elsewhere (bytes of sockets). Called before every delta. */
+  /** Updates the recorder with values that are counted elsewhere, such as socket bytes. Called before every delta. */
   readonly flush?: () => void;
-  /** Rows for this delta alone, after `flush`: what has too many names for the recorder to keep (report/pairs.ts). */
+  /**
+   * Returns series for this delta only, after `flush`. Use it for series whose cardinality is too high for the
+   * recorder, such as publisher-subscriber pairs.
+   */
   readonly takeSeries?: () => readonly Series[];
-  /** Releases what prepare made. */
+  /** Releases the resources that `prepare` created. */
   readonly close: () => Promise<void>;
 }
 
-/** `leave`: as planned; `drain`: the run ends; `now`: without goodbyes. */
+/** `leave`: the planned end of the session. `drain`: the run is ending. `now`: stop immediately, without a graceful close. */
 export type LeaveReason = 'leave' | 'drain' | 'now';
 
-/** `over`: as wished. `lost`: against its will, which is a drop when it was up, and else an attempt that failed. */
+/** `up`: established. `over`: ended as intended. `lost`: a drop if it was up, otherwise a failed attempt. */
 export type SessionEvent = 'up' | 'over' | 'lost';
 
-/** One simulated participant's life. */
+/** One session of a virtual user. */
 export interface Endpoint {
   /**
-   * Runs the whole life: connect, behave until `context.signal` aborts (planned leave) or the behaviour is over, then
-   * leave politely. Resolves when gone. Must resolve within the group's graceful stop after the abort. A rejection is a
-   * generator fault (contract broken), never a target's.
+   * Runs the whole session: connects, performs the behavior until it ends or `context.signal` aborts, and then closes
+   * gracefully. Must resolve within the group's graceful stop time after the abort. A rejection violates this contract
+   * and counts as a generator error.
    */
   readonly run: () => Promise<void>;
   /**
-   * Called when `context.signal` aborts. Endpoints that are held by the ten thousand have it in place of a signal, which
-   * is made only for who looks at it and is as large as all the rest of a life.
+   * Called when `context.signal` aborts. High-density types use this instead of the signal, which is created lazily and
+   * needs as much memory as the rest of a session.
    */
   readonly leave?: () => void;
   /**
-   * The fault `cut`: it loses its connections now, without a goodbye, and goes on as after any such loss. Types that have
-   * it are listed in plan/trouble.ts.
+   * Injects the fault `cut`: the endpoint drops its connections immediately, without a graceful close, and recovers as
+   * after any connection loss. Types that implement it must also be listed with the client faults.
    */
   readonly cut?: () => void;
 }
@@ -156,7 +166,7 @@ export interface Endpoint {
 export interface EndpointShare {
   readonly stripe: number;
   readonly stripes: number;
-  /** Endpoints of the stripe that are planned at once, at most. */
+  /** Maximum number of concurrent endpoints planned for the stripe. */
   readonly endpointsMax: number;
 }
 
@@ -164,55 +174,58 @@ export interface EndpointContext {
   readonly endpointIndex: number;
   readonly lifeIndex: number;
   /**
-   * Values for ${...}: variables (vars.X or X), meeting.X, data.X (unique row), endpoint.index, endpoint.id,
-   * group.name. Already flat: name -> text.
+   * Template values as a flat map from name to text: variables (vars.X or X), meeting.X, data.X (a unique row),
+   * endpoint.index, endpoint.id and group.name.
    */
   readonly values: Readonly<Record<string, string>>;
   readonly rng: Rng;
   /**
-   * A group's endpoints are dealt out in stripes (endpointIndex modulo `stripes`), each of which runs in one process of
-   * the swarm at a time: what must not be used twice can be dealt out likewise.
+   * A group's endpoints are partitioned into stripes (endpointIndex modulo `stripes`), and each stripe runs in one
+   * process of the swarm at a time. Resources that must not be used twice can be partitioned in the same way.
    */
   readonly share: EndpointShare;
-  /** When this life was due to start, in clock time. Latency of the first action counts from here. */
+  /**
+   * Scheduled start of this session, in clock time. The latency of the first action is measured from it, which avoids
+   * coordinated omission.
+   */
   readonly dueMs: number;
-  /** Planned leave, in clock time: the signal will abort then at the latest, unless an operator moves it. */
+  /** Scheduled end of this session, in clock time. The signal aborts no later than this, unless an operator changes it. */
   readonly stopAtMs: number;
   /**
-   * T0 in clock time. Stamps that endpoints of other machines compare are relative to it: T0 is one moment of swarm
-   * time.
+   * Start of the run (T0) in clock time. T0 is the same instant on all nodes, so timestamps that are compared across
+   * machines are relative to it.
    */
   readonly runStartMs: number;
-  /** run() must have resolved this long after the signal aborted; with reason 'now', at once. */
+  /** Time within which run() must resolve after the signal aborts. With the reason 'now', it must resolve immediately. */
   readonly graceMs: number;
-  /** Aborted at the planned leave or at a drain; `signal.reason` is a LeaveReason. */
+  /** Aborts at the scheduled end or when the run drains. `signal.reason` is a LeaveReason. */
   readonly signal: AbortSignal;
-  /** The reason of the signal, without making one; null while the endpoint may stay. */
+  /** The abort reason, available without creating the signal. Null until the endpoint is asked to leave. */
   readonly leaving: LeaveReason | null;
-  /** Its own network, for the packet engine's streams and for WebRTC links. Left out: nothing is ever impaired. */
+  /** The endpoint's impaired link, used by the packet engine's streams and by WebRTC links. Undefined if its traffic is never impaired. */
   readonly mile?: Mile;
-  /** Tags of the group, to be put on every sample by the recorder already. */
+  /** Tags of the group. The recorder already adds them to every sample. */
   readonly tags: Tags;
   /** Counts an error of the target. The report's diagnosis comes from the cause and the fields, never from the example. */
   readonly fail: ReportError;
-  /** The generator itself did something wrong. */
+  /** Counts an error of the generator. */
   readonly broken: (cause: string, example: string) => void;
-  /** The endpoint is in (joined, connected): drives ep_join_duration and the active/joined counts. */
+  /** Reports that the endpoint has joined or connected. Feeds ep_join_duration and the active and joined counts. */
   readonly joined: () => void;
-  /** The target ended its stay before its time: it counts as one that did not get in. */
+  /** Reports that the target disconnected the endpoint early. It then counts as having failed to join. */
   readonly thrownOut: () => void;
-  /** For types that hold a call or session: what a fault dropped, kept out and let back in is counted from this. */
+  /** For types that hold a call or session. The drops, failed attempts and recoveries during a fault are counted from these events. */
   session?(event: SessionEvent): void;
-  /** For types with media: the MOS or video score of a stream's interval that ends now. Meetings are ranked by it. */
+  /** For types with media: reports the MOS or video score of the stream interval that just ended. Meetings are ranked by these scores. */
   scored?(media: ScoredMedia, score: number): void;
 }
 
 export interface GeneratorNotes {
   /**
-   * The generator, not the target, shaped what is measured in this second: `reason` is one of a few short sentences
-   * ('media sent late').
+   * Reports that the generator, not the target, affected the measurements of this second. `reason` is one of a few
+   * short phrases, such as 'media sent late'.
    */
   readonly taint: (reason: string) => void;
-  /** So many packets were lost at a socket of our own. */
+  /** Reports packets that were dropped at one of the generator's own sockets. */
   readonly socketDrops: (count: number) => void;
 }

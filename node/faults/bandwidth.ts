@@ -1,5 +1,5 @@
-// bandwidth: what a host sends goes through a narrow line, one on each interface. The rate counts whole Ethernet frames.
-// As before a real line, packets first queue and then are lost.
+// Fault `bandwidth`: limits the rate at which a host sends, separately on each interface. The rate counts whole
+// Ethernet frames. As on a real link, excess packets are first queued and then dropped.
 
 import { z } from 'zod';
 import { bitrateShape, durationShape } from '../plan/option-shapes.ts';
@@ -7,9 +7,9 @@ import { amountShape, narrowingKeys, peersShape, reachOf, trafficText, withShort
 import { bytesIn, FRAME_BYTES, holdBack, lacksForQueues, type Queue } from '../scout/network/queues.ts';
 import type { HostFault } from './fault.ts';
 
-/** TCP hands several segments down as one packet, and one that is larger than the queue would never pass. */
+/** TCP segmentation offload passes several segments as one packet, and a packet larger than the queue would never be sent. */
 const QUEUE_BYTES_MIN = 10 * FRAME_BYTES;
-/** The kernel's memory. */
+/** Limits the use of kernel memory. */
 const QUEUE_BYTES_MAX = 128 * 2 ** 20;
 
 const options = withShortForm(
@@ -17,7 +17,7 @@ const options = withShortForm(
   amountShape,
   z.strictObject({
     rate: bitrateShape.refine((bps) => bps <= 100e9, 'at most 100Gbit'),
-    queue: durationShape.prefault('100ms').meta({ description: 'Packets that would wait longer are lost.' }),
+    queue: durationShape.prefault('100ms').meta({ description: 'Maximum queueing delay. Packets that would wait longer are dropped.' }),
     peers: peersShape.optional(),
     ...narrowingKeys,
   }),

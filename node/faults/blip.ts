@@ -1,5 +1,6 @@
-// blip: two zones or regions lose each other. Every scout on either side cuts its host off from the nodes of the other,
-// at the same swarm time. With the same side twice it is a blip inside a data centre: its hosts lose each other.
+// Fault `blip`: partitions two zones or regions from each other. At the same swarm time, every scout on either side
+// blocks traffic to the nodes of the other side. If both sides are the same, the hosts within that zone are partitioned
+// from each other.
 
 import { z } from 'zod';
 import { hasLabels, type Labels } from '../plan/fault-types.ts';
@@ -9,20 +10,20 @@ import type { HostFault } from './fault.ts';
 
 const sideShape = z
   .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsShape])
-  .meta({ description: 'The value of the label zone, or labels such as { region: eu }.' });
+  .meta({ description: 'A value of the zone label, or labels such as { region: eu }.' });
 
 const options = z.strictObject({ between: z.tuple([sideShape, sideShape]), ...narrowingKeys });
 
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'blip',
   actor: 'scout',
-  summary: 'two zones or regions lose each other',
+  summary: 'partitions two zones or regions from each other',
   options,
   example: { between: ['a', 'b'] },
   describe(blip) {
     const [one, other] = blip.between.map(labelsText);
     const service = serviceText(blip);
-    return `nothing passes ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}`;
+    return `all traffic is dropped ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}`;
   },
   reach: (blip) => reachOf({ ...blip, peers: blip.between }),
   where: ({ between }) => between,

@@ -1,6 +1,6 @@
-// clock: the time of day steps for one process, and steps back; the host's clock is never touched. The process must run
-// under libfaketime, which reads an offset from a file. `scout.yaml` names that file: were it taken from the process's
-// environment, the process could have root write anywhere.
+// Fault `clock`: shifts the wall clock of one process and restores it afterwards, without touching the host's clock.
+// The process must run under libfaketime, which reads the offset from a file. `scout.yaml` names that file, because
+// taking it from the process's environment would let the process make root write to any path.
 
 import { lstatSync } from 'node:fs';
 import { z } from 'zod';
@@ -18,14 +18,14 @@ const options = z.strictObject({
   process: nameShape,
   by: z
     .string()
-    .refine((text) => Math.abs(stepMsOf(text)) >= 1, 'expected a step such as +1h or -30s, of a week at most')
+    .refine((text) => Math.abs(stepMsOf(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
     .transform(stepMsOf),
 });
 
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'clock',
   actor: 'scout',
-  summary: 'steps the clock of a process that runs under libfaketime',
+  summary: 'shifts the clock of a process that runs under libfaketime',
   options,
   example: { process: 'mixer', by: '+1h' },
   describe: ({ process, by }) => `the clock of ${process} is ${formatDuration(Math.abs(by))} ${by < 0 ? 'behind' : 'ahead'}`,
@@ -35,11 +35,12 @@ export const faultType: HostFault<z.output<typeof options>> = {
     const victim = victimOf(process, context);
     if (!victim.ok) return victim;
     const file = victim.value.named.clockFile;
-    if (file === undefined) return refuse(`${process} has no clockFile in scout.yaml`, 'name its FAKETIME_TIMESTAMP_FILE there');
+    if (file === undefined)
+      return refuse(`${process} has no clockFile in scout.yaml`, 'set clockFile to the FAKETIME_TIMESTAMP_FILE of the process');
     if (!victim.value.all.some(({ pid }) => textOf(`/proc/${pid}/maps`).includes('libfaketime')))
       return refuse(
         `${process} does not run under libfaketime`,
-        `start it with that in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
+        `start it with libfaketime in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
       );
     const before = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? plainTextOf(file) : '';
     if (!/^[+-]\d+(\.\d+)?\s*$/.test(before)) return refuse(`${file} is not a file with an offset in seconds`, 'write +0 into it');

@@ -1,5 +1,6 @@
-// command: a program of the host's owner, with its undo. A scenario gives only the name; every word that is run stands in
-// `scout.yaml`. We cannot know how far the program came or whether a reboot took its effect away, so the undo is always run.
+// Fault `command`: runs a program defined by the host's owner, and its undo command afterwards. A scenario supplies
+// only the name; the full command lines are in `scout.yaml`. The undo command always runs, because the scout cannot
+// know how far the program got or whether a reboot removed its effect.
 
 import { assert } from '../base/assert.ts';
 import { ok } from '../base/errors.ts';
@@ -7,13 +8,13 @@ import { nameShape } from '../plan/option-shapes.ts';
 import { lacksNothing, refuse } from '../scout/victims.ts';
 import type { HostFault } from './fault.ts';
 
-/** The name is an argument, and no part of the script. */
+/** The name is passed as an argument and never interpolated into the script. */
 const IS_PROGRAM = ['sh', '-c', 'case $1 in */*) test -f "$1" -a -x "$1" ;; *) command -v "$1" ;; esac', 'sh'];
 
 export const faultType: HostFault<string> = {
   type: 'command',
   actor: 'scout',
-  summary: 'runs a program that scout.yaml names, and its undo afterwards',
+  summary: 'runs a command defined in scout.yaml, and its undo command afterwards',
   options: nameShape,
   example: 'switch-off',
   describe: (name) => `the host's command ${name}`,
@@ -21,14 +22,14 @@ export const faultType: HostFault<string> = {
   lacks: lacksNothing,
   async changes(name, { file, host }) {
     const command = file.allow.commands[name];
-    assert(command !== undefined, 'scout.yaml has been asked');
+    assert(command !== undefined, 'the command was checked against scout.yaml');
     const { run, undo, healed } = command;
-    // A misspelt undo must show before the damage.
+    // Detect a misspelled undo command before the fault is injected.
     for (const program of new Set([run[0], undo[0], healed?.[0]]))
       if (program !== undefined && (await host.ask({ run: [...IS_PROGRAM, program] })).code !== 0)
         return refuse(
-          `there is no program ${program}`,
-          `give its whole path in allow.commands.${name}, and each argument as an item of its own`,
+          `program ${program} was not found`,
+          `use its absolute path in allow.commands.${name}, and make each argument a separate list item`,
         );
     const what = `the command ${name}`;
     const isGone = healed === undefined ? null : { run: healed };

@@ -1,5 +1,5 @@
-// cpu-hog: a process of ours computes on some cores, as a noisy neighbour or from the quota of a service's cgroup. It has
-// no priority: the scheduler shares the cores between it and the service.
+// Fault `cpu-hog`: starts a process that keeps cores busy, either as a noisy neighbor or within the quota of a
+// service's cgroup. It runs at normal priority, so the scheduler divides the cores between it and the service.
 
 import { availableParallelism } from 'node:os';
 import { z } from 'zod';
@@ -10,7 +10,7 @@ import { withShortForm } from '../scout/network/options.ts';
 import { lacksNothing } from '../scout/victims.ts';
 import type { HostFault } from './fault.ts';
 
-/** Of Node's pool of threads. */
+/** Size limit of Node's thread pool. */
 const CORES_MAX = 1024;
 const coresShape = z.union([z.int().min(1).max(CORES_MAX), z.literal('all')]);
 
@@ -27,7 +27,7 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'cpu-hog',
   actor: 'scout',
-  summary: 'keeps cores busy, beside a service or within its cgroup',
+  summary: 'keeps cores busy, next to a service or within its cgroup',
   options,
   example: { cores: 1, load: '50%', within: 'mixer' },
   describe: ({ cores, load, within }) =>

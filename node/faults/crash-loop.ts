@@ -1,5 +1,5 @@
-// crash-loop: a service is killed again and again. Each crash is a fault of its own in the journal, with the processes of
-// that moment, and ends with the service running.
+// Fault `crash-loop`: kills a service repeatedly. Each crash is a separate journal entry that records the processes at
+// that moment, and ends with the service running again.
 
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
@@ -8,7 +8,7 @@ import { withShortForm } from '../scout/network/options.ts';
 import { downAndUp, lacksNothing } from '../scout/victims.ts';
 import type { HostFault } from './fault.ts';
 
-/** To start it, see it run and write down the next crash. */
+/** Time needed to start the service, verify that it runs, and journal the next crash. */
 const UP_MS_MIN = 1000;
 
 const options = withShortForm(
@@ -22,7 +22,7 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'crash-loop',
   actor: 'scout',
-  summary: 'kills and starts a process or unit again and again',
+  summary: 'repeatedly kills and restarts a process or unit',
   options,
   example: { process: 'mixer', every: '2s' },
   describe: ({ process, every }) => `${process} crashes every ${formatDuration(every)}`,

@@ -1,6 +1,6 @@
-// A share of the endpoints lose their connections at one moment, without a goodbye, as when a router of theirs starts anew.
-// Each comes back as its behaviour says: the service sees the storm of those who return. What a cut is to an endpoint
-// its type decides (`Endpoint.cut`).
+// Fault `cut`: a fraction of the endpoints lose their connections at the same moment, without a graceful close, as when
+// their router restarts. Each one reconnects according to its behavior, so the service sees a reconnection storm. The
+// endpoint type defines what a cut does (`Endpoint.cut`).
 
 import { z } from 'zod';
 import { shareShape } from '../plan/option-shapes.ts';
@@ -17,7 +17,7 @@ const options = z
 export const faultType: CallerFault<Trouble> = {
   type: 'cut',
   actor: 'callers',
-  summary: 'a share of the endpoints lose their connections, and come back as they would',
+  summary: 'drops the connections of a fraction of the endpoints, which then reconnect as configured',
   options,
   example: '30%',
   describe: (trouble) => `${whoText(trouble)} lose their connections`,

@@ -1,5 +1,5 @@
-// delay: what a host sends leaves later, by netem (tc-netem(8)). With jitter each packet draws its own delay, evenly
-// within so much either way, and so packets may overtake each other.
+// Fault `delay`: delays the packets that a host sends, using netem (tc-netem(8)). Jitter adds a uniformly distributed
+// offset to each packet, so packets can be reordered.
 
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
@@ -9,11 +9,11 @@ import { holdBack, lacksForQueues, type Queue } from '../scout/network/queues.ts
 import type { HostFault } from './fault.ts';
 
 const DELAY_MS_MAX = 60_000;
-/** netem keeps jitter as nanoseconds in 31 bits. */
+/** netem stores jitter as nanoseconds in 31 bits. */
 const JITTER_MS_MAX = 2000;
-/** Waiting at one time, in the kernel's memory; more are lost. netem's own 1,000 are 100 ms of only 200 calls. */
+/** Maximum packets queued in kernel memory; more are dropped. netem's default of 1,000 holds only 100 ms of 200 calls. */
 const PACKETS_MAX = 100_000;
-/** The class must have a rate, and is not to be felt. */
+/** The traffic class requires a rate. This one is high enough to have no effect. */
 const RATE_BPS = 100e9;
 
 const options = withShortForm(
@@ -21,14 +21,14 @@ const options = withShortForm(
   amountShape,
   z
     .strictObject({
-      by: durationShape.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `more than 0, and at most ${formatDuration(DELAY_MS_MAX)}`),
+      by: durationShape.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `must be more than 0 and at most ${formatDuration(DELAY_MS_MAX)}`),
       jitter: durationShape.refine((ms) => ms <= JITTER_MS_MAX, `at most ${formatDuration(JITTER_MS_MAX)}`).prefault('0s'),
       peers: peersShape.optional(),
       ...narrowingKeys,
     })
     .refine(({ by, jitter }) => !(jitter > by), {
       path: ['jitter'],
-      message: 'at most as much as `by`: no packet leaves before it is sent',
+      message: 'must not exceed `by`, because a delay cannot be negative',
     }),
 );
 type Delay = z.output<typeof options>;
@@ -41,7 +41,7 @@ const queueOf = ({ by, jitter }: Delay): Queue => ({
 export const faultType: HostFault<Delay> = {
   type: 'delay',
   actor: 'scout',
-  summary: 'delays what a host sends, also with jitter',
+  summary: 'delays the packets that a host sends, with optional jitter',
   options,
   example: { by: '100ms', jitter: '20ms' },
   describe(delay) {

@@ -1,5 +1,6 @@
-// dependency: a store or broker is gone, by its name. On a client's host it is gone for that host, on its own host for
-// all its clients. The known ports are those of clients, plain and with TLS; its members go on talking on their own ports.
+// Fault `dependency`: makes a data store or message broker unreachable, by name. On a client's host it affects only
+// that host; on the service's own host it affects all its clients. The built-in ports are the client ports, plain and
+// TLS, so cluster members can still reach each other.
 
 import { z } from 'zod';
 import { suggestion } from '../base/suggest.ts';
@@ -49,14 +50,14 @@ const options = withShortForm(
   const { name } = written;
   const ports = written.ports ?? portsShape.safeParse(KNOWN_PORTS.get(name.toLowerCase())).data;
   if (ports !== undefined) return { ...written, ports };
-  context.addIssue(`the ports of ${name} are not known: write { name: ${name}, ports: ... }; ${suggestion(name, [...KNOWN_PORTS.keys()])}`);
+  context.addIssue(`no default ports for ${name}: use { name: ${name}, ports: ... }; ${suggestion(name, [...KNOWN_PORTS.keys()])}`);
   return z.NEVER;
 });
 
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'dependency',
   actor: 'scout',
-  summary: 'a store or broker, by its name, does not answer or refuses',
+  summary: 'makes a named data store or broker time out or refuse connections',
   options,
   example: 'zookeeper',
   describe(service) {

@@ -1,6 +1,6 @@
-// descriptors: a process can open no more files or connections than it has (EMFILE). Its soft limit is lowered to its first
-// free number and not to zero, where poll(2) would fail in a way that no real shortage does. Children that are born
-// meanwhile inherit the limit, and are healed too.
+// Fault `descriptors`: prevents a process from opening more files or connections (EMFILE). The soft limit is lowered to
+// the first free descriptor number rather than to zero, where poll(2) would fail in a way that no real shortage causes.
+// Child processes started during the fault inherit the limit and are also healed.
 
 import { readdirSync } from 'node:fs';
 import { z } from 'zod';
@@ -14,7 +14,7 @@ import type { HostFault } from './fault.ts';
 
 const options = withShortForm('process', z.string(), z.strictObject({ process: nameShape, leave: z.int().min(0).max(100_000).default(0) }));
 
-/** Below it, so many numbers are free. */
+/** Returns the limit below which `leave` descriptor numbers are free. */
 function limitLeaving(pid: number, leave: number): number {
   const open = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
   let limit = 0;
@@ -25,7 +25,7 @@ function limitLeaving(pid: number, leave: number): number {
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'descriptors',
   actor: 'scout',
-  summary: 'a process or unit runs out of file descriptors',
+  summary: 'makes a process or unit run out of file descriptors',
   options,
   example: 'mixer',
   describe: ({ process, leave }) => `${process} can open ${leave === 0 ? 'no' : `only ${leave}`} more files or connections`,
@@ -51,6 +51,6 @@ export const faultType: HostFault<z.output<typeof options>> = {
     });
     return changes.length > 0
       ? ok(changes)
-      : refuse(`${process} has no more than ${leave} descriptors left as it is`, 'leave fewer, or wait');
+      : refuse(`${process} already has no more than ${leave} descriptors left`, 'use a smaller value for leave, or wait');
   },
 };

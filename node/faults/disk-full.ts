@@ -1,5 +1,5 @@
-// disk-full: one file of ours takes the room that a file system has left, without a byte being written. What the file
-// system keeps in reserve for root stays free, as on a disk that a service has filled.
+// Fault `disk-full`: allocates one file that takes up the free space of a file system, without writing any data. The
+// blocks reserved for root stay free, as on a disk that a service has filled.
 
 import { readdirSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import type { HostFault } from './fault.ts';
 
 const options = withShortForm('path', z.string(), z.strictObject({ path: absolutePathShape, leave: sizeShape.prefault('0B') }));
 
-/** For the scout's own store and log. Healing needs no room. */
+/** Space that the scout needs for its own store and log. Healing needs none. */
 const SCOUT_BYTES = 50e6;
 
 function wouldStarveScout(folder: string, leaveBytes: number): boolean {
@@ -31,19 +31,25 @@ export const faultType: HostFault<z.output<typeof options>> = {
   summary: 'fills the file system of a folder',
   options,
   example: '/srv/recordings',
-  describe: ({ path, leave }) => `the disk of ${path} is full${leave === 0 ? '' : ` but for ${formatBytes(leave)}`}`,
+  describe: ({ path, leave }) => `the disk of ${path} is full${leave === 0 ? '' : ` except for ${formatBytes(leave)}`}`,
   reach: ({ path }) => ({ paths: [path] }),
   lacks: (host) => lacksUtility(host, 'fallocate'),
   async changes({ path, leave }, context) {
     const folder = realFolderOf(path, context);
     if (!folder.ok) return folder;
-    if (!isWritable(folder.value)) return refuse(`the scout may not write to ${path}`, 'name another folder on that disk');
+    if (!isWritable(folder.value)) return refuse(`the scout has no permission to write to ${path}`, 'choose another folder on that disk');
     const { blocks, bavail, bsize } = statfsSync(folder.value);
-    if (blocks === 0) return refuse(`the file system of ${path} has no size, and cannot be filled`, 'name a folder on a disk');
+    if (blocks === 0) return refuse(`the file system of ${path} has no size and cannot be filled`, 'choose a folder on a disk');
     if (bavail * bsize <= leave)
-      return refuse(`nothing would be taken: the disk of ${path} has only ${formatBytes(bavail * bsize)} free`, 'leave less, or make room');
+      return refuse(
+        `nothing to fill: the disk of ${path} has only ${formatBytes(bavail * bsize)} free`,
+        'use a smaller value for leave, or free some space',
+      );
     if (wouldStarveScout(folder.value, leave))
-      return refuse(`the scout keeps its own files on the disk of ${path}`, 'add leave: 50MB, or put its --data and its output on another');
+      return refuse(
+        `the scout keeps its own files on the disk of ${path}`,
+        'add leave: 50MB, or move its --data folder and its output to another disk',
+      );
     const file = join(folder.value, `${context.tag}.fill`);
     return ok([
       {

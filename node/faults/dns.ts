@@ -1,12 +1,13 @@
-// dns: name servers do not answer, or refuse; also a stub on loopback. What is asked without a packet goes on working:
-// /etc/hosts, a program's own cache, and that of nscd or systemd-resolved behind their Unix sockets.
+// Fault `dns`: makes name servers time out or refuse queries, including a stub resolver on loopback. Lookups that send
+// no packet keep working: /etc/hosts, a program's own cache, and the caches of nscd or systemd-resolved behind their
+// Unix sockets.
 
 import { z } from 'zod';
 import { cutService, lacksForMode } from '../scout/network/drops.ts';
 import { modeShape, modeText, peersShape, peersText, portsShape, reachOf, withShortForm } from '../scout/network/options.ts';
 import type { HostFault } from './fault.ts';
 
-/** Plain, and over TLS or QUIC. */
+/** Plain DNS, and DNS over TLS or QUIC. */
 const PORTS = [53, 853];
 
 const options = withShortForm(
@@ -18,7 +19,7 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'dns',
   actor: 'scout',
-  summary: 'name servers do not answer, or refuse',
+  summary: 'makes name servers time out or refuse queries',
   options,
   example: 'silent',
   describe: ({ peers, mode }) => `DNS${peers === 'all' ? '' : ` at ${peersText(peers)}`} ${modeText(mode)}`,

@@ -1,6 +1,7 @@
-// The contract of a fault type: a file of this folder that exports `faultType`. A type never touches a host itself. It
-// says, as data, what is to be changed, how that is undone and how one sees that it is gone; node/scout writes that down
-// and then does it. So whoever finds the journal can heal, also without the type, and can tell a person the commands.
+// The interface of a fault type, which is a file in this folder that exports `faultType`. A fault type never changes a
+// host itself. It returns data that describes each change, how to undo it, and how to verify that it is gone; the scout
+// journals that data and then applies it. Any process that finds the journal can therefore heal the host, or print the
+// commands for an operator, without the fault type.
 
 import type { z } from 'zod';
 import type { Result } from '../base/errors.ts';
@@ -14,38 +15,44 @@ interface Described<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */
   readonly type: string;
   readonly summary: string;
-  /** Of the value under that key. */
+  /** Schema of the value under that key. */
   readonly options: z.ZodType<Options>;
-  /** A value that the schema takes: for help texts and the compliance suite. */
+  /** A valid value, for help texts and the compliance suite. */
   readonly example: unknown;
-  /** A few words for timetables and reports: "zookeeper (TCP 2181) does not answer". */
+  /** Returns a short description for fault schedules and reports, such as "mixer is killed". */
   describe(options: Options): string;
-  /** It happens once, and needs no `for`. */
+  /** Returns true if the fault is instantaneous and needs no `for`. */
   isMoment?(options: Options): boolean;
 }
 
-/** What `scout.yaml` is asked. Known from the options alone, so that `plan` can ask too. */
+/**
+ * The resources that a fault affects, which `scout.yaml` must allow. They depend only on the options, so that `plan`
+ * can check them too.
+ */
 export interface Reach {
   /** Names that `scout.yaml` gives to processes and units. */
   readonly processes?: readonly string[];
-  /** `all`: whatever port. */
+  /** `all` means any port. */
   readonly ports?: readonly number[] | 'all';
-  /** Addresses, networks or host names, or nodes by their labels; `all`: whoever. */
+  /** Addresses, networks, host names, or nodes selected by labels. `all` means any peer. */
   readonly peers?: readonly (string | Labels)[] | 'all';
   readonly paths?: readonly string[];
   readonly commands?: readonly string[];
 }
 
-/** A program with its arguments, without a shell. */
+/** A program and its arguments, run without a shell. */
 export interface Run {
   readonly run: readonly string[];
   readonly input?: string;
 }
 
-/** A process of ours that uses something up. It ends with the watchdog, too. */
+/** The CPU or memory that a hog process consumes. The process also ends when the watchdog does. */
 export type Appetite = { readonly cores: number; readonly load: number } | { readonly bytes: number; readonly overMs: number };
 
-/** A soft limit of open files, on a process and on whatever has inherited it since `sinceTicks`. */
+/**
+ * A soft limit on open files, for a process and for any process that has inherited it since `sinceTicks`. `kin` finds
+ * those related processes.
+ */
 export interface FileLimit {
   readonly of: FoundProcess;
   readonly kin: Finder;
@@ -55,66 +62,69 @@ export interface FileLimit {
 
 export type Action =
   | Run
-  /** Fails when none of them is left. */
+  /** Sends a signal. Fails if none of the processes exists anymore. */
   | { readonly signal: NodeJS.Signals; readonly to: readonly FoundProcess[] }
-  /** A service, which outlives us. What is left of `after` is killed first; nothing is started when `unless` is found then. */
+  /**
+   * Starts a service that outlives the scout. The remaining processes of `after` are killed first, and nothing is
+   * started if `unless` then finds a process.
+   */
   | { readonly start: readonly string[]; readonly after: readonly FoundProcess[]; readonly unless: Finder }
-  /** Into a file that is there. */
+  /** Writes to an existing file. */
   | { readonly write: string; readonly text: string }
-  /** A new file, as large as its file system has room. */
+  /** Creates a file that takes up the free space of its file system. */
   | { readonly fill: string; readonly leaveBytes: number }
   | { readonly remove: string }
-  /** `cgroups`: folders. */
+  /** Starts a hog process. `cgroups` are the folders of the cgroups that it joins. */
   | { readonly hog: Appetite; readonly cgroups: readonly string[] }
-  /** Kills all that was started under this tag. */
+  /** Kills all processes that were started with this tag. */
   | { readonly endMarked: string }
   | { readonly lift: FileLimit; readonly toSoft: number };
 
 export type Check =
-  /** Holds when the program succeeds and what it prints lacks the text. */
+  /** Passes if the program succeeds and its output does not contain `lacks`. */
   | (Run & { readonly lacks?: string })
   | { readonly notStopped: FoundProcess }
   | { readonly runs: Finder; readonly after: readonly FoundProcess[] }
-  /** Holds when there is no such file, too. */
+  /** Also passes if the file does not exist. */
   | { readonly file: string; readonly lacksLine: string }
   | { readonly noFile: string }
   | { readonly noneMarked: string }
   | { readonly noneUnder: FileLimit };
 
-/** Changes are made in their order, and undone in the reverse. */
+/** One change to a host, as stored in the journal. Changes are applied in order and undone in reverse order. */
 export interface Change {
-  /** "nft table inet quilt_3f2a" */
+  /** Description of the changed object, such as "nft table inet quilt_3f2a". */
   readonly what: string;
   readonly make: readonly Action[];
-  /** Not done when `isGone` holds already: what is there then is somebody else's. */
+  /** Skipped if `isGone` already passes, because whatever exists then belongs to another owner. */
   readonly undo: readonly Action[];
-  /** Null: it cannot be seen. Then `undo` is always done, and must succeed. */
+  /** Verifies that the change is gone. If null, it cannot be verified, so `undo` always runs and must succeed. */
   readonly isGone: Check | null;
-  /** For what takes effect only a while after `make`, when `isGone` may still hold. */
+  /** Set for changes that take effect some time after `make`, during which `isGone` could still pass. */
   readonly isAlwaysUndone?: boolean;
-  /** `isGone` may take as long as a service needs to start. */
+  /** Allows `isGone` as much time as a service needs to start. */
   readonly isSlow?: boolean;
-  /** `isGone` counts only when it holds again so much later. */
+  /** `isGone` must pass a second time after this delay. */
   readonly lookAgainMs?: number;
-  /** All else is gone after a reboot, and not looked at. */
+  /** Set if the change survives a reboot. Other changes are not checked after one. */
   readonly outlivesBoot?: boolean;
-  /** Left out when this process has ended in the meantime. */
+  /** The change is skipped if this process has exited. */
   readonly on?: FoundProcess;
-  /** What only one fault may change at a time: "the root qdisc of eth0". */
+  /** A resource that only one fault may change at a time, such as "the root qdisc of eth0". */
   readonly holds?: string;
 }
 
-/** For looking only. */
+/** Read-only access to the host. */
 export interface Host {
-  /** Runs a program that changes nothing; `code` is null when it is not there. */
+  /** Runs a program that changes nothing. `code` is null if the program does not exist. */
   ask(run: Run): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }>;
 }
 
 export interface HostContext extends Surroundings {
   readonly host: Host;
-  /** It allows all that `reach` names. */
+  /** The scout's configuration, already checked to allow everything in the fault's scope. */
   readonly file: ScoutFile;
-  /** Marks what is made as ours: `quilt_` and hexadecimal digits, another for each task. */
+  /** Identifies the objects that this task creates: `quilt_` followed by hex digits, unique per task. */
   readonly tag: string;
   readonly forMs: number;
   readonly seed: number;
@@ -123,22 +133,22 @@ export interface HostContext extends Surroundings {
 export interface HostFault<Options> extends Described<Options> {
   readonly actor: 'scout';
   reach(options: Options): Reach;
-  /** When the options say who is concerned: all of these then, in place of `where` and `pick`. */
+  /** For faults whose options select the hosts. All matching hosts are affected, instead of those chosen by `where` and `pick`. */
   where?(options: Options): readonly Labels[];
-  /** What this host lacks for it, with the remedy; null = nothing. */
+  /** Returns the prerequisite that this host lacks, with a hint, or null if it has everything. */
   lacks(host: Host, options: Options): Promise<string | null>;
-  /** Made and undone in turns; `changes` is asked anew for each. */
+  /** For faults that are applied and undone in cycles. `changes` is called again for each cycle. */
   rhythm?(options: Options): { readonly onMs: number; readonly offMs: number } | null;
   changes(options: Options, context: HostContext): Promise<Result<readonly Change[]>>;
 }
 
-/** On the callers' side, by the workers of all load nodes that match. */
+/** A client-side fault, applied by the workers of all matching load nodes. */
 export interface CallerFault<Options> extends Described<Options> {
   readonly actor: 'callers';
   trouble(options: Options): Trouble;
 }
 
-/** A node of the swarm ends without a word. */
+/** A fault of the swarm itself: a node fails without notice. */
 export interface SwarmFault<Options> extends Described<Options> {
   readonly actor: 'node' | 'coordinator';
 }

@@ -1,5 +1,5 @@
-// flap: a partition that comes and goes, beginning with down. The interface itself stays up: taking it down would lose
-// its routes, and the scout's connection to the swarm.
+// Fault `flap`: an intermittent partition that starts in the down state. The interface itself stays up, because taking
+// it down would remove its routes and break the scout's connection to the swarm.
 
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
@@ -8,9 +8,9 @@ import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
 import { directionShape, narrowingKeys, peersShape, reachOf, trafficText } from '../scout/network/options.ts';
 import type { HostFault } from './fault.ts';
 
-/** Each turn is written to disk and starts programs; shorter ones would not keep their length. */
+/** Each phase writes to disk and starts programs, so shorter phases could not be timed accurately. */
 const TURN_MS_MIN = 500;
-const turnShape = durationShape.refine((ms) => ms >= TURN_MS_MIN, `at least ${TURN_MS_MIN}ms; for shorter gaps there is loss`);
+const turnShape = durationShape.refine((ms) => ms >= TURN_MS_MIN, `at least ${TURN_MS_MIN}ms; use loss for shorter gaps`);
 
 const options = z
   .strictObject({ down: turnShape, up: turnShape, from: peersShape.optional(), direction: directionShape, ...narrowingKeys })
@@ -19,10 +19,10 @@ const options = z
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'flap',
   actor: 'scout',
-  summary: 'a partition that comes and goes',
+  summary: 'an intermittent network partition',
   options,
   example: { down: '2s', up: '3s' },
-  describe: (flap) => `${formatDuration(flap.down)} down and ${formatDuration(flap.up)} up in turns, ${trafficText(flap)}`,
+  describe: (flap) => `alternately ${formatDuration(flap.down)} down and ${formatDuration(flap.up)} up, ${trafficText(flap)}`,
   reach: reachOf,
   lacks: (host) => lacksForDrops(host),
   rhythm: ({ down, up }) => ({ onMs: down, offMs: up }),

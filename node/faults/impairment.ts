@@ -1,5 +1,6 @@
-// For a while the last mile of a share of the callers is bad. The words are those of a group's `impairment`
-// (plan/impairment.ts); it needs no scout and no right, because the packets are our own.
+// Fault `impairment`: temporarily degrades the last-mile network of a fraction of the endpoints. It takes the same
+// options as a group's `impairment`. It needs no scout and no privileges, because the generator impairs its own
+// packets.
 
 import { z } from 'zod';
 import { type Conditions, checkImpairment, impairmentOf, impairmentShape, percentText, presetShape } from '../plan/impairment.ts';
@@ -19,8 +20,8 @@ function conditionsText(conditions: Conditions | null): string {
     bursts !== null && `bursts of ${bursts.lengthMs} ms`,
     delayMs > 0 && `${delayMs} ms delay`,
     jitterMs > 0 && `${jitterMs} ms jitter`,
-    reorder > 0 && `${percentText(reorder)} out of order`,
-    duplicate > 0 && `${percentText(duplicate)} twice`,
+    reorder > 0 && `${percentText(reorder)} reordered`,
+    duplicate > 0 && `${percentText(duplicate)} duplicated`,
     rateBps !== null && `${rateBps / 1000} kbit/s`,
   ];
   return words.filter(Boolean).join(', ');
@@ -38,7 +39,7 @@ function networkText(options: Options): string {
 export const faultType: CallerFault<Options> = {
   type: 'impairment',
   actor: 'callers',
-  summary: 'loss, delay, jitter or little bandwidth on the last mile of a share of the callers',
+  summary: 'adds loss, delay, jitter or a bandwidth limit to the last mile of a fraction of the endpoints',
   options: z.union([presetShape, inFull]).transform((written) => (typeof written === 'string' ? { preset: written } : written)),
   example: { share: '20%', loss: '5%', delay: '80ms' },
   describe: (options) => `the network of ${whoText(whoOf(options))}: ${networkText(options)}`,

@@ -1,5 +1,5 @@
-// kill: a crash. Nothing is put back, because the question is whether the system does that by itself; for a service that
-// the scout is to bring back there is restart.
+// Fault `kill`: crashes a process. Nothing is undone, because the test is whether the system recovers automatically.
+// Use `restart` if the scout should start the service again.
 
 import { z } from 'zod';
 import { ok } from '../base/errors.ts';
@@ -17,7 +17,7 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'kill',
   actor: 'scout',
-  summary: 'kills a process or unit, and leaves the rest to its supervisor',
+  summary: 'kills a process or unit, and leaves recovery to its supervisor',
   options,
   example: 'mixer',
   describe: ({ process, signal }) => `${process} ${signal === 'KILL' ? 'is killed' : `gets SIG${signal}`}`,

@@ -1,5 +1,5 @@
-// The coordinator neither hears nor says anything for a while, and comes back as a machine that slept. The others elect a
-// successor after a few seconds. The node does it itself: node/runtime/swarm-hands.ts.
+// Fault `lose-coordinator`: the coordinator stops sending and receiving for a while, and then resumes like a machine
+// that was suspended. The other voters elect a successor within a few seconds. The node applies this fault to itself.
 
 import { z } from 'zod';
 import type { SwarmFault } from './fault.ts';
@@ -7,7 +7,7 @@ import type { SwarmFault } from './fault.ts';
 export const faultType: SwarmFault<true> = {
   type: 'lose-coordinator',
   actor: 'coordinator',
-  summary: 'the coordinator stands still, and the others elect a successor',
+  summary: 'pauses the coordinator, so that the other nodes elect a successor',
   options: z.literal(true),
   example: true,
   describe: () => 'the coordinator is lost',

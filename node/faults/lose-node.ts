@@ -1,5 +1,5 @@
-// A load node ends without a word, with its workers and their endpoints, as when its machine dies. What follows is the
-// scenario's `onNodeLoss`. The node does it itself: node/runtime/swarm-hands.ts.
+// Fault `lose-node`: a load node exits without notice, with its workers and their endpoints, as if its machine had
+// died. The scenario's `onNodeLoss` determines what happens next. The node applies this fault to itself.
 
 import { z } from 'zod';
 import type { SwarmFault } from './fault.ts';
@@ -7,7 +7,7 @@ import type { SwarmFault } from './fault.ts';
 export const faultType: SwarmFault<true> = {
   type: 'lose-node',
   actor: 'node',
-  summary: 'a load node ends without a word, and its callers with it',
+  summary: 'terminates a load node and its endpoints without notice',
   options: z.literal(true),
   example: true,
   describe: () => 'a load node is lost',

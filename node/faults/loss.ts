@@ -1,5 +1,5 @@
-// loss: a share of a host's packets vanishes, in each direction that is asked for. The kernel draws for each packet, so
-// the run's seed does not repeat which ones.
+// Fault `loss`: drops a fraction of a host's packets in the selected directions. The kernel picks the packets at
+// random, so the run's seed does not reproduce the selection.
 
 import { z } from 'zod';
 import { shareShape } from '../plan/option-shapes.ts';
@@ -21,7 +21,7 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'loss',
   actor: 'scout',
-  summary: "loses a share of a host's packets",
+  summary: "drops a fraction of a host's packets",
   options,
   example: '10%',
   describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,

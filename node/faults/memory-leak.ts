@@ -1,5 +1,6 @@
-// memory-leak: a process of ours takes memory at an even pace and keeps it, from the host or from the limit of a service's
-// cgroup. When none is left, it is the first that the kernel kills, and the fault ends there.
+// Fault `memory-leak`: starts a process that allocates memory at a constant rate and keeps it, either from the host or
+// within the limit of a service's cgroup. When memory runs out, the kernel's OOM killer picks this process first, which
+// ends the fault.
 
 import { z } from 'zod';
 import { durationShape, nameShape, sizeShape } from '../plan/option-shapes.ts';
@@ -22,10 +23,10 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'memory-leak',
   actor: 'scout',
-  summary: 'takes more and more memory, beside a service or within its cgroup',
+  summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
   options,
   example: { size: '50MB', within: 'mixer' },
-  describe: ({ size, within }) => `${formatBytes(size)} of memory leak away${within === undefined ? '' : ` within ${within}`}`,
+  describe: ({ size, within }) => `a memory leak of ${formatBytes(size)}${within === undefined ? '' : ` within ${within}`}`,
   reach: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
   lacks: lacksNothing,
   changes: async ({ size, over, within }, context) => hogChanges({ bytes: size, overMs: over ?? context.forMs / 2 }, within, context),

@@ -1,5 +1,6 @@
-// partition: nothing passes between this host and some peers, or nothing in one direction. From all, it is a host or its
-// switch gone, as the others see it. Connections are not reset: each side finds out by its own time-outs.
+// Fault `partition`: drops all traffic between this host and some peers, in one or both directions. With `from: all`,
+// the other hosts see the failure of a host or its switch. Connections are not reset, so each side detects the
+// partition through its own timeouts.
 
 import { z } from 'zod';
 import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
@@ -15,10 +16,10 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'partition',
   actor: 'scout',
-  summary: 'cuts a host off from addresses, names or labels, also one way',
+  summary: 'partitions a host from addresses, names or labels, in one or both directions',
   options,
   example: { from: '192.0.2.0/24' },
-  describe: (traffic) => `nothing passes ${trafficText(traffic)}`,
+  describe: (traffic) => `all traffic is dropped ${trafficText(traffic)}`,
   reach: reachOf,
   lacks: (host) => lacksForDrops(host),
   changes: dropOnPath,

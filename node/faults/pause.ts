@@ -1,5 +1,5 @@
-// pause: a process stands still and keeps its connections, as in a long garbage collection or on a frozen virtual machine.
-// One that somebody else has stopped is left out, so that healing does not wake it.
+// Fault `pause`: suspends a process while its connections stay open, as in a long garbage collection or a frozen
+// virtual machine. A process that is already stopped is skipped, so that healing does not resume it.
 
 import { z } from 'zod';
 import { ok } from '../base/errors.ts';
@@ -14,17 +14,17 @@ const options = withShortForm('process', z.string(), z.strictObject({ process: n
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'pause',
   actor: 'scout',
-  summary: 'a process or unit stands still',
+  summary: 'pauses a process or unit',
   options,
   example: 'mixer',
-  describe: ({ process }) => `${process} stands still`,
+  describe: ({ process }) => `${process} is paused`,
   reach: ({ process }) => ({ processes: [process] }),
   lacks: lacksNothing,
   async changes({ process }, context) {
     const victim = victimOf(process, context);
     if (!victim.ok) return victim;
     const awake = victim.value.all.filter((each) => !isStopped(each));
-    if (awake.length === 0) return refuse(`${process} is stopped already`, 'wait until it goes on');
+    if (awake.length === 0) return refuse(`${process} is already stopped`, 'wait until it resumes');
     return ok(
       awake.map((on) => ({
         what: `${process} (process ${on.pid})`,
@@ -33,7 +33,7 @@ export const faultType: HostFault<z.output<typeof options>> = {
         make: [{ signal: 'SIGSTOP', to: [on] }],
         undo: [{ signal: 'SIGCONT', to: [on] }],
         isGone: { notStopped: on },
-        // A process that waits for a disk stops only afterwards.
+        // A process that is waiting for disk I/O stops only after the I/O completes.
         isAlwaysUndone: true,
       })),
     );

@@ -1,5 +1,5 @@
-// port: ports of this host are closed for everybody, while the program behind them runs on. Connections that are open
-// end with their next packet. The same port of other hosts stays within reach: that is `dependency`.
+// Fault `port`: closes ports of this host to all peers, while the program behind them keeps running. Open connections
+// break with their next packet. The same port on other hosts stays reachable; use `dependency` to block that.
 
 import { z } from 'zod';
 import { closeOwnPorts, lacksForMode } from '../scout/network/drops.ts';

@@ -1,5 +1,6 @@
-// restart: a service is ended, is away for the fault's length, and is started again: by the command that `scout.yaml` has
-// for it, or by systemd. A supervisor that is faster shortens the fault, and nothing is started twice.
+// Fault `restart`: stops a service for the duration of the fault and then starts it again, with its command from
+// `scout.yaml` or through systemd. If a supervisor restarts it earlier, the fault is shorter and the service is not
+// started twice.
 
 import { z } from 'zod';
 import { nameShape } from '../plan/option-shapes.ts';
@@ -16,10 +17,10 @@ const options = withShortForm(
 export const faultType: HostFault<z.output<typeof options>> = {
   type: 'restart',
   actor: 'scout',
-  summary: 'ends a process or unit, and starts it again afterwards',
+  summary: 'stops a process or unit, and starts it again afterwards',
   options,
   example: 'mixer',
-  describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'}, and started again`,
+  describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'} and restarted`,
   reach: ({ process }) => ({ processes: [process] }),
   lacks: lacksNothing,
   changes: ({ process, signal }, context) => downAndUp(process, `SIG${signal}`, context),

@@ -1,6 +1,6 @@
-// The Chromium of one group in one worker: started for the first life, and again after a crash. It runs as any external
-// program does (programs/program.ts), so it is gone with the worker, and Playwright talks to it over its pipes: no port is
-// open by which others could steer it. What it would fetch for itself meets a gate that admits nothing.
+// Manages the Chromium process of one group in one worker. It starts with the first session and restarts after a crash.
+// Like any external program it exits with the worker, and Playwright controls it over pipes, so no debugging port is
+// open. Chromium's own background requests go to a proxy that rejects everything.
 
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -12,14 +12,14 @@ import type { GroupContext } from '../endpoint.ts';
 import { openGate } from './gate.ts';
 import type { BrowserOptions } from './options.ts';
 
-/** The one without a window first: it needs half as much of the processor. */
+/** The headless shell comes first because it uses half as much CPU. */
 const PROGRAMS = ['chromium-headless-shell', 'chrome-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
-export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or name the program with `chromium`';
+export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or set the executable with `chromium`';
 
 export const programsOf = ({ chromium }: BrowserOptions): readonly string[] => (chromium === undefined ? PROGRAMS : [chromium]);
 
 const NOT_FOUND = 127;
-/** Runs the first program that there is of the lines of $0, with its pipes where Chromium wants them. */
+/** Runs the first installed program listed in $0 (one per line), with the pipes on the file descriptors that Chromium expects. */
 const LAUNCHER = `IFS='\n'; for name in $0; do command -v "$name" >/dev/null && exec "$name" "$@" 3<&0 4>&1 </dev/null >&2; done; exit ${NOT_FOUND}`;
 const START_MS_MAX = 60_000;
 const LOG_BYTES_MAX = 1024 * 1024;
@@ -35,10 +35,10 @@ const FLAGS = [
   '--disable-breakpad',
   '--disable-background-networking',
   '--disable-component-update',
-  // These would send past the gate, over UDP.
+  // These features would bypass the proxy over UDP.
   '--disable-quic',
   '--disable-features=WebRtcHideLocalIpsWithMdns,MediaRouter',
-  // Every page is in front.
+  // Treat every page as a foreground page.
   '--disable-background-timer-throttling',
   '--disable-renderer-backgrounding',
   '--autoplay-policy=no-user-gesture-required',
@@ -47,13 +47,13 @@ const FLAGS = [
   '--use-fake-device-for-media-stream=fps=30',
 ];
 
-/** By itself Chromium goes past a proxy to loopback and link-local addresses. */
+/** By default, Chromium bypasses the proxy for loopback and link-local addresses. */
 export const NO_BYPASS = '<-loopback>';
 
 function flagsOf({ options: { camera, microphone, flags }, scenarioFolder }: GroupContext<BrowserOptions>): string[] {
   return [
     ...FLAGS,
-    // It has none for root, and does not start unless told so.
+    // Chromium has no sandbox for root and refuses to start without this flag.
     ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
     ...(camera === undefined ? [] : [`--use-file-for-fake-video-capture=${resolve(scenarioFolder, camera)}`]),
     ...(microphone === undefined ? [] : [`--use-file-for-fake-audio-capture=${resolve(scenarioFolder, microphone)}`]),
@@ -61,7 +61,7 @@ function flagsOf({ options: { camera, microphone, flags }, scenarioFolder }: Gro
   ];
 }
 
-/** JSON, with a zero after each message. */
+/** The DevTools pipe protocol: NUL-terminated JSON messages. */
 function transportOf(program: Program): ConnectOverCDPTransport {
   const transport: ConnectOverCDPTransport = {
     send: (message) => program.stdin.write(`${JSON.stringify(message)}\0`),
@@ -79,7 +79,7 @@ function transportOf(program: Program): ConnectOverCDPTransport {
     const texts = chunk.split('\0');
     texts[0] = begun + texts[0];
     begun = texts.pop() ?? '';
-    // Playwright counts on the promises of one message being settled before the next.
+    // Playwright expects the promises of one message to settle before the next message arrives.
     for (const text of texts) setImmediate(deliver, text);
   });
   void program.ended.then(() => setImmediate(() => transport.onclose?.()));
@@ -87,13 +87,14 @@ function transportOf(program: Program): ConnectOverCDPTransport {
 }
 
 export interface Chromium {
-  /** Rejects with words for people when it does not start. */
+  /** Rejects with a user-facing message if Chromium does not start. */
   readonly browser: () => Promise<Browser>;
   readonly close: () => Promise<void>;
 }
 
 export async function prepareChromium(group: GroupContext<BrowserOptions>): Promise<Chromium> {
-  // No import: it stays a package beside the bundle. Now, because loading it holds up the worker for half a second.
+  // Loaded with require so that the package stays outside the bundle, and during preparation because loading blocks the
+  // worker for half a second.
   const driver: BrowserType = createRequire(import.meta.url)('playwright-core').chromium;
   const wall = await openGate({ admits: () => false });
   const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
@@ -108,7 +109,9 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
     if (browser !== null) return browser;
     program.kill();
     const { code, how } = await program.ended;
-    throw new Error(code === NOT_FOUND ? `no Chromium on this node: ${INSTALL_HINT}` : `Chromium did not start (${how}): see ${logPath}`);
+    throw new Error(
+      code === NOT_FOUND ? `Chromium is not installed on this node: ${INSTALL_HINT}` : `Chromium did not start (${how}): see ${logPath}`,
+    );
   };
   const start = (): NonNullable<typeof running> => {
     const profile = mkdtempSync(resolve(group.workFolder, '.chromium-'));

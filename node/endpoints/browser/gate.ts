@@ -1,6 +1,7 @@
-// P7 for a browser: a SOCKS5 proxy (RFC 1928) on loopback, through which all its TCP goes, so that redirects, WebSockets
-// and service workers reach the run's targets only. It passes bytes and reads none: TLS and HTTP/2 stay the browser's. Its
-// one client is Chromium, which sends each message whole and every host as a name.
+// A SOCKS5 proxy (RFC 1928) on loopback that enforces the target allowlist (P7) for a browser. All of the browser's TCP
+// traffic passes through it, so redirects, WebSockets and service workers can reach only the targets of the run. It
+// relays bytes without inspecting them, so TLS and HTTP/2 are end to end. Its only client is Chromium, which sends each
+// SOCKS message in one piece and every host as a domain name.
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -8,12 +9,12 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 const NO_LOGIN = Buffer.of(5, 0);
 const CONNECT_BY_NAME = Buffer.of(5, 1, 0, 3);
 const CONNECTED = Buffer.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0);
-/** Chromium has fewer: 32 through a proxy, and 255 WebSockets. */
+/** Above Chromium's own limits of 32 connections per proxy and 255 WebSockets. */
 const CONNECTIONS_MAX = 512;
 
 export interface GateInit {
   readonly admits: (hostPort: string) => boolean;
-  /** No connection came about. The browser learns that, but not why. */
+  /** Called when a connection attempt fails. The browser sees the failure but not its cause. */
   readonly onFailed?: (hostPort: string, error: Error) => void;
 }
 

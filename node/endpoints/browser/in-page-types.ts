@@ -1,5 +1,5 @@
-// As much of a browser's window as in-page.ts uses. The program is compiled without the DOM's types, which would let any
-// of its files name what Node does not have.
+// The subset of the browser's window API that in-page.ts uses. The project is compiled without the DOM types, because
+// they would let any file refer to globals that Node does not have.
 
 import type { Message } from './messages.ts';
 
@@ -58,8 +58,8 @@ export interface PageWindow {
   readonly PerformanceObserver: new (take: (list: { getEntries(): Entry[] }) => void) => { observe(options: object): void };
   RTCPeerConnection: { new (configuration?: Configuration): Connection; readonly prototype: Connection };
   webkitRTCPeerConnection: unknown;
-  /** The worker's ear. */
+  /** Sends a message to the worker. */
   quiltTell(message: { readonly what: Message['what']; readonly [field: string]: unknown }): Promise<void>;
-  /** Tells what has not been told yet. */
+  /** Sends all data that has not been reported yet. */
   quiltFlush(): Promise<unknown>;
 }

@@ -1,9 +1,10 @@
-// What runs in every document before its own scripts. Each function goes there as its source text, so it may use nothing
-// but its arguments. They watch and tell (messages.ts); figures are worked out in the worker.
+// Instrumentation that runs in every document before the page's own scripts. Each function is injected as source text,
+// so it may use only its arguments. The functions observe the page and send raw data (messages.ts); the worker computes
+// the metrics.
 
 import type { Configuration, Connection, Entry, PageWindow, Stats, StatsReport } from './in-page-types.ts';
 
-/** Tells each vital whenever it changes. */
+/** Reports each Web Vital whenever it changes. */
 function watchVitals(window: PageWindow): void {
   if (window.top !== window || !window.location.protocol.startsWith('http')) return;
   const tell = (name: string, value = 0): unknown => window.quiltTell({ what: 'vital', name, value });
@@ -15,7 +16,7 @@ function watchVitals(window: PageWindow): void {
   observe('largest-contentful-paint', ({ startTime }) => tell('lcp', startTime));
   observe('first-input', ({ duration }) => tell('inp', duration));
   observe('event', ({ interactionId, duration }) => interactionId > 0 && tell('inp', duration));
-  // Shifts add up while they are less than a second apart, for five seconds at most.
+  // CLS session window: shifts accumulate while they are less than one second apart, for at most five seconds.
   let burst = { fromMs: 0, lastMs: Number.NEGATIVE_INFINITY, sum: 0 };
   observe('layout-shift', ({ hadRecentInput, startTime, value }) => {
     if (hadRecentInput) return;
@@ -27,11 +28,11 @@ function watchVitals(window: PageWindow): void {
 
 interface Guard {
   readonly admitted: (configuration?: Configuration) => Configuration;
-  /** It was given candidates, and none was of a target. */
+  /** Returns true if the connection received remote candidates and none of them was an allowed target. */
   readonly isShutOut: (connection: Connection) => boolean;
 }
 
-/** P7 for UDP, which no proxy sees: ICE servers and candidates that are not among the targets are left out. */
+/** Enforces the target allowlist (P7) for UDP, which bypasses the proxy. ICE servers and candidates that are not targets are removed. */
 function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
   const hasWay = new WeakMap<Connection, boolean>();
   const admits = (hostPort: string): boolean => {
@@ -69,7 +70,7 @@ function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
   return { admitted, isShutOut: (connection) => hasWay.get(connection) === false };
 }
 
-/** The phases of joining, from when the page made the connection, or what it failed of. */
+/** Reports the duration of each join phase, starting when the page creates the connection, or the cause of its failure. */
 function watchJoin(window: PageWindow, connection: Connection, guard: Guard, timeoutMs: number): void {
   const clock = window.performance;
   const madeMs = clock.now();
@@ -81,7 +82,7 @@ function watchJoin(window: PageWindow, connection: Connection, guard: Guard, tim
       void window.quiltTell({ what: 'phase', name, ms: clock.now() - lastMs });
       lastMs = clock.now();
       if (name === 'dtls') void window.quiltTell({ what: 'phase', name: 'join', ms: lastMs - madeMs });
-      // Without candidates Chromium waits for ever.
+      // Without candidates, Chromium waits forever.
       if (name === 'signalling') setTimeout(() => ahead.length > 0 && fail(), timeoutMs);
     }
   };
@@ -100,10 +101,11 @@ function watchJoin(window: PageWindow, connection: Connection, guard: Guard, tim
   });
 }
 
-/** Tells the statistics every five seconds, and whenever what it returns is called. */
+/** Reports the connection's statistics every five seconds, and whenever the returned function is called. */
 function watchStreams(window: PageWindow, connection: Connection, id: string): () => Promise<void> {
   const INTERVAL_MS = 5000;
-  // No event tells of a first packet or frame: for so long after a track has come, it is looked for so often.
+  // There is no event for the first packet or frame, so the statistics are polled every POLL_MS for EAGER_MS after a
+  // track is added.
   const EAGER_MS = 10_000;
   const LOOK_MS = 50;
   const clock = window.performance;
@@ -119,7 +121,7 @@ function watchStreams(window: PageWindow, connection: Connection, id: string): (
     const ms = clock.now() - track.dueMs;
     if (!track.hasPacket) void window.quiltTell({ what: 'first-packet', media: kind, ms });
     if (framesDecoded) void window.quiltTell({ what: 'phase', name: 'first_key_frame', ms });
-    // Video that comes and is never shown counts as frozen.
+    // Video that arrives but is never decoded counts as frozen.
     if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > EAGER_MS)) track.flowsSinceMs = clock.now();
     track.hasPacket = true;
   };
@@ -154,7 +156,7 @@ function watchStreams(window: PageWindow, connection: Connection, id: string): (
     }
   };
   connection.addEventListener('track', ({ track, streams }) => tracks.set(track.id, { publisher: streams[0]?.id, dueMs: clock.now() }));
-  // A connection that is closed meanwhile may refuse its statistics, which must not look like an error of the page.
+  // getStats() can reject if the connection has closed in the meantime. That must not appear as a page error.
   connection.addEventListener(
     'connectionstatechange',
     () => !isBegun && connection.connectionState === 'connected' && watch().catch(() => {}),
@@ -162,7 +164,7 @@ function watchStreams(window: PageWindow, connection: Connection, id: string): (
   return () => tell().catch(() => {});
 }
 
-/** Every peer connection that the page makes is guarded and watched. */
+/** Guards and observes every peer connection that the page creates. */
 function watchPeers(window: PageWindow, guard: Guard, join: typeof watchJoin, streams: typeof watchStreams, timeoutMs: number): void {
   const clock = window.performance;
   const open = new Map<Connection, () => Promise<void>>();
@@ -186,7 +188,7 @@ function watchPeers(window: PageWindow, guard: Guard, join: typeof watchJoin, st
   window.quiltFlush = () => Promise.all([...open.values()].map((tell) => tell()));
 }
 
-/** `patterns` match host:port of the run's targets. */
+/** `patterns` match the host:port of the run's targets. */
 export const pageScript = (patterns: readonly RegExp[], timeoutMs: number): string => `
   (${watchPeers})(window, (${guardPeers})(window, [${patterns.join()}]), ${watchJoin}, ${watchStreams}, ${timeoutMs});
   (${watchVitals})(window);`;

@@ -1,5 +1,6 @@
-// Endpoint type `browser`: a real Chromium on the user's own page, as a sample among light participants. options.ts is what
-// a scenario may say, visit.ts one life; here is what is checked before a run, and what the lives of a worker share.
+// Endpoint type `browser`: a real Chromium on the user's page, typically run as a small sample among protocol-level
+// participants. This file holds the validation and the state that all sessions of a worker share. The scenario options
+// are in options.ts, and one session is in browser-endpoint.ts.
 
 import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../http/link.ts';
@@ -29,7 +30,7 @@ function check(options: BrowserOptions, facts: MachineFacts): Problem[] {
   if (!programsOf(options).some((name) => facts.commandExists(name))) {
     problems.push({
       code: 'QUILT_BROWSER_MISSING',
-      message: `there is no ${options.chromium ?? 'Chromium'} on this machine`,
+      message: `${options.chromium ?? 'Chromium'} was not found on this machine`,
       hint: INSTALL_HINT,
     });
   }
@@ -50,7 +51,7 @@ async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFac
 
 export const endpointType: EndpointType<BrowserOptions> = {
   type: 'browser',
-  summary: 'a real Chromium on your page: steps or a script, its WebRTC statistics, page errors, web vitals',
+  summary: 'a real Chromium on your page: runs steps or a script, and measures WebRTC statistics, page errors and Web Vitals',
   options: optionsShape,
   check,
   targets: (options) => urlsOf(options).map(({ url }) => url),

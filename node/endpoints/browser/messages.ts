@@ -1,5 +1,6 @@
-// What the scripts in a page (in-page.ts) tell the worker. The page is the target's and may say anything in their place, so
-// all is checked. Statistics keep the names and units of the W3C's "Identifiers for WebRTC's Statistics API".
+// Messages that the in-page scripts (in-page.ts) send to the worker. The page belongs to the target and could forge
+// them, so every message is validated. Statistics keep the names and units of the W3C "Identifiers for WebRTC's
+// Statistics API".
 
 import { z } from 'zod';
 
@@ -12,7 +13,7 @@ const streamShape = z.object({
   id: text,
   type: z.enum(['inbound-rtp', 'outbound-rtp', 'remote-inbound-rtp']),
   kind: media,
-  /** These three are ours: from the codec's entry, the description, and since when the stream is known to flow. */
+  /** These three fields are not W3C statistics: the codec name, the publisher from the SDP, and how long the stream has been flowing. */
   codec: text.catch(''),
   publisher: text.catch(''),
   flowingMs: total,

@@ -1,5 +1,5 @@
-// From the statistics of a browser's peer connections, which count from their start, to the metrics of light participants,
-// interval by interval and by the same formulas.
+// Converts the cumulative statistics of a browser's peer connections into per-interval metrics, with the same formulas
+// as for protocol-level participants.
 
 import { mosOf } from '../../media/emodel.ts';
 import type { Recorder, Tags } from '../../report/stats-types.ts';
@@ -7,20 +7,20 @@ import type { PairQuality } from '../../webrtc/types.ts';
 import { videoScore } from '../../webrtc/video-score.ts';
 import type { StatsMessage, StreamStats } from './messages.ts';
 
-/** A shorter rest has too few packets and frames for a quality. */
+/** A shorter interval has too few packets and frames for a quality score. */
 const INTERVAL_MS_MIN = 1_000;
-/** Of one life; those that were not heard of longest are forgotten. */
+/** Maximum streams tracked per session. The least recently updated stream is evicted. */
 const STREAMS_MAX = 2_000;
-/** A freeze lasts 150 ms at least, so an interval has fewer. */
+/** A freeze lasts at least 150 ms, so an interval cannot contain more than this. */
 const FREEZES_MAX = 40;
 
 type Total = { [Key in keyof StreamStats]: StreamStats[Key] extends number ? Key : never }[keyof StreamStats];
-/** By how much a total has grown in the interval. */
+/** Returns the increase of a cumulative statistic during the interval. */
 type Growth = (total: Total) => number;
 
 interface Stream {
   stats: StreamStats;
-  /** Of a freeze that goes on: counted here already, and by the browser only when it ends. */
+  /** Duration of an ongoing freeze that has already been counted here. The browser counts a freeze only when it ends. */
   stillMs: number;
 }
 
@@ -61,7 +61,7 @@ export class PeerMeter {
     recorder.counter('webrtc_key_requests', { by }).add(grown('pliCount') + grown('firCount'));
   }
 
-  /** Windows carry whole counts only. */
+  /** Windows hold only integer counts. */
   #share(metric: string, part: number, whole: number, tags: Tags = {}): void {
     const rate = this.#recorder.rate(metric, tags);
     rate.add(true, Math.round(part));
@@ -73,7 +73,7 @@ export class PeerMeter {
     const tags = { media: kind };
     this.#recorder.trend('webrtc_bitrate', tags).record((8000 * grown('bytesReceived')) / grown('flowingMs'));
     if (kind === 'video') this.#onScore({ publisher, kind, score: this.#judgeVideo(stream, grown) });
-    // What comes again in a stream of its own (RTX) is among the received, and stays among the lost.
+    // Packets retransmitted over RTX count as received, but remain in the lost count.
     const repeated = grown('retransmittedPacketsReceived');
     const lost = grown('packetsLost');
     const expected = Math.max(0, grown('packetsReceived') - repeated) + lost;

@@ -1,4 +1,4 @@
-// What is done on a page, as one list: opening it, the scenario's steps, and the user's script.
+// Compiles the actions on a page into one list: opening the page, the scenario's steps, and the user's script.
 
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -8,18 +8,18 @@ import { compileTemplate, missingNames, type Template } from '../../plan/templat
 import type { EndpointContext } from '../endpoint.ts';
 import type { BrowserOptions, WrittenStep } from './options.ts';
 
-/** What a step gets, and so a user's script. */
+/** The argument of a step, and of a user's script. */
 export interface Stage extends Pick<EndpointContext, 'values' | 'signal' | 'joined'> {
   readonly page: Page;
 }
 
 export interface Step {
-  /** Null: it is not measured. */
+  /** Null if the step is not measured. */
   readonly name: string | null;
   readonly perform: (stage: Stage) => Promise<unknown>;
 }
 
-/** A step that could not be tried as it is written: the generator's fault. */
+/** A step that cannot be executed as written. It counts as a generator error. */
 export class StepUnusable extends Error {
   override readonly cause: string;
 
@@ -29,7 +29,7 @@ export class StepUnusable extends Error {
   }
 }
 
-/** A page did not come. Why is told by its request, as of any other. */
+/** A page failed to load. The cause is reported through its request, like that of any other request. */
 export class PageMissing extends Error {}
 
 export const isWebUrl = (url: string): boolean => /^https?:\/\//i.test(url) && URL.canParse(url);
@@ -40,7 +40,7 @@ function render(template: Template, { values }: Stage): string {
   return text;
 }
 
-/** The last figures of a document go with it, unless they are asked for. */
+/** Collects the last statistics of a document, which would otherwise be lost on navigation. */
 export const flushPage = (page: Page): Promise<unknown> => Promise.allSettled(page.frames().map((frame) => frame.evaluate('quiltFlush()')));
 
 async function open(page: Page, url: string): Promise<void> {

@@ -1,5 +1,5 @@
-// One life: a browser context of its own behind a gate of its own, the steps, then staying on the page until it is time.
-// Nothing that Chromium does or fails to do holds up the leaving.
+// One session of a `browser` endpoint. It opens a dedicated browser context behind a dedicated allowlist proxy,
+// performs the steps, and stays on the page until it is asked to leave. An unresponsive Chromium cannot delay leaving.
 
 import type { BrowserContext, Page } from 'playwright-core';
 import type { Trace } from '../../base/trace.ts';
@@ -12,7 +12,7 @@ import type { BrowserOptions } from './options.ts';
 import { flushPage, type Step } from './steps.ts';
 import { firstLineOf, Witness } from './witness.ts';
 
-/** For the last figures and the page's own goodbyes; half of the grace, if that is less. */
+/** Time allowed for the last statistics and the page's own teardown. It is limited to half of the grace period. */
 const GOODBYE_MS_MAX = 3_000;
 
 export interface VisitComponents {
@@ -60,7 +60,7 @@ export class Visit implements Endpoint {
     if (this.#page !== null && this.#context.leaving !== 'now') await this.#sayGoodbye(this.#page);
     this.#witness.end();
     gate.close();
-    // Fails only where the browser is gone, and the context with it.
+    // This fails only if the browser has exited, in which case the context is already closed.
     session.then((opened) => opened.close()).catch(() => {});
   }
 
@@ -83,11 +83,11 @@ export class Visit implements Endpoint {
     if (trace !== undefined) traceRequests(session, trace);
     session.on('requestfailed', (request) => witness.requestFailed(request));
     session.on('weberror', (thrown) => witness.blame('target', 'page-error', firstLineOf(thrown.error())));
-    session.on('close', () => this.#lose('browser-crashed', 'Chromium ended in the middle of a life'));
+    session.on('close', () => this.#lose('browser-crashed', 'Chromium exited during a session'));
     await session.exposeFunction('quiltTell', (told: unknown) => witness.hear(told));
     await session.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
     const page = await session.newPage();
-    page.on('crash', () => this.#lose('browser-crashed', 'the process of a page ended: is there enough memory?'));
+    page.on('crash', () => this.#lose('browser-crashed', 'the renderer process of a page crashed: is there enough memory?'));
     this.#page = page;
     recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
     for (const step of this.#components.steps) if (!this.#isOver) await this.#perform(step, page);

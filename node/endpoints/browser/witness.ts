@@ -1,5 +1,6 @@
-// What one life's pages are seen to do, as metrics and errors: what their scripts tell, their connections and their requests.
-// It decides whose fault a failure is. What was kept from a host outside the targets is never the target's.
+// Observes the pages of one session and turns their script messages, connections and requests into metrics and errors.
+// It attributes each failure to the target or to the generator. A request that was blocked by the target allowlist
+// never counts against the target.
 
 import type { Request, Response } from 'playwright-core';
 import { unreachable } from '../../base/assert.ts';
@@ -13,11 +14,11 @@ import { messageShape } from './messages.ts';
 import { PeerMeter } from './peer-meter.ts';
 import { PageMissing, StepUnusable } from './steps.ts';
 
-/** Hosts that are remembered, to explain a later failure. */
+/** Maximum number of hosts remembered to explain a later failure. */
 const HOSTS_MAX = 100;
 const HOSTS_NAMED = 3;
 
-/** Chromium's errors in the words of base/network-cause.ts. */
+/** Maps Chromium's network errors to the causes of network-cause.ts. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/CERT|SSL/, 'tls'],
   [/TIMED_OUT/, 'timeout'],
@@ -25,7 +26,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/INVALID|PROTOCOL/, 'garbage'],
 ];
 
-/** Without login and query, where secrets are. */
+/** Removes the credentials and the query, which may contain secrets. */
 const shown = (url: string): string => url.replace(/[?#].*/, '').replace(/\/\/[^/]*@/, '//');
 
 export const firstLineOf = (error: unknown): string => (error instanceof Error ? error.message : String(error)).split('\n', 1).join();
@@ -36,7 +37,7 @@ export class Witness implements GateInit {
   readonly #meter: PeerMeter;
   readonly #refused = new Set<string>();
   readonly #unreached = new Map<string, Error>();
-  /** Those of the present document that may still grow. */
+  /** Web Vitals of the current document that can still increase. */
   readonly #vitals = new Map<string, number>();
   #isOver = false;
 
@@ -109,7 +110,7 @@ export class Witness implements GateInit {
   requestFailed(request: Request): void {
     const said = request.failure()?.errorText ?? '';
     const hostPort = hostPortOf(request.url());
-    // The page did not want it any more, or its status has been counted.
+    // The page canceled the request, or its status has already been counted.
     if (hostPort === null || /ABORTED|RESPONSE_CODE_FAILURE/.test(said)) return;
     const unreached = said.includes('SOCKS') ? this.#unreached.get(hostPort) : undefined;
     if (unreached !== undefined) {
@@ -129,7 +130,7 @@ export class Witness implements GateInit {
     else this.blame('target', `step-failed:${name}`, example + this.#refusals());
   }
 
-  /** What breaks because we leave is nobody's fault. */
+  /** Errors caused by leaving are not reported. */
   blame(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
     if (this.#isOver || this.#context.leaving !== null) return;
     if (side === 'target') this.#context.fail(cause, example, fields);
@@ -159,7 +160,7 @@ export class Witness implements GateInit {
   }
 
   #noteVital(name: string, value: number): void {
-    // The first word of a new document.
+    // TTFB is the first message from a new document.
     if (name === 'ttfb') this.#recordVitals();
     if (name === 'ttfb' || name === 'fcp') this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
     else this.#vitals.set(name, Math.max(value, this.#vitals.get(name) ?? 0));
@@ -175,7 +176,7 @@ function isOfWholePage(request: Request): boolean {
   try {
     return request.isNavigationRequest() && request.frame().parentFrame() === null;
   } catch {
-    // That of a pop-up has no frame yet.
+    // The navigation request of a pop-up has no frame yet.
     return false;
   }
 }

@@ -1,6 +1,6 @@
-// Endpoint type `tcp-connect`: opens a TCP connection every so often and measures how long that takes. The example of
-// "Write an endpoint" in ../README.md: a whole type in one file. To make it a real one, move it to
-// node/endpoints/tcp-connect.ts; nothing else lists it.
+// Endpoint type `tcp-connect`: opens a TCP connection at a fixed interval and measures the connect time. This is the
+// manual's example of a complete endpoint type in one file. To enable it, move it to node/endpoints/tcp-connect.ts; no
+// registration is needed.
 
 import { connect } from 'node:net';
 import { z } from 'zod';
@@ -15,7 +15,7 @@ const optionsShape = z.strictObject({
 });
 type Options = z.output<typeof optionsShape>;
 
-/** Null when connected and closed again, else what went wrong. Never rejects: what a target does is data. */
+/** Connects and closes again. Resolves to null on success, or to the error. Never rejects, because target failures are results. */
 function tryConnect({ target, timeout }: Options, signal: AbortSignal): Promise<(Error & { code?: string }) | null> {
   const [host, port] = target.split(':');
   return new Promise((resolve) => {
@@ -31,7 +31,7 @@ function tryConnect({ target, timeout }: Options, signal: AbortSignal): Promise<
 async function live(group: GroupContext<Options>, context: EndpointContext): Promise<void> {
   const { options, clock, recorder } = group;
   const { signal } = context;
-  // Resolved once, recorded often: a look-up by name and tags for each sample would cost more than the sample.
+  // Resolve the series once: a lookup by name and tags would cost more than recording the sample.
   const connectTime = recorder.trend('tcp_connect_duration');
   const where = { stage: 'connect', address: options.target } as const;
   let dueMs = context.dueMs;
@@ -40,7 +40,8 @@ async function live(group: GroupContext<Options>, context: EndpointContext): Pro
     if (signal.aborted) return;
     if (error === null) {
       context.joined();
-      // From when it was due: if this process was late, that is part of what a user would have waited (P8).
+      // Measure from the scheduled time to avoid coordinated omission: a user would also have waited through any delay
+      // of this process (P8).
       connectTime.record(clock.nowMs() - dueMs);
     } else if (error.name === 'AbortError' || error.name === 'TimeoutError') context.fail('timeout', options.target, where);
     else {
@@ -54,7 +55,7 @@ async function live(group: GroupContext<Options>, context: EndpointContext): Pro
 
 export const endpointType: EndpointType<Options> = {
   type: 'tcp-connect',
-  summary: 'opens TCP connections and measures how long it takes',
+  summary: 'opens TCP connections and measures the connect time',
   options: optionsShape,
   targets: ({ target }) => [target],
   metrics: [
@@ -62,13 +63,13 @@ export const endpointType: EndpointType<Options> = {
       name: 'tcp_connect_duration',
       kind: 'trend',
       unit: 'ms',
-      help: 'from when a connection was due until it was open',
+      help: 'time from the scheduled start of a connection until it was open',
       requests: { name: 'connect' },
     },
   ],
   costMillicores: ({ every }) => 0.02 + 100 / every,
   async prepare(group) {
-    // Refused targets are told before anything starts.
+    // Fail before the run starts if the target is not allowed.
     group.admitTarget(group.options.target);
     return { create: (context) => ({ run: () => live(group, context) }), close: async () => {} };
   },

@@ -1,12 +1,11 @@
-// The lines between a worker and an external program: what goes out, and what may come back. README.md beside is the
-// same for people. Parsing is strict - an unknown type or a missing field is an error in the program that its author
-// wants to hear about - and never throws.
+// The JSON Lines protocol between a worker and an external program. Parsing is strict, because an unknown type or a
+// missing field is a bug that the program's author needs to see. It never throws.
 
 import { z } from 'zod';
 
 /**
- * Worker to program. Times called AtMs are CLOCK_MONOTONIC in ms (Python: time.monotonic() * 1000); InMs is the same as
- * a distance from now.
+ * Messages from the worker to the program. Fields ending in AtMs are CLOCK_MONOTONIC in milliseconds (Python:
+ * time.monotonic() * 1000). Fields ending in InMs give the same time relative to now.
  */
 export type ToProgram =
   | {
@@ -55,7 +54,7 @@ const fromProgram = z.discriminatedUnion('type', [
 export type FromProgram = z.output<typeof fromProgram>;
 export type Sample = Extract<FromProgram, { type: 'sample' }>;
 
-/** The message of a line, or what is wrong with it. */
+/** Returns the parsed message, or a description of the error. */
 export function parseLine(line: string): FromProgram | string {
   let value: unknown;
   try {

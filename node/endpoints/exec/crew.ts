@@ -1,6 +1,6 @@
-// The processes of one group in one worker, and the places in them: a process hosts up to endpointsPerProcess
-// endpoints. A new process is started when no place is free; one that is empty is dismissed. Heartbeats are watched
-// together, by one timer.
+// The pool of external processes for one group in one worker. Each process has up to `endpointsPerProcess` slots. A new
+// process starts when no slot is free, and an idle process is shut down. One timer checks the heartbeats of all
+// processes.
 
 import type { EndpointContext, GroupContext } from '../endpoint.ts';
 import type { FromProgram } from './contract.ts';
@@ -8,12 +8,12 @@ import type { ExecOptions } from './options.ts';
 import { logPathOf, type Program, startProgram } from './program.ts';
 import { createSampleSink, type SampleSink } from './samples.ts';
 
-/** One endpoint's place in a process. */
+/** The slot of one endpoint in a process. */
 export interface Place {
   readonly program: Program;
-  /** Number of the endpoint within its process's life; never used twice. */
+  /** ID of the endpoint within its process. IDs are never reused. */
   readonly number: number;
-  /** Resolves when the endpoint is done, or its process is gone. */
+  /** Resolves when the endpoint has finished or its process has exited. */
   readonly over: Promise<void>;
 }
 
@@ -38,7 +38,7 @@ interface Member {
 }
 
 const WATCH_MS = 250;
-/** An empty process of many places waits this long for the next endpoint. */
+/** Idle time after which an empty multi-endpoint process is shut down. */
 const EMPTY_MS_MAX = 2_000;
 
 export function createCrew(group: GroupContext<ExecOptions>): Crew {
@@ -52,9 +52,9 @@ export function createCrew(group: GroupContext<ExecOptions>): Crew {
     for (const member of members) {
       const silentMs = nowMs - member.program.lastHeardMs();
       if (!member.isReady && nowMs - member.startedMs > options.startTimeout) {
-        member.program.breach('simulator-silent', `not ready ${options.startTimeout} ms after its start`);
+        member.program.breach('simulator-silent', `not ready ${options.startTimeout} ms after it was started`);
       } else if (member.isReady && member.seats.size > 0 && silentMs > options.heartbeat) {
-        member.program.breach('simulator-silent', `said nothing for ${Math.round(silentMs)} ms`);
+        member.program.breach('simulator-silent', `no output for ${Math.round(silentMs)} ms`);
       } else if (member.seats.size === 0 && silentMs > EMPTY_MS_MAX) member.program.dismiss();
     }
   };
@@ -86,7 +86,7 @@ export function createCrew(group: GroupContext<ExecOptions>): Crew {
   };
 }
 
-/** A process that is used again and again is replaced now and then, or what it leaks would be the run's. */
+/** A process is replaced after this many sessions, so that its leaks do not accumulate over the run. */
 const SEATED_MAX = 1_000_000;
 
 function createMember(group: GroupContext<ExecOptions>, number: number, onGone: () => void): Member {
@@ -96,7 +96,7 @@ function createMember(group: GroupContext<ExecOptions>, number: number, onGone: 
   const onEnd = (cause: string | null, example: string): void => {
     member.isEnded = true;
     for (const { context, done } of seats.values()) {
-      // 'now' kills on purpose.
+      // With the reason 'now', the process is killed deliberately.
       if (cause !== null && context.signal.reason !== 'now') context.broken(cause, example);
       done();
     }
@@ -119,7 +119,7 @@ function seat(member: Member, context: EndpointContext, options: ExecOptions): P
       if (member.seats.size === 0 && options.endpointsPerProcess === 1) member.program.dismiss();
       resolve();
     };
-    // A process that could not be started has ended before anybody sat down.
+    // A process that failed to start has ended before any endpoint was assigned to it.
     if (member.isEnded) {
       context.broken('simulator-not-started', options.command.join(' '));
       resolve();
@@ -128,7 +128,7 @@ function seat(member: Member, context: EndpointContext, options: ExecOptions): P
   return { program: member.program, number, over };
 }
 
-/** What a program says, to the endpoint that it is about. */
+/** Dispatches a message from the program to the endpoint that it concerns. */
 function listen(member: Member, message: FromProgram): void {
   const { program, seats, sink } = member;
   switch (message.type) {
@@ -149,7 +149,7 @@ function listen(member: Member, message: FromProgram): void {
       break;
     }
     case 'error': {
-      // Without an endpoint it is about all of them; it is counted once.
+      // An error without an endpoint concerns all of them and is counted once.
       const about = message.endpoint === undefined ? seats.values().next().value : seats.get(message.endpoint);
       if (message.side === 'target') about?.context.fail(message.cause, message.example);
       else about?.context.broken(message.cause, message.example);

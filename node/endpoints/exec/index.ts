@@ -1,6 +1,6 @@
-// Endpoint type `exec`: endpoints that live in an external program, in any language, which speaks lines of JSON on its
-// stdio. The contract is in README.md and contract.ts; crew.ts places endpoints in processes, program.ts is one
-// process.
+// Endpoint type `exec`: endpoints implemented by an external program, in any language, that exchanges JSON lines over
+// stdio. The messages are defined in protocol.ts. process-pool.ts assigns endpoints to processes, and program.ts
+// manages one process.
 
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, needsOf } from '../../programs/sipp-scenario.ts';
@@ -9,17 +9,17 @@ import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupCon
 import { type Crew, createCrew } from './crew.ts';
 import { type ExecOptions, optionsShape } from './options.ts';
 
-/** Of the grace, what the program may use before its process is killed. */
+/** Fraction of the grace period that the program may use before it is killed. */
 const GRACE_SHARE = 0.9;
 /**
- * What a program gets to stop an endpoint whose time is up at once; within the worker's own patience, which is within
- * the lease's stop time.
+ * Time that a program gets to stop an endpoint immediately. It is shorter than the worker's own timeout, which is
+ * shorter than the lease's stop time.
  */
 const NOW_MS = 400;
 
-/** Texts written ./like/this are files of the scenario: they travel with it. */
+/** A string such as ./like/this refers to a file of the scenario, which is copied to the nodes with it. */
 const isOwnFile = (text: string): boolean => /^\.{1,2}\/./.test(text);
-/** `--scenario=./call.xml` may as well say where something is to be written: such a file travels when it is there. */
+/** A flag such as `--scenario=./call.xml` may also name an output file, so the file is copied only if it exists. */
 const FILE_IN_FLAG = /^--?[\w-]+=(\.\/.+)$/;
 
 interface NamedFile {
@@ -27,7 +27,7 @@ interface NamedFile {
   readonly path: string;
 }
 
-/** Wherever they stand in settings; a path with a name in it that only the program fills is its own affair. */
+/** Finds file references at any depth. Paths with template variables are left to the program. */
 function filesIn(written: unknown, key: string): NamedFile[] {
   if (typeof written === 'string') return isOwnFile(written) && !written.includes('${') ? [{ key, path: written }] : [];
   if (Array.isArray(written)) return written.flatMap((item, index) => filesIn(item, `${key}[${index}]`));
@@ -49,7 +49,7 @@ function remarks(options: ExecOptions, _written: unknown, facts: MachineFacts): 
     .filter((file) => !isRequired(file) && !facts.fileExists(file.path))
     .map(({ key, path }) => ({
       code: 'QUILT_EXEC_FILE',
-      message: `there is no file ${path}, so it is not copied to the nodes`,
+      message: `file ${path} does not exist, so it is not copied to the nodes`,
       hint: 'if the program reads it, put it beside the scenario; if the program creates it, omit the leading ./ to silence this note',
       key,
     }));
@@ -61,8 +61,8 @@ function check(options: ExecOptions, facts: MachineFacts): Problem[] {
   const problems = files
     .filter((file) => !facts.fileExists(file.path) && isRequired(file))
     .map(({ key, path }): Problem => {
-      const hint = 'paths are relative to the scenario; a whole folder comes with --with NAME=FOLDER, as ./extras/NAME';
-      return { code: 'QUILT_EXEC_FILE', message: `there is no file ${path}`, hint, key };
+      const hint = 'paths are relative to the scenario; --with NAME=FOLDER adds a whole folder as ./extras/NAME';
+      return { code: 'QUILT_EXEC_FILE', message: `file ${path} does not exist`, hint, key };
     });
   for (const { key, path } of files) {
     const bytes = /\.xml$/i.test(path) && facts.fileExists(path) ? facts.read(path) : null;
@@ -75,12 +75,12 @@ function check(options: ExecOptions, facts: MachineFacts): Problem[] {
   const [program = ''] = command;
   if (!isOwnFile(program) && !facts.commandExists(program)) {
     const hint = 'install it, or write ./name for a file beside the scenario';
-    problems.push({ code: 'QUILT_EXEC_COMMAND', message: `there is no program ${program} on this machine`, hint, key: 'command[0]' });
+    problems.push({ code: 'QUILT_EXEC_COMMAND', message: `program ${program} was not found on this machine`, hint, key: 'command[0]' });
   }
   return problems;
 }
 
-/** The first time that a program measures makes the table by request, by its first tag. */
+/** The first declared duration metric fills the per-request table, grouped by its first tag. */
 function metricsOf(options: ExecOptions): MetricDeclaration[] {
   const declared = Object.entries(options.metrics).map(([name, { kind, unit, help, tags }]) => ({ name, kind, unit, help, tags }));
   const main = declared.find(({ kind, unit }) => kind === 'trend' && unit === 'ms');
@@ -117,8 +117,8 @@ class ExecEndpoint implements Endpoint {
       await clock.until(clock.nowMs() + graceMs);
       if (isOver) return;
       if (signal.reason === 'now')
-        program.breach('killed-with-neighbour', 'another endpoint of the process had to stop at once and did not');
-      else program.breach('simulator-overstayed', `endpoint ${number} was not done ${Math.round(graceMs)} ms after stop`);
+        program.breach('killed-with-neighbour', 'another endpoint in the same process failed to stop immediately');
+      else program.breach('simulator-overstayed', `endpoint ${number} had not finished ${Math.round(graceMs)} ms after stop`);
     };
     const onAbort = (): void => void leave();
     signal.addEventListener('abort', onAbort, { once: true });
@@ -136,7 +136,7 @@ async function prepare(group: GroupContext<ExecOptions>): Promise<EndpointFactor
 
 export const endpointType: EndpointType<ExecOptions> = {
   type: 'exec',
-  summary: 'endpoints in any program that speaks lines of JSON on its standard input and output',
+  summary: 'endpoints implemented by any program that exchanges JSON lines over standard input and output',
   options: optionsShape,
   check,
   remarks,

@@ -1,6 +1,6 @@
-// Cuts a byte stream into lines, bounded: a line that grows beyond the limit is not kept, it is reported, because a
-// program that writes without line ends would otherwise fill the worker's memory. Bytes are decoded line by line, so a
-// character split over two chunks stays whole.
+// Splits a byte stream into lines of limited length. An overlong line is reported and discarded, because a program that
+// never writes a newline would otherwise exhaust the worker's memory. Decoding is per line, so a character that spans
+// two chunks stays intact.
 
 export interface LineSplitter {
   readonly push: (chunk: Buffer) => void;
@@ -25,7 +25,7 @@ export function createLineSplitter(lineBytesMax: number, onLine: (line: string) 
       const left = chunk.subarray(from);
       if (rest.length + left.length > lineBytesMax) isOver = true;
       if (isOver) onTooLong();
-      // A copy: the chunk's memory belongs to the stream.
+      // Copy the bytes, because the stream owns the chunk's memory.
       else if (left.length > 0) rest = Buffer.concat([rest, left]);
     },
   };

@@ -1,5 +1,5 @@
-// What a person writes under `behavior:` of a group with `type: exec`: the program, what it is told, what it measures,
-// and the limits that it must keep. The contract of the lines on its stdio is in README.md.
+// Schema of `behavior:` for a group with `type: exec`: the program, its settings, its metrics and its limits. The stdio
+// protocol is defined in protocol.ts.
 
 import { z } from 'zod';
 import { durationShape, jsonShape } from '../../plan/option-shapes.ts';
@@ -15,23 +15,29 @@ const metricShape = z.strictObject({
 });
 
 export const optionsShape = z.strictObject({
-  command: z.array(z.string().min(1)).min(1).max(100).describe('Program and arguments; paths relative to the scenario folder. No shell.'),
+  command: z
+    .array(z.string().min(1))
+    .min(1)
+    .max(100)
+    .describe('Program and arguments, run without a shell. Paths are relative to the scenario folder.'),
   environment: z.record(z.string().regex(/^[A-Za-z_]\w*$/), z.string()).default({}),
-  settings: z.record(z.string(), jsonShape).default({}).describe('Handed to the program as it stands, in `setup`.'),
+  settings: z.record(z.string(), jsonShape).default({}).describe('Passed to the program unchanged in the `setup` message.'),
   targets: z.array(z.string().min(1)).min(1).describe('host:port or URLs that the program sends load to.'),
   metrics: z
     .record(z.string().regex(/^[a-z][a-z0-9_]{1,63}$/, 'expected snake_case'), metricShape)
     .default({})
-    .describe('What the program reports; a sample of any other metric breaks the contract.'),
+    .describe('Metrics that the program reports. A sample of any other metric is a protocol violation.'),
   endpointsPerProcess: z.int().min(1).max(100_000).default(1),
-  startTimeout: durationShape.default(10_000).describe('From start of the process to `ready`.'),
-  heartbeat: durationShape.default(10_000).describe('A process that says nothing for this long has broken the contract.'),
+  startTimeout: durationShape.default(10_000).describe('Maximum time from process start to `ready`.'),
+  heartbeat: durationShape
+    .default(10_000)
+    .describe('Maximum time without output from a process. A longer silence is a protocol violation.'),
   linesPerSecondMax: z
     .int()
     .min(1)
     .max(100_000)
     .default(5000)
-    .describe('Over all endpoints of one process; more is cut and breaks the contract.'),
+    .describe('Maximum lines per second over all endpoints of one process. More is a protocol violation.'),
   lineBytesMax: z
     .int()
     .min(256)
@@ -42,8 +48,8 @@ export const optionsShape = z.strictObject({
     .min(0)
     .max(100 * 1024 * 1024)
     .default(1024 * 1024)
-    .describe('Of one process on stderr; the rest is dropped.'),
-  costMillicores: z.number().positive().max(64_000).default(50).describe('Thousandths of a core that one active endpoint needs.'),
+    .describe('Maximum stderr bytes logged per process. The rest is dropped.'),
+  costMillicores: z.number().positive().max(64_000).default(50).describe('CPU that one active endpoint needs, in millicores.'),
 });
 
 export type ExecOptions = z.output<typeof optionsShape>;

@@ -1,6 +1,6 @@
-// One process of an external program: spoken to in lines, and held to its contract. A program that breaks it is killed
-// at once, with everything that it started: nothing that it says later could be trusted. How it is started, logged and
-// killed for certain is node/programs/program.ts.
+// Manages one process of an external program and enforces the line protocol. A program that violates the protocol is
+// killed immediately with all its child processes, because its later output could not be trusted. Spawning, logging and
+// killing are delegated to the shared process runner.
 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -15,9 +15,9 @@ export interface Program {
   readonly send: (message: ToProgram) => void;
   /** Kills the whole process group. */
   readonly kill: () => void;
-  /** Says `exit`, closes stdin, and kills what is still there after a moment. */
+  /** Sends `exit`, closes stdin, and kills the process if it is still running after a short delay. */
   readonly dismiss: () => void;
-  /** Ends it for a breach; the handlers are told once. */
+  /** Kills the process for a protocol violation. `onEnd` is called only once. */
   readonly breach: (cause: string, example: string) => void;
   readonly gone: Promise<void>;
   readonly isDismissed: () => boolean;
@@ -29,14 +29,14 @@ export interface ProgramInit {
   readonly clock: Clock;
   readonly scenarioFolder: string;
   readonly trace?: Trace | undefined;
-  /** Where what the program prints on stderr goes. */
+  /** File that receives the program's stderr. */
   readonly logPath: string;
   readonly onMessage: (message: FromProgram) => void;
-  /** Once: the contract was broken, or (`cause` null) the process ended in order. */
+  /** Called once: with the cause of a protocol violation, or with null if the process exited normally. */
   readonly onEnd: (cause: string | null, example: string) => void;
 }
 
-/** After `exit` and the end of stdin. */
+/** Time allowed for exiting after `exit` was sent and stdin was closed. */
 const DISMISS_MS = 1_000;
 
 export function startProgram(init: ProgramInit): Program {
@@ -74,7 +74,7 @@ export function startProgram(init: ProgramInit): Program {
   const gone = ended.then(({ isStarted, how }: ProgramEnd) => {
     if (!isStarted) end('simulator-not-started', how);
     else if (isDismissed) end(null, how);
-    else end('simulator-crashed', `the program ended before it was asked to: ${how}`);
+    else end('simulator-crashed', `the program exited unexpectedly: ${how}`);
   });
   return {
     send(message) {
@@ -100,8 +100,8 @@ export function startProgram(init: ProgramInit): Program {
 }
 
 /**
- * Judges each line: its rate, its form. `heard` notes that the program lives, and answers whether it is still listened
- * to.
+ * Returns a handler that checks the rate and syntax of lines. `onActivity` records that the program is alive, and
+ * returns whether its output is still accepted.
  */
 function lineJudge(
   { options, clock, onMessage, trace }: ProgramInit,
@@ -118,7 +118,7 @@ function lineJudge(
       lines = 0;
     }
     lines++;
-    if (lines > options.linesPerSecondMax) return breach('simulator-flood', `more than ${options.linesPerSecondMax} lines in a second`);
+    if (lines > options.linesPerSecondMax) return breach('simulator-flood', `more than ${options.linesPerSecondMax} lines in one second`);
     trace?.({ kind: 'message', protocol: 'exec', direction: 'received', summary: 'stdout', body: line });
     const message = parseLine(line);
     if (typeof message === 'string') breach('simulator-garbage', message);

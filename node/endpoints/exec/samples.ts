@@ -1,21 +1,21 @@
-// A program's samples into the worker's statistics. Only metrics that the scenario declares are taken, with the tags it
-// declares. Gauges are levels of one process: what several processes report is added up, and a process that ends takes
-// its share with it.
+// Records an external program's samples in the worker's metrics. Only the metrics and tags that the scenario declares
+// are accepted. Gauges are per process: the values of all processes are summed, and the value of a process is
+// subtracted when it exits.
 
 import type { MetricKind, Recorder } from '../../report/stats-types.ts';
 import type { Sample } from './contract.ts';
 import type { ExecOptions } from './options.ts';
 
 export interface SampleSink {
-  /** Null when recorded, else what is wrong with the sample. */
+  /** Returns null if the sample was recorded, otherwise a description of the error. */
   readonly record: (sample: Sample) => string | null;
-  /** The process is gone: its levels are too. */
+  /** Removes the gauge values of the process after it has exited. */
   readonly close: () => void;
 }
 
 type Record_ = (value: number | boolean) => string | null;
 
-/** Distinct series of one process; the worker's statistics have their own, larger bound. */
+/** Maximum distinct series per process. The worker has a separate, larger limit. */
 const SERIES_MAX = 500;
 
 export function createSampleSink(metrics: ExecOptions['metrics'], recorder: Recorder): SampleSink {
@@ -75,7 +75,7 @@ function recordOf(
     case 'rate': {
       const rate = recorder.rate(metric, tags);
       return (value) => {
-        // Shells have no other true and false. A share would be counted as one success.
+        // 1 and 0 are accepted for shell scripts. A fraction is rejected, because it would count as one success.
         if (value !== true && value !== false && value !== 1 && value !== 0) return `${metric} needs true or false, not ${value}`;
         rate.add(Boolean(value));
         return null;

@@ -1,5 +1,5 @@
-// Endpoint type `hls`: a viewer of a live stream or a recording, without decoding. options.ts is what a scenario may say,
-// node/hls/ what a player does; here is the life around it.
+// Endpoint type `hls`: a viewer of a live or on-demand stream that does not decode the media. This file manages the
+// session around the player. The scenario options are in options.ts.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,11 +17,11 @@ import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
 import { type HlsOptions, optionsShape } from './options.ts';
 
-/** Measured with tools/bench/hls-density.ts: thousandths of a core for a viewer of 1 Mbit/s in segments of 2 s. */
+/** Millicores per viewer of a 1 Mbit/s stream with 2 s segments, measured with tools/bench/hls-density.ts. */
 const MILLICORES = 0.2;
-/** For playlists and for segments; another sound has its own. */
+/** One for playlists and one for segments. An alternate audio rendition uses additional connections. */
 const CONNECTIONS = 2;
-/** Requests for two things every other second. */
+/** Two requests every two seconds. */
 const UPLINK_BPS = 8 * 800;
 
 function check(options: HlsOptions, facts: MachineFacts): Problem[] {
@@ -111,7 +111,7 @@ async function prepare({
 
 export const endpointType: EndpointType<HlsOptions> = {
   type: 'hls',
-  summary: 'a viewer of a live stream or a recording: start-up, stalls, quality, how far behind the end',
+  summary: 'a viewer of a live or on-demand HLS stream: startup time, stalls, quality and distance from the live edge',
   options: optionsShape,
   check,
   targets: targetsOf,

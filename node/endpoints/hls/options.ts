@@ -1,5 +1,5 @@
-// What a person writes under `behavior:` of a group with `type: hls`: the stream and how it is watched
-// (node/hls/options.ts), and HTTP calls around it. From `before`: ${captured.NAME}.
+// Schema of `behavior:` for a group with `type: hls`: the stream, the player options, and HTTP requests to make first.
+// Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
 import { streamFields } from '../../hls/options.ts';
@@ -11,7 +11,7 @@ export const optionsShape = z.strictObject({
     .array(aroundShape)
     .max(10)
     .default([])
-    .describe('HTTP calls before watching: log in, fetch a token. A failed one ends the life.'),
+    .describe('HTTP requests to make before playback, for example to log in or fetch a token. A failed request ends the session.'),
 });
 
 export type HlsOptions = z.output<typeof optionsShape>;

@@ -1,5 +1,6 @@
-// The requests of a scenario's journey as a program, and those around it as steps: with the journey's headers, times and
-// statuses where they say nothing of their own, and with the series that count them.
+// Compiles the options of an `http` group: `requests` becomes a journey program, and `before` and `after` become step
+// lists. Each request inherits the group's headers, timeout and expected statuses unless it sets its own, and is bound
+// to its metric series.
 
 import type { FileReader } from '../../http/bodies.ts';
 import { type CallPlace, compileCall, nameOfCall, wholeUrl } from '../../http/call.ts';
@@ -17,10 +18,10 @@ export interface Journeys {
 }
 
 type Around = NonNullable<HttpOptions['before']>[number];
-/** Lists of requests in the order in which an endpoint makes them. */
+/** The request lists, in execution order. */
 const LISTS = ['before', 'requests', 'after'] as const;
 
-/** Every request with its place in the options, and its URL as it will be asked for. */
+/** Returns every request with its key in the options and its absolute URL. */
 export function requestsOf(options: HttpOptions): { readonly request: Around | StepOptions; readonly key: string; readonly url: string }[] {
   const steps = LISTS.flatMap((list): { step: Around | StepOptions; key: string }[] =>
     list === 'requests'
@@ -33,7 +34,7 @@ export function requestsOf(options: HttpOptions): { readonly request: Around | S
 const methodOf = (request: Around | StepOptions): string =>
   request.method ?? (BODIES.some((body) => request[body] !== undefined) ? 'POST' : 'GET');
 
-/** The names of all requests, as tables and thresholds have them. */
+/** Returns the names of all requests, as used in tables and thresholds. */
 export const namesOfRequests = (options: HttpOptions): readonly string[] =>
   requestsOf(options).flatMap(({ request }) =>
     request.url === undefined ? [] : [nameOfCall({ ...request, url: request.url }, methodOf(request))],
@@ -56,7 +57,7 @@ export function compileJourneys(options: HttpOptions, recorder: Recorder, readFi
     const call = compileCall(written, { ...place, method: methodOf(written), quotesAnswers: true });
     return { call, think: written.think, repeat: written.repeat ?? 1 };
   };
-  // A token is what the requests before are there to get.
+  // The `before` requests obtain the bearer token, so they are sent without it.
   const before = options.auth?.bearer === undefined ? around : { ...around, auth: undefined };
   const callOf = ({ url = '', ...step }: StepOptions) =>
     compileCall({ ...step, url }, { ...around, method: step.method, quotesAnswers: false });

@@ -1,5 +1,6 @@
-// What decides about a part of a journey: a text with the participant's values in it, compared with another one. A name
-// that has no value is nothing to compare with, and no mistake: whether there is one may be the question.
+// Conditions for the control-flow steps of a journey. A condition renders a template with the endpoint's values and
+// compares the result. A variable without a value is not an error, because its existence may be what the condition
+// tests.
 
 import { z } from 'zod';
 import { regexShape } from '../../plan/option-shapes.ts';
@@ -8,19 +9,19 @@ import { compileTemplate, type Values } from '../../plan/template.ts';
 const COMPARISONS = ['equals', 'contains', 'matches', 'above', 'below', 'exists'] as const;
 
 export const conditionShape = z.union([
-  z.string().min(1).describe('Holds when the text is there, and neither empty nor false, 0 or null: ${captured.next}.'),
+  z.string().min(1).describe('True if the text has a value other than empty, false, 0 or null, for example ${captured.next}.'),
   z
     .strictObject({
-      value: z.string().min(1).describe('What is compared: ${captured.state}.'),
+      value: z.string().min(1).describe('The value to compare, for example ${captured.state}.'),
       equals: z.union([z.string(), z.number(), z.boolean()]).optional(),
       contains: z.string().optional(),
       matches: regexShape.optional(),
       above: z.number().optional(),
       below: z.number().optional(),
-      exists: z.boolean().optional().describe('Whether its names have values.'),
+      exists: z.boolean().optional().describe('Whether all variables in `value` are defined.'),
     })
     .refine((condition) => COMPARISONS.some((name) => condition[name] !== undefined), {
-      message: `a condition compares its value by: ${COMPARISONS.join(', ')}`,
+      message: `a condition needs at least one of: ${COMPARISONS.join(', ')}`,
     }),
 ]);
 

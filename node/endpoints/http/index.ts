@@ -1,6 +1,6 @@
-// Endpoint type `http`: a user's journey of requests against one or more web services. This file only puts the parts
-// together; options.ts is what a scenario may say, journey.ts what an endpoint does, node/http/ how it reaches the
-// target.
+// Endpoint type `http`: a user journey of requests against one or more web services. This file validates the options,
+// estimates the cost and connects the components. The scenario options are in options.ts, and the endpoint's behavior
+// is in journey.ts.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,18 +20,12 @@ import { journeyOnce } from './once.ts';
 import { type HttpOptions, optionsShape, type StepOptions } from './options.ts';
 import { callsIn } from './program.ts';
 
-/**
- * Measured with tools/bench/http-rate.ts: thousandths of a core for one request a second, and for an endpoint that only
- * waits.
- */
+/** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/http-rate.ts. */
 const MILLICORES_PER_REQUEST = 0.02;
 const MILLICORES_IDLE = 0.02;
-/** An endpoint without any think time asks as fast as the target answers; this is what such a one is taken for. */
+/** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
 const REQUESTS_PER_S_UNBOUND = 100;
-/**
- * For what traffic costs: request line, fields and TCP/IP headers. Bodies that are sent come on top and are not known
- * here.
- */
+/** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
 const REQUEST_BITS = 8 * 800;
 
 function check(options: HttpOptions, facts: FileFacts): Problem[] {
@@ -40,24 +34,24 @@ function check(options: HttpOptions, facts: FileFacts): Problem[] {
     if (url.includes('${') || splitUrl(url) !== undefined) return [];
     const isWithoutScheme = /^[\w.-]+:\d+(\/|$)/.test(url);
     const hint = isWithoutScheme
-      ? `write http://${url}`
+      ? `use http://${url}`
       : request.url?.startsWith('/') === true
-        ? 'set baseUrl, or write the whole URL'
-        : 'write it as http://host:port/path';
+        ? 'set baseUrl, or use an absolute URL'
+        : 'use the form http://host:port/path';
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
   const files = requests.flatMap(({ request, key }) => filesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
   return [...problems, ...missingFiles(files, facts), ...linkProblems(options, facts)];
 }
 
-/** In `before` and `after` a body makes a POST; in the journey a request is a GET until it says otherwise. */
+/** Warns about a body without a method. In `before` and `after` a body implies POST, but in `requests` the default is always GET. */
 function remarks(options: HttpOptions, written: unknown): Problem[] {
   return requestsOf(options).flatMap(({ request, key }): Problem[] => {
     if (request.method !== 'GET' || !BODIES.some((body) => request[body] !== undefined)) return [];
     const path = parseJsonPath(`$.${key}.method`);
     if (path !== undefined && lookUp(written, path) !== undefined) return [];
-    const hint = 'write method: POST, or method: GET if it is meant';
-    return [{ code: 'QUILT_HTTP_METHOD', message: 'has a body and no method: it is sent as a GET', hint, key }];
+    const hint = 'add method: POST, or method: GET if that is intended';
+    return [{ code: 'QUILT_HTTP_METHOD', message: 'has a body but no method, so it is sent as a GET', hint, key }];
   });
 }
 
@@ -78,7 +72,10 @@ interface Work {
   readonly thinkMs: number;
 }
 
-/** What a pass through these steps asks for: of a condition the longer way, of a choice the mean. */
+/**
+ * Estimates the requests and think time of one pass through the steps. A condition counts as its longer branch, and a
+ * choice as its weighted mean.
+ */
 function workOf(steps: readonly StepOptions[], think: Think | undefined): Work {
   const add = (one: Work, other: Work, factor = 1): Work => ({
     requests: one.requests + other.requests * factor,
@@ -139,7 +136,7 @@ async function prepare({
     const nowMs = clock.nowMs();
     let count = 0;
     for (const caller of group.callers) if (caller.isOverdue(nowMs)) count += 1;
-    // A target that answers has no such series.
+    // The series is created only once a request has been overdue.
     if (count > 0 || overdueBefore > 0) overdue.set(count);
     overdueBefore = count;
   };
@@ -155,7 +152,7 @@ async function prepare({
 
 export const endpointType: EndpointType<HttpOptions> = {
   type: 'http',
-  summary: "a user's journey of HTTP requests with checks, captures and think times",
+  summary: 'a user journey of HTTP requests with checks, captures and think times',
   options: optionsShape,
   check,
   remarks,

@@ -1,7 +1,7 @@
-// One user's life: the requests before, iterations of the journey until the planned leave or as often as the scenario
-// says, the requests after. Every request has a time at which it is due - the end of the think time before it, or the
-// iteration's place on the schedule - and its latency counts from there, so a generator or a target that lags cannot
-// flatter the result. A class, because a worker holds thousands of them and they share their functions.
+// One session of an `http` endpoint: the `before` requests, the iterations of the journey, and the `after` requests.
+// Every request has a scheduled start time, which is the end of the preceding think time or the iteration's slot in the
+// schedule. Latency is measured from that time, which avoids coordinated omission. This is a class so that the
+// thousands of endpoints in a worker share their methods.
 
 import { Caller } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
@@ -14,28 +14,28 @@ import type { Journeys } from './compile.ts';
 import type { HttpOptions } from './options.ts';
 import { type Instruction, Walk } from './program.ts';
 
-/** What the endpoints of a group share. */
+/** State shared by the endpoints of a group. */
 export interface JourneyGroup {
   readonly options: HttpOptions;
   readonly journeys: Journeys;
   readonly transport: Transport;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
-  /** Of those who are here now. */
+  /** The HTTP sessions of the active endpoints. */
   readonly callers: Set<Caller>;
 }
 
-/** Below this, a journey that cannot even send would spin without letting anything else run. */
+/** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
 const RETRY_PAUSE_MS_MIN = 5;
-/** Who has a wrong password does not ask faster and faster. */
+/** Upper limit of the exponential backoff between login attempts. */
 const LOGIN_PAUSE_MS_MAX = 60_000;
-/** Of the grace, what requests may use; the rest is for winding up. */
+/** Fraction of the grace period available to requests. The rest is for cleanup. */
 const LEAVE_SHARE = 0.8;
-/** A loop that makes no request must let others run. */
+/** A loop that makes no request yields to the event loop after this many instructions. */
 const TURNS_MAX = 1000;
-/** What was due only just now has time: the generator may be a little late itself. */
+/** An iteration counts as unsent only if it is at least this late, because the generator itself can lag slightly. */
 const UNSENT_MS_MIN = 500;
-/** The same for a request in flight, when others are to follow it. */
+/** Fraction of the grace period available to a request in flight when `after` requests must follow it. */
 const LEAVE_SHARE_BEFORE_AFTER = 0.4;
 
 export class Journey implements Endpoint {
@@ -45,7 +45,7 @@ export class Journey implements Endpoint {
   #dueMs: number;
   readonly #walk = new Walk();
   #isJoined = false;
-  /** When the endpoint was told to leave. */
+  /** Time at which the endpoint was asked to leave. */
   #leaveMs = Number.NaN;
 
   constructor(group: JourneyGroup, context: EndpointContext) {
@@ -55,7 +55,10 @@ export class Journey implements Endpoint {
     this.#dueMs = context.dueMs;
   }
 
-  /** As a listener of the context's signal: what is in flight may finish within the grace, or is cut at once. */
+  /**
+   * Abort listener for the context's signal. A request in flight may finish within the grace period, or is canceled
+   * immediately for the reason 'now'.
+   */
   handleEvent(): void {
     const { signal, graceMs } = this.#context;
     this.#leaveMs = this.#group.transport.clock.nowMs();
@@ -83,7 +86,7 @@ export class Journey implements Endpoint {
     }
   }
 
-  /** The requests before, from the first again when one failed, as people try to log in; false: the endpoint never got in. */
+  /** Performs the `before` requests, restarting from the first after a failure. Returns false if the endpoint never joined. */
   async #enter(): Promise<boolean> {
     const { journeys, transport, options } = this.#group;
     if (journeys.before.length === 0) return true;
@@ -130,8 +133,8 @@ export class Journey implements Endpoint {
   }
 
   /**
-   * When the journey ended. Thinking after its last request belongs to it as far as it happens: only where the next
-   * journey waits for it, and not after the endpoint was told to leave.
+   * Returns the end time of the iteration. The think time after its last request is included only if another iteration
+   * waits for it, and only until the endpoint is asked to leave.
    */
   async #endOfJourney(isFollowed: boolean): Promise<number> {
     const { clock } = this.#group.transport;
@@ -142,8 +145,8 @@ export class Journey implements Endpoint {
   }
 
   /**
-   * On a schedule, a target that takes longer than the schedule has is asked less than was planned: what was due and
-   * never sent has waited all the same. The first of these iterations is due at `fromMs`.
+   * Records scheduled iterations that were never sent because the target was slower than the schedule. Their waiting
+   * time counts as latency, which avoids coordinated omission. The first of them was due at `fromMs`.
    */
   #tellUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.#leaveMs - fromMs;
@@ -156,7 +159,7 @@ export class Journey implements Endpoint {
     this.#context.fail('never-sent', example, { request: call.name });
   }
 
-  /** One pass through the journey; `over`: the life is. */
+  /** Runs one iteration of the journey. 'over' means that the session has ended. */
   async #iterate(): Promise<'whole' | 'broken off' | 'over'> {
     const { options, journeys, transport } = this.#group;
     const { program } = journeys;
@@ -164,7 +167,7 @@ export class Journey implements Endpoint {
     const { signal, values, rng } = this.#context;
     this.#caller.forget();
     let isIdle = true;
-    /** Instructions since the last wait, of which others must have their turn as well. */
+    /** Counts control-flow instructions, in order to yield to the event loop periodically. */
     let turns = 0;
     for (let at = 0; at < program.length; ) {
       const instruction = program[at] as Instruction;
@@ -178,7 +181,7 @@ export class Journey implements Endpoint {
         }
         at = this.#walk.follow(instruction, at, values, this.#caller.captured, rng.float);
         if (this.#walk.unmet === null) continue;
-        this.#context.fail('until-unmet', `the last round is over, and this does not hold: ${this.#walk.unmet.says}`);
+        this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#walk.unmet.says}`);
         if (options.onFailure === 'continue') continue;
         return options.onFailure === 'leave' ? 'over' : 'broken off';
       }
@@ -186,26 +189,26 @@ export class Journey implements Endpoint {
       isIdle = false;
       at++;
       for (let round = 0; round < repeat; round++) {
-        // Due no later than the last request was over: due already, without a look at the clock.
+        // Skip reading the clock if the request was already due when the previous one ended.
         const isDue = this.#dueMs <= this.#caller.overMs || this.#dueMs <= clock.nowMs();
         if (!isDue && (await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
         if (signal.aborted) return 'over';
         const outcome = await this.#caller.perform(call, this.#dueMs);
         if (outcome === 'left') return 'over';
         if (outcome === 'ok') this.#join();
-        // A target that is not there must not be hammered by a journey without think times.
+        // Without this pause, a journey with no think times would flood an unreachable target.
         const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
         this.#dueMs = this.#caller.overMs + Math.max(pauseMs, this.#thinkMs(think));
         if (outcome === 'ok' || options.onFailure === 'continue') continue;
         return options.onFailure === 'leave' ? 'over' : 'broken off';
       }
     }
-    // Nothing was to be done this time: the next look is worth a pause.
+    // The iteration made no request, so pause before the next one.
     if (isIdle) this.#dueMs = Math.max(this.#dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryPause));
     return !isIdle || (await clock.until(this.#dueMs, signal)) === 'due' ? 'whole' : 'over';
   }
 
-  /** The requests after: within what is left of the grace, when there is one already. */
+  /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */
   async #signOff(): Promise<void> {
     const { journeys, transport } = this.#group;
     if (journeys.after.length === 0) return;

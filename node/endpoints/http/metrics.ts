@@ -1,7 +1,7 @@
-// What the http type measures, under the names that k6's users know. One difference is deliberate (P8):
-// http_req_duration counts from when the request was due, so it contains waiting for a connection and the generator's
-// own lateness; http_req_service counts from when the request went out, which is what k6 calls http_req_duration. A
-// trend's series is per name, method and status; the parts only per name.
+// Metrics of the `http` endpoint type, named as in k6. One difference is deliberate (P8): to avoid coordinated
+// omission, http_req_duration is measured from the scheduled start, so it includes connection wait and generator delay.
+// http_req_service is measured from sending and corresponds to k6's http_req_duration. The duration is tagged by name,
+// method and status, and its phases only by name.
 
 import type { CallFigures } from '../../http/call.ts';
 import { redirected } from '../../http/redirect.ts';
@@ -11,9 +11,9 @@ import { isLoginPage, REDIRECTED } from '../../report/redirect-remarks.ts';
 import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
 
 const PLACE_LENGTH_MAX = 120;
-/** Of one request; where each leads to a page of its own, the first ones will do. */
+/** Maximum distinct redirect destinations recorded per request. */
 const PLACES_MAX = 5;
-/** Of one participant; further ones are only counted. */
+/** Maximum latency samples for unsent requests per endpoint. Additional ones are only counted. */
 const UNSENT_SAMPLES_MAX = 10_000;
 
 const perRequest = ['name', 'method', 'status'];
@@ -64,14 +64,14 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'gauge',
     unit: 'count',
     help: 'requests pending for more than 5 s and for twice as long as the slowest response',
-    alarm: 'wait for an answer, longer than any before',
+    alarm: 'have waited longer for a response than any before',
   },
   {
     name: 'http_reqs_resent',
     kind: 'counter',
     unit: 'count',
     help: 'requests sent again, as browsers do, because the server had closed the idle connection',
-    remark: { of: 'http_reqs', text: 'requests were sent again, because the server had closed their idle connections' },
+    remark: { of: 'http_reqs', text: 'requests were retried because the server had closed their idle connections' },
   },
   {
     name: REDIRECTED,
@@ -97,19 +97,22 @@ interface StatusSeries {
   readonly duration: ReturnType<Recorder['trend']>;
 }
 
-/** Where the answer is from, or sends a client to that does not go there; null when that is what was asked for. */
+/** Returns the URL that a redirect led to, or would lead to if redirects are not followed. Returns null if there was no redirect. */
 function ledTo(answer: HttpAnswer, followsRedirects: boolean): string | null {
   const { status, redirects, request } = answer;
   const isRedirect = status >= 300 && status < 400;
   if (followsRedirects) return redirects === 0 || isRedirect ? null : placeText(request);
   const place = isRedirect ? redirected(request, answer) : undefined;
-  // Of pages that nobody saw, only the login tells anything.
+  // A redirect that was not followed is only of interest if it leads to a login page.
   return place !== undefined && isLoginPage(place.path) ? placeText(place) : null;
 }
 
 const placeText = ({ origin, path }: Place): string => `${origin}${path.replace(/\?.*$/s, '')}`.slice(0, PLACE_LENGTH_MAX);
 
-/** The figures of one request of the scenario. Series are resolved once; that of a status when it is first seen. */
+/**
+ * Creates the metric recorders for one request of the scenario. Each series is resolved once, and those of a status
+ * when the status first occurs.
+ */
 export function createRequestFigures(recorder: Recorder, name: string, method: string, followsRedirects: boolean): CallFigures {
   const service = recorder.trend('http_req_service', { name });
   const waiting = recorder.trend('http_req_waiting', { name });
@@ -142,10 +145,11 @@ export function createRequestFigures(recorder: Recorder, name: string, method: s
       if (to !== null) countPlace(to);
       if (ended === 'interrupted') interrupted.add(1);
       if (ended === 'interrupted' && isExpected === true) return;
-      // 0 stands for no answer, as in k6.
+      // Status 0 means no response, as in k6.
       const { requests, duration } = seriesOf(ended === 'answered' ? status : 0);
       requests.add(1);
-      // A refused connection is quick, and no answer; one that breaks later was waited for.
+      // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
+      // waiting time.
       if (ended !== 'failed' || !Number.isNaN(sentMs)) duration.record(endMs - dueMs);
       if (isExpected !== null) failed.add(!isExpected);
       if (Number.isNaN(sentMs)) return;

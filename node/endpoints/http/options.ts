@@ -1,16 +1,16 @@
-// What a person writes under `behavior:` of a group with `type: http`: a user's journey as a list of requests, each
-// with what it sends, what must be true of the answer (checks), what to keep of it (captures) and how long the user
-// thinks afterwards; and of steps that hold requests, for conditions, loops and choices. The README beside shows one whole.
+// Schema of `behavior:` for a group with `type: http`. A journey is a list of requests, each with its content, checks
+// on the response, captures and a think time. The list can also contain control-flow steps (`if`, `choose`, `until`),
+// nested to any depth.
 
 import { z } from 'zod';
 import { authShape, BODIES, callFields, judgeCall, linkFields, methodShape, stepFields } from '../../plan/call-shape.ts';
 import { durationShape, headersShape, statusesShape, thinkShape } from '../../plan/option-shapes.ts';
 import { conditionShape } from './condition.ts';
 
-/** More would make a scenario unreadable before it made the generator slow. */
+/** A limit for readability. The generator could handle more. */
 const REQUESTS_MAX = 200;
 
-const url = callFields.url.describe('Absolute, or a path below baseUrl. May hold ${...}.');
+const url = callFields.url.describe('An absolute URL, or a path relative to baseUrl. May contain ${...}.');
 
 const requestFields = {
   ...callFields,
@@ -19,11 +19,13 @@ const requestFields = {
   method: methodShape.default('GET'),
   checks: callFields.checks.default([]),
   repeat: stepFields.repeat.default(1),
-  if: conditionShape.optional().describe('Only when this holds: ${captured.next}, or {value: ..., equals: ...}.'),
-  until: conditionShape.optional().describe('Again until this holds, at most `repeat` times (else as long as the endpoint stays).'),
+  if: conditionShape.optional().describe('Runs the step only if this condition is true: ${captured.next}, or {value: ..., equals: ...}.'),
+  until: conditionShape
+    .optional()
+    .describe('Repeats the step until this condition is true, at most `repeat` times (by default, until the endpoint leaves).'),
 };
 
-/** A request, or steps below it, or a choice. */
+/** A request, a block of nested steps, or a weighted choice. */
 export interface StepOptions extends z.output<z.ZodObject<typeof requestFields>> {
   readonly requests?: readonly StepOptions[] | undefined;
   readonly else?: readonly StepOptions[] | undefined;
@@ -35,82 +37,103 @@ const stepsShape: z.ZodType<readonly StepOptions[]> = z.lazy(() => z.array(stepS
 const stepShape = z
   .strictObject({
     ...requestFields,
-    requests: stepsShape.optional().describe('Steps that `if`, `repeat` and `until` speak of together.'),
-    else: stepsShape.optional().describe('With `if`: steps for when it does not hold.'),
+    requests: stepsShape.optional().describe('A block of steps to which `if`, `repeat` and `until` apply as a whole.'),
+    else: stepsShape.optional().describe('Steps to run if the `if` condition is false.'),
     choose: z
-      .array(z.strictObject({ weight: z.number().positive().default(1), requests: stepsShape.describe('May be empty: nothing.') }))
+      .array(
+        z.strictObject({ weight: z.number().positive().default(1), requests: stepsShape.describe('Steps of this branch. May be empty.') }),
+      )
       .min(1)
       .max(REQUESTS_MAX)
       .optional()
-      .describe('One of these at random, by weight.'),
+      .describe('Runs one of these branches, chosen at random by weight.'),
   })
   .superRefine(judgeCall)
   .superRefine(judgeStep);
 
-/** What only a request has; the rest has defaults, and what they say of other steps is nothing. */
+/** Keys that are valid only on a request. The other request keys have defaults and are ignored on other steps. */
 const OF_REQUESTS = [...BODIES, 'name', 'query', 'timeout', 'expect', 'save', 'auth', 'retries'] as const;
 
 function judgeStep(step: StepOptions, context: z.RefinementCtx): void {
   const complain = (message: string, key?: string): void =>
     context.addIssue({ code: 'custom', message, ...(key === undefined ? {} : { path: [key] }) });
   const says = (['url', 'requests', 'choose'] as const).filter((key) => step[key] !== undefined);
-  if (says.length > 1) complain(`a step has one of: url, requests, choose; here are ${says.join(' and ')}`);
-  if (says.length === 0 && step.think === undefined) complain('a step has one of: url, requests, choose; or only think');
-  if (step.else !== undefined && step.if === undefined) complain('needs an if beside it', 'else');
+  if (says.length > 1) complain(`a step can have only one of url, requests and choose; found ${says.join(' and ')}`);
+  if (says.length === 0 && step.think === undefined) complain('a step needs one of url, requests or choose, or only think');
+  if (step.else !== undefined && step.if === undefined) complain('requires an if in the same step', 'else');
   if (step.url !== undefined) return;
-  for (const key of OF_REQUESTS) if (step[key] !== undefined) complain('belongs to a request, and this step has no url', key);
+  for (const key of OF_REQUESTS) if (step[key] !== undefined) complain('applies only to a request, but this step has no url', key);
 }
 
-/** Without a method: POST when there is a body, as logging in is written everywhere else, too. */
+/** A request in `before` or `after`. As in the other endpoint types, the method defaults to POST if there is a body. */
 const aroundShape = z.strictObject({ ...callFields, ...stepFields, url }).superRefine(judgeCall);
 
 const journeyShape = z.strictObject({
-  baseUrl: z.string().optional().describe('Put before urls that start with /.'),
+  baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
   headers: headersShape.default({}).describe('Sent with every request.'),
-  timeout: durationShape.default(30_000).describe('From due to the end of the answer.'),
+  timeout: durationShape.default(30_000).describe('Maximum time from the scheduled start of a request to the end of its response.'),
   connections: z
     .enum(['per-endpoint', 'shared'])
     .default('per-endpoint')
-    .describe('per-endpoint: as many connections as users, like browsers; shared: a pool of each worker.'),
-  connectionsMax: z.int().min(1).max(10_000).default(100).describe('With connections: shared, so many a worker and origin.'),
+    .describe('per-endpoint: each virtual user has its own connections, like a browser; shared: one pool per worker.'),
+  connectionsMax: z.int().min(1).max(10_000).default(100).describe('Maximum connections per worker and origin, with connections: shared.'),
   keepAlive: z.boolean().default(true),
   cookies: z
     .boolean()
     .optional()
     .describe(
-      'Keep cookies and send them back to the same origin: for an iteration, with `before` for the whole life. Default: with `before`.',
+      'Stores cookies and sends them back to the same origin. They last for one iteration, or for the whole session with `before`. Enabled by default if there is a `before`.',
     ),
-  redirects: z.int().min(0).max(20).default(10).describe('Followed at most; each is a request of its own in the statistics.'),
+  redirects: z
+    .int()
+    .min(0)
+    .max(20)
+    .default(10)
+    .describe('Maximum redirects to follow. Each one counts as a separate request in the metrics.'),
   ...linkFields,
-  insecureTls: z.boolean().default(false).describe('Accept any certificate.'),
+  insecureTls: z.boolean().default(false).describe('Skips TLS certificate verification.'),
   http2: z
     .union([z.boolean(), z.literal('prior-knowledge')])
     .optional()
-    .describe('Offer HTTP/2 to https:// targets, as browsers do; prior-knowledge: speak it to all, without asking.'),
-  auth: authShape.optional().describe('Of requests without one of their own. A bearer token is not sent in `before`, which fetches it.'),
+    .describe(
+      'Offers HTTP/2 to https:// targets through ALPN, as browsers do; prior-knowledge: uses HTTP/2 for all targets without negotiation.',
+    ),
+  auth: authShape
+    .optional()
+    .describe('Default authentication for requests. A bearer token is not sent in `before`, which is where it is obtained.'),
   retries: callFields.retries,
   expect: statusesShape.default([[200, 399]]),
-  think: thinkShape.optional().describe('Between requests that say nothing of their own.'),
+  think: thinkShape.optional().describe('Default think time after each request.'),
   start: thinkShape.optional().describe('Wait before the first request.'),
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
-    .describe('How often the journey runs.'),
+    .describe('Number of iterations of the journey.'),
   every: durationShape
     .optional()
-    .describe('Iterations begin at this period, whatever the answers take (open model); default: one after the other.'),
-  retryPause: durationShape.default(1000).describe('Least wait after a request that got no answer, so that a dead target is not hammered.'),
-  onFailure: z.enum(['continue', 'end-iteration', 'leave']).default('end-iteration').describe('What a failed request does to the journey.'),
+    .describe(
+      'Starts iterations at this interval, regardless of response times (open model). By default, each iteration follows the previous one.',
+    ),
+  retryPause: durationShape
+    .default(1000)
+    .describe('Minimum wait after a request that got no response, so that an unreachable target is not flooded.'),
+  onFailure: z.enum(['continue', 'end-iteration', 'leave']).default('end-iteration').describe('Action to take after a failed request.'),
   before: z
     .array(aroundShape)
     .max(REQUESTS_MAX)
     .optional()
-    .describe('Once, before the journey: log in. After a failure from the first again, unless onFailure is leave.'),
+    .describe(
+      'Requests to make once before the journey, for example to log in. After a failure they restart from the first, unless onFailure is leave.',
+    ),
   requests: z.array(stepShape).min(1).max(REQUESTS_MAX),
-  after: z.array(aroundShape).max(REQUESTS_MAX).optional().describe('Once, when the endpoint leaves: log out.'),
+  after: z
+    .array(aroundShape)
+    .max(REQUESTS_MAX)
+    .optional()
+    .describe('Requests to make once when the endpoint leaves, for example to log out.'),
 });
 
-/** Who logs in first keeps the cookie. */
+/** Cookies are enabled by default with `before`, so that a login cookie is kept. */
 export const optionsShape = journeyShape.overwrite((options) => ({ ...options, cookies: options.cookies ?? options.before !== undefined }));
 
 export type HttpOptions = z.output<typeof optionsShape> & {

@@ -1,5 +1,6 @@
-// A journey as a flat list of instructions: conditions, loops and choices become jumps, so that going through it is a
-// loop over a list, however deep the scenario nests. Pure: what holds and what is drawn comes in.
+// Compiles a journey to a flat list of instructions. Conditions, loops and choices become jumps, so execution is a
+// simple loop however deeply the steps are nested. The module is pure: the caller supplies the values and the random
+// numbers.
 
 import type { Call } from '../../http/call.ts';
 import type { Think } from '../../plan/option-shapes.ts';
@@ -10,13 +11,13 @@ import type { StepOptions } from './options.ts';
 export type Instruction =
   | { readonly op: 'call'; readonly call: Call; readonly think: Think | undefined; readonly repeat: number }
   | { readonly op: 'think'; readonly think: Think }
-  /** On with the next one when it holds, else to `otherwise`. */
+  /** Continues with the next instruction if the condition is true, otherwise jumps to `otherwise`. */
   | { readonly op: 'test'; readonly condition: Condition; otherwise: number }
-  /** To one of `ways`; `shares` add up to 1, each with those before it. */
+  /** Jumps to one of `branches`. `cumulativeWeights` is normalized, so its last entry is 1. */
   | { readonly op: 'choose'; readonly shares: readonly number[]; ways: readonly number[] }
   | { readonly op: 'go'; to: number }
   | { readonly op: 'begin'; readonly loop: number }
-  /** The end of a round: back to `to`, unless it was the last one. */
+  /** End of a loop body: jumps back to `to` unless this was the last round. */
   | { readonly op: 'again'; readonly loop: number; readonly times: number; readonly until: Condition | null; readonly to: number };
 
 export type Program = readonly Instruction[];
@@ -46,7 +47,7 @@ export function compileProgram(steps: readonly StepOptions[], callOf: (step: Ste
     program.push({ op: 'begin', loop });
     const to = program.length;
     addRound(step);
-    // Once is no loop: who writes only `until` wants it to hold.
+    // `until` with the default `repeat` of 1 means that the loop has no limit.
     const times = until !== undefined && repeat === 1 ? Number.POSITIVE_INFINITY : repeat;
     program.push({ op: 'again', loop, times, until: until === undefined ? null : compileCondition(until), to });
   };
@@ -74,13 +75,13 @@ export function compileProgram(steps: readonly StepOptions[], callOf: (step: Ste
   return program;
 }
 
-/** One participant's way through its program: rounds of loops are counted here. */
+/** One endpoint's execution state in a journey program: the round counters of its loops. */
 export class Walk {
   readonly #rounds: number[] = [];
-  /** After `follow`: the loop that ended without what it was to go on until; null when none did. */
+  /** After `follow`: the `until` condition of a loop that ran out of rounds, or null. */
   unmet: Condition | null = null;
 
-  /** Where an instruction that is neither a call nor a think time leads. */
+  /** Executes a control-flow instruction and returns the index of the next instruction. */
   follow(
     instruction: Exclude<Instruction, { op: 'call' | 'think' }>,
     at: number,
@@ -118,7 +119,7 @@ export class Walk {
 export const callsIn = (program: Program): Call[] =>
   program.flatMap((instruction) => (instruction.op === 'call' ? [instruction.call] : []));
 
-/** All requests of a journey with where they stand, whatever they are within. */
+/** Returns all requests of a journey, at any depth, with their keys in the options. */
 export function requestsIn(steps: readonly StepOptions[], at: string): { readonly step: StepOptions; readonly key: string }[] {
   return steps.flatMap((step, index) => {
     const key = `${at}[${index}]`;

@@ -1,5 +1,5 @@
-// Endpoint type `viewer`: somebody at a webcast, who is let in, watches the stream and holds a socket for events, chat
-// and polls at the same time. Both halves are what the types `hls` and `websocket` are made of.
+// Endpoint type `viewer`: a webcast attendee that logs in, watches the stream, and at the same time keeps a WebSocket
+// open for events, chat and polls. It combines the components of the `hls` and `websocket` types.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ import type { EndpointFactory, EndpointType, GroupContext, MachineFacts, OncePla
 import { optionsShape, type ViewerOptions } from './options.ts';
 import { Viewer, type ViewerGroup } from './viewer.ts';
 
-/** Thousandths of a core: of a stream of 1 Mbit/s, and of a socket that mostly listens. */
+/** Millicores for a 1 Mbit/s stream, and for a socket that mostly receives. */
 const MILLICORES_STREAM = 0.2;
 const MILLICORES_SOCKET = 0.01;
 const UPLINK_BPS = 8 * 900;
@@ -54,7 +54,7 @@ function connections({ stream, socket }: ViewerOptions): HeldAtPlaces {
   return { each: places.reduce((sum, { each }) => sum + each, 0), areSpread: false, places };
 }
 
-/** Both types know some by the same name. */
+/** Metrics that both types declare are listed only once. */
 const metrics: readonly MetricDeclaration[] = [
   ...hlsMetrics,
   ...websocketMetrics.filter(({ name }) => !hlsMetrics.some((known) => known.name === name) && name !== 'ws_http_req_duration'),
@@ -106,7 +106,7 @@ async function prepare({
 
 export const endpointType: EndpointType<ViewerOptions> = {
   type: 'viewer',
-  summary: 'somebody at a webcast: is let in, watches the stream, holds a socket for events and polls',
+  summary: 'a webcast attendee: logs in, watches an HLS stream, and keeps a WebSocket open for events and polls',
   options: optionsShape,
   check,
   targets: targetsOf,

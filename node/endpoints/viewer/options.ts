@@ -1,5 +1,5 @@
-// What a person writes under `behavior:` of a group with `type: viewer`: calls that let somebody in, the stream, and the
-// socket beside it, each in the words of its own type. From `before`: ${captured.NAME}.
+// Schema of `behavior:` for a group with `type: viewer`: login requests, the stream and the socket, each with the
+// options of the corresponding endpoint type. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
 import { streamFields } from '../../hls/options.ts';
@@ -7,17 +7,21 @@ import { aroundShape } from '../../plan/call-shape.ts';
 import { connectionFields, reconnectShape, sessionFields } from '../../websocket/options.ts';
 
 export const optionsShape = z.strictObject({
-  before: z.array(aroundShape).max(10).default([]).describe('HTTP calls first: get a token. A failed one ends the life.'),
-  stream: z.strictObject(streamFields).describe('What is watched.'),
+  before: z
+    .array(aroundShape)
+    .max(10)
+    .default([])
+    .describe('HTTP requests to make first, for example to fetch a token. A failed request ends the session.'),
+  stream: z.strictObject(streamFields).describe('The HLS stream to watch.'),
   socket: z
     .strictObject({
       ...connectionFields,
       ...sessionFields,
-      reconnect: reconnectShape.optional().describe('After a lost connection; default: none.'),
+      reconnect: reconnectShape.optional().describe('Reconnection after a lost connection. Disabled by default.'),
     })
     .optional()
-    .describe('Held beside it: events, chat, polls.'),
-  after: z.array(aroundShape).max(10).default([]).describe('HTTP calls after leaving.'),
+    .describe('A WebSocket kept open during playback, for events, chat or polls.'),
+  after: z.array(aroundShape).max(10).default([]).describe('HTTP requests to make after leaving.'),
 });
 
 export type ViewerOptions = z.output<typeof optionsShape>;

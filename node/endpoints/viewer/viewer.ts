@@ -1,5 +1,6 @@
-// One viewer's life: the calls before, then the stream and the socket side by side until it leaves or the stream is over,
-// the calls after. There is a viewer when there is a picture; a socket that is lost does not end the watching.
+// One session of a `viewer` endpoint: the `before` requests, then the stream and the socket concurrently until the
+// endpoint leaves or the stream ends, and then the `after` requests. The viewer has joined when playback starts. Losing
+// the socket does not stop playback.
 
 import { type Audience, Watching } from '../../hls/watching.ts';
 import { Caller } from '../../http/caller.ts';
@@ -11,13 +12,13 @@ import type { Endpoint, EndpointContext, LeaveReason } from '../endpoint.ts';
 
 export interface ViewerGroup {
   readonly audience: Audience;
-  /** Null: nobody holds one. */
+  /** Null if the viewers have no socket. */
   readonly staying: StayingGroup | null;
   readonly before: readonly Step[];
   readonly after: readonly Step[];
 }
 
-/** Of the grace, what the calls after may take. */
+/** Fraction of the grace period available to the `after` requests. */
 const AFTER_SHARE = 0.4;
 
 export class Viewer implements Endpoint {
@@ -27,7 +28,7 @@ export class Viewer implements Endpoint {
   readonly #caller: Caller;
   #watching: Watching | null = null;
   #staying: Staying | null = null;
-  /** The stream was over before its viewer was asked to leave. */
+  /** True if the stream ended before the viewer was asked to leave. */
   #isOver = false;
 
   constructor(group: ViewerGroup, context: EndpointContext) {
@@ -57,7 +58,8 @@ export class Viewer implements Endpoint {
       const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null || context.leaving !== null) return;
-      // Workers are started for the files of stream and socket; a server may keep this one open for minutes.
+      // Release the login connection, which a server may keep open for minutes. Workers are sized only for the file
+      // descriptors of the stream and the socket.
       caller.release();
       const staying = this.#stay(dueMs);
       this.#watching = new Watching(audience, { context, captured: caller.captured, cookies: this.#cookies });
@@ -92,7 +94,7 @@ export class Viewer implements Endpoint {
     });
   }
 
-  /** Who has a socket and no picture is not in. */
+  /** The socket's context ignores `joined`, because a viewer joins only when playback starts. */
   #atSocket(): SessionContext {
     const context = this.#context;
     const leaving = (): LeaveReason | null => context.leaving ?? (this.#isOver ? 'leave' : null);

@@ -1,6 +1,6 @@
-// Endpoint type `websocket`: a participant that connects, introduces itself, sends at a rate and measures what comes
-// back and what others send. options.ts is what a scenario may say, participant.ts the life, node/websocket/ one
-// connection of it.
+// Endpoint type `websocket`: a participant that connects, sends its opening messages, sends at a rate, and measures
+// responses and messages from other participants. The scenario options are in options.ts, and one session is in
+// participant.ts.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,11 +21,14 @@ import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '
 import { optionsShape, type WebsocketOptions } from './options.ts';
 import { Participant, type ParticipantGroup } from './participant.ts';
 
-/** Measured on one core of an AMD EPYC: thousandths of a core for a participant that is silent. */
+/** Millicores for an idle participant, measured on one core of an AMD EPYC. */
 const MILLICORES_IDLE = 0.03;
-/** Of one that the thin client holds: a message and a ping every few seconds, and its joining spread over a minute. */
+/**
+ * Millicores for a participant on the lightweight client, with one message and one ping every few seconds and joins
+ * spread over a minute.
+ */
 const MILLICORES_HELD = 0.005;
-/** To the web service, of a whole worker; many participants share them, as the calls are few. */
+/** Size of a worker's HTTP connection pool. Participants make few requests, so they share it. */
 const CONNECTIONS_MAX = 64;
 
 function check(options: WebsocketOptions, facts: MachineFacts): Problem[] {
@@ -78,7 +81,7 @@ async function prepare({
 
 export const endpointType: EndpointType<WebsocketOptions> = {
   type: 'websocket',
-  summary: 'a participant on a WebSocket that sends at a rate and measures round trips and delivery to others',
+  summary: 'a WebSocket client that sends at a rate and measures round-trip time and delivery to other clients',
   options: optionsShape,
   check,
   targets: targetsOf,

@@ -1,6 +1,5 @@
-// What a person writes under `behavior:` of a group with `type: websocket`: a connection and what is done on it
-// (node/websocket/options.ts), the HTTP calls around it, and what happens when it is lost. From `before`:
-// ${captured.NAME}.
+// Schema of `behavior:` for a group with `type: websocket`: the connection, its messages, the HTTP requests before and
+// after it, and reconnection. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
 import { aroundShape } from '../../plan/call-shape.ts';
@@ -13,9 +12,9 @@ export const optionsShape = z.strictObject({
     .array(aroundShape)
     .max(10)
     .default([])
-    .describe('HTTP calls before connecting: log in, fetch a token. A failed one ends the life.'),
-  after: z.array(aroundShape).max(10).default([]).describe('HTTP calls after leaving.'),
-  reconnect: reconnectShape.optional().describe('After a lost connection; default: the life ends.'),
+    .describe('HTTP requests to make before connecting, for example to log in or fetch a token. A failed request ends the session.'),
+  after: z.array(aroundShape).max(10).default([]).describe('HTTP requests to make after leaving.'),
+  reconnect: reconnectShape.optional().describe('Reconnection after a lost connection. By default, the session ends.'),
 });
 
 export type WebsocketOptions = z.output<typeof optionsShape>;

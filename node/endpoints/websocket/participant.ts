@@ -1,4 +1,5 @@
-// One participant's life: the calls before, its stay on connections (node/websocket/staying.ts), the calls after.
+// One session of a `websocket` endpoint: the `before` requests, the WebSocket connection with its reconnections, and
+// the `after` requests.
 
 import { Caller } from '../../http/caller.ts';
 import { type CookieJar, createCookieJar } from '../../http/cookies.ts';
@@ -16,11 +17,11 @@ export interface ParticipantGroup {
   readonly after: readonly Step[];
 }
 
-/** Of what saying goodbye leaves of the grace, what the calls after may take. */
+/** Fraction of the grace period remaining after the close handshake that the `after` requests may use. */
 const AFTER_SHARE = 0.8;
 const NOTHING: Values = {};
 
-/** Most of an audience makes no calls, and waits for a message without a promise on the way. */
+/** Most participants of a large audience make no HTTP requests, so that path avoids allocating additional promises. */
 export class Participant implements Endpoint {
   readonly #group: ParticipantGroup;
   readonly #context: EndpointContext;
@@ -41,7 +42,7 @@ export class Participant implements Endpoint {
   }
 
   leave(): void {
-    // Who has not got in yet has nothing to finish; the calls after have their own time.
+    // An endpoint that has not connected yet has nothing to finish. The `after` requests get a separate deadline.
     if (this.#staying?.hasBegun !== true || this.#context.leaving === 'now') this.#caller?.leaveBy(this.#group.staying.clock.nowMs());
     this.#staying?.leave();
   }
