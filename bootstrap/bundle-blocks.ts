@@ -1,36 +1,36 @@
-// The program bundle as blocks that can be fetched from anybody: how large a block is, where each lies, and the list of
-// their hashes as the bytes that machines get. The hash of those bytes travels in the user data, so whoever hands out
-// the list or a block needs no trust. Reading the file is bundle-server.ts.
+// Splits the program bundle into blocks that can be downloaded from any peer, and encodes the list of their hashes. The
+// hash of that list is in the user data, so an instance does not need to trust the source of the list or of a block.
+// bundle-server.ts reads the file.
 
 import { createHash } from 'node:crypto';
 
 export interface BlockList {
   readonly sizeBytes: number;
-  /** Of every block but the last. */
+  /** Size of every block except the last. */
   readonly blockBytes: number;
-  /** Hex, in the order of the blocks. */
+  /** Hex-encoded hashes, in block order. */
   readonly sha256: readonly string[];
 }
 
 /**
- * Small enough to be passed on while the seed still sends the next, large enough that a connection for each costs
- * little.
+ * Small enough that a peer can forward one block while the seed sends the next, and large enough that one connection
+ * per block is cheap.
  */
 const BLOCK_BYTES_MIN = 1024 * 1024;
 /**
- * Machines report which blocks they have several times a second: more blocks make that dear, and spread.py takes no
- * longer list.
+ * Instances report their blocks several times per second, so more blocks make the reports expensive. spread.py also
+ * rejects a longer list.
  */
 export const BLOCKS_MAX = 512;
 
-/** A power of two, so that a bundle has at most BLOCKS_MAX of them. */
+/** Returns the block size: a power of two that splits the bundle into at most BLOCKS_MAX blocks. */
 export function blockBytesFor(sizeBytes: number): number {
   let blockBytes = BLOCK_BYTES_MIN;
   while (blockBytes * BLOCKS_MAX < sizeBytes) blockBytes *= 2;
   return blockBytes;
 }
 
-/** First and last byte of a block; null when there is none of that number. */
+/** Returns the offsets of a block's first and last byte, or null if the index is out of range. */
 export function blockRange({ sizeBytes, blockBytes }: Omit<BlockList, 'sha256'>, index: number): { start: number; end: number } | null {
   const start = index * blockBytes;
   if (!Number.isSafeInteger(index) || index < 0 || start >= sizeBytes) return null;
@@ -39,7 +39,7 @@ export function blockRange({ sizeBytes, blockBytes }: Omit<BlockList, 'sha256'>,
 
 export interface EncodedBlockList {
   readonly text: string;
-  /** Of the text, hex. */
+  /** Hex-encoded hash of `text`. */
   readonly sha256: string;
 }
 

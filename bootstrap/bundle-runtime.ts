@@ -53,7 +53,7 @@ function pinnedRuntimePath(): string | null {
     const manifestPath = createRequire(import.meta.url).resolve(`${prefix}-${platform}-${arch}/package.json`);
     const { version } = JSON.parse(readFileSync(manifestPath, 'utf8')) as { version: string };
     const path = join(dirname(manifestPath), 'bin', 'node');
-    // A project that installs quilt-swarm may have pinned an older Node of its own under the same name.
+    // A project that installs quilt-swarm may have pinned an older Node under the same package name.
     return Number.parseInt(version, 10) >= RUNTIME_MAJOR_MIN && existsSync(path) ? path : null;
   } catch {
     return null;

@@ -1,8 +1,9 @@
-// Hands the program bundle to machines that boot and have nothing yet but a shell: plain HTTP from the seed, under a
-// path that nobody can guess. It is there whole, for curl, and as blocks with the tracker that lets machines fetch them
-// from each other (spread.py, which is handed out here too). The bundle holds no secret and all hashes travel in the
-// user data, so the line needs no encryption; the path keeps strangers from using our bandwidth. Ranges are answered,
-// so that `curl --continue-at -` goes on after a broken line. Connections, requests and the rate of each are bounded.
+// Serves the program bundle from the seed to booting instances, over plain HTTP under an unguessable path. The bundle
+// is available as one file (with range requests, so that `curl --continue-at -` can resume) and as blocks with a
+// tracker for peer-to-peer download (spread.py, which is also served here).
+//
+// No encryption is needed, because the bundle holds no secrets and all hashes are in the user data; the path only keeps
+// third parties from using the bandwidth. Connections, request duration and report size are limited.
 
 import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream, readFileSync } from 'node:fs';
@@ -18,22 +19,19 @@ import { bundleName, type ProgramBundle } from './program-bundle.ts';
 export interface BundleServerInit {
   readonly bundle: ProgramBundle;
   readonly host: string;
-  /** 0 = any. */
+  /** 0 selects any free port. */
   readonly port: number;
-  /** Unguessable, for the path: at least 16 characters of a to z, 0 to 9. */
+  /** Unguessable path prefix: at least 16 characters from a-z and 0-9. */
   readonly token: string;
-  /** How many will fetch it. */
+  /** Number of instances that will download the bundle. */
   readonly machines: number;
 }
 
 /** What instances must know to download a bundle from a server. */
 export interface BundlePaths {
-  /** Path of the whole bundle; the caller knows by which address machines reach this one. */
+  /** Path of the whole bundle. The caller supplies the address at which instances reach this server. */
   readonly path: string;
-  /**
-   * What machines need to fetch it from each other: below which path, and the hashes of spread.py and of the block
-   * list.
-   */
+  /** Parameters for peer-to-peer download: the base path, and the hashes of spread.py and of the block list. */
   readonly spread: { readonly path: string; readonly scriptSha256: string; readonly blocksSha256: string };
 }
 
@@ -44,27 +42,27 @@ export interface BundleServer extends BundlePaths {
 }
 
 export interface BundleCounters {
-  /** Whole bundles, */
+  /** Number of whole bundles served. */
   readonly served: number;
-  /** single blocks, */
+  /** Number of single blocks served. */
   readonly blocks: number;
-  /** and the bytes of both. */
+  /** Bytes sent, for bundles and blocks together. */
   readonly bytes: number;
-  /** Requests that were none of ours, */
+  /** Number of rejected requests: an unknown path or an unacceptable peer report. */
   readonly refused: number;
-  /** and those that were. */
+  /** Number of requests to a known route. */
   readonly asked: number;
-  /** Machines that have the whole bundle, from here or from each other. */
+  /** Number of instances that have the whole bundle, from this server or from peers. */
   readonly fetched: number;
 }
 
 type Counted = { -readonly [name in Exclude<keyof BundleCounters, 'fetched'>]: number };
 
-/** Machines that boot at the same moment; more than a swarm has is nobody's. */
+/** Limit on instances that boot concurrently. No swarm is larger, so further connections are not legitimate. */
 const CONNECTIONS_MAX = 4096;
-/** A machine that takes nothing for this long is gone. */
+/** A connection that is idle for this long is closed. */
 const IDLE_MS_MAX = 60_000;
-/** For asking, report included. */
+/** Time limit for receiving a request, including a peer report in its body. */
 const REQUEST_MS_MAX = 30_000;
 const REPORT_BYTES_MAX = 32 * 1024;
 
@@ -77,7 +75,7 @@ interface Served {
   readonly counted: Counted;
 }
 
-/** It is beside this module in the sources, and beside the program in dist/, where tools/build.ts puts it. */
+/** spread.py is next to this module in the sources. tools/build.ts copies it next to the program in dist/. */
 const readSpreadScript = (): Buffer => readFileSync(new URL('./spread.py', import.meta.url));
 
 const pathsOf = (bundle: ProgramBundle, token: string, blocksSha256: string): BundlePaths => ({
@@ -85,11 +83,11 @@ const pathsOf = (bundle: ProgramBundle, token: string, blocksSha256: string): Bu
   spread: { path: `/${token}`, scriptSha256: createHash('sha256').update(readSpreadScript()).digest('hex'), blocksSha256 },
 });
 
-/** The paths that a server of this bundle has on another machine. */
+/** Returns the paths under which a server on another instance serves this bundle. */
 export const bundlePaths = async (bundle: ProgramBundle, token: string): Promise<BundlePaths> =>
   pathsOf(bundle, token, encodeBlockList(await readBlockList(bundle)).sha256);
 
-/** Problem: QUILT_BUNDLE_PORT. */
+/** Starts the server. Fails with QUILT_BUNDLE_PORT if it cannot listen. */
 export async function serveBundle({ bundle, host, port, token, machines }: BundleServerInit): Promise<Result<BundleServer>> {
   const counted: Counted = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
   const blocks = await readBlockList(bundle);
@@ -128,7 +126,7 @@ export async function serveBundle({ bundle, host, port, token, machines }: Bundl
   });
 }
 
-/** Answers what lies under the token; false when there is no such thing. */
+/** Returns the handler for paths below the token. The handler returns false for an unknown route. */
 function routesOf(served: Served): (rest: string, request: IncomingMessage, response: ServerResponse) => boolean {
   const whole = bundleName(served.bundle);
   return (rest, request, response) => {
@@ -142,7 +140,7 @@ function routesOf(served: Served): (rest: string, request: IncomingMessage, resp
     const range = block === undefined ? null : blockRange(served.blocks, Number(block));
     if (rest === whole) answer(served, request, response);
     else if (rest === 'spread.py') response.writeHead(200, { 'content-type': 'text/x-python' }).end(served.script);
-    // Under which address a machine is seen from outside: most vendors' public addresses are on no interface of it.
+    // Returns the client's public address, which most providers do not assign to any interface of the instance.
     else if (rest === 'address') response.writeHead(200).end((request.socket.remoteAddress ?? '').replace(/^::ffff:/, ''));
     else if (rest === 'blocks') response.writeHead(200, { 'content-type': 'application/json' }).end(served.blocksText);
     else if (range !== null) send(served, response, { ...range, status: 200, headers: {}, counter: 'blocks' });
@@ -207,7 +205,7 @@ function answer(served: Served, request: IncomingMessage, response: ServerRespon
 
 interface Part {
   readonly start: number;
-  /** Included. */
+  /** Inclusive. */
   readonly end: number;
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -224,7 +222,7 @@ function send({ bundle, counted }: Served, response: ServerResponse, { start, en
   file.on('data', (bytes) => {
     counted.bytes += bytes.length;
   });
-  // The machine sees a cut line and asks for the rest; the headers are gone already.
+  // The headers are already sent, so close the connection. The client then requests the remaining bytes.
   file.on('error', () => response.destroy());
   response.on('close', () => file.destroy());
   response.on('finish', () => {
@@ -234,8 +232,8 @@ function send({ bundle, counted }: Served, response: ServerResponse, { start, en
 }
 
 /**
- * Only `bytes=N-`, which is what a continued download asks; null when there is nothing from there. Other forms get the
- * whole (RFC 9110, 14.2).
+ * Parses `bytes=N-`, the form that a resumed download sends. Returns null if the range is unsatisfiable. Other forms
+ * are ignored and get the whole file (RFC 9110, 14.2).
  */
 function firstByte(range: string | undefined, sizeBytes: number): number | null {
   const from = /^bytes=(\d{1,15})-$/.exec(range ?? '')?.[1];

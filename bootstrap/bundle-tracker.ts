@@ -1,49 +1,51 @@
-// Who of the booting machines has which block of the bundle, and what each may take from the seed: the tracker of a
-// small BitTorrent-like spread, as a pure object that gets reports and the time. A block that no other machine has or
-// is taking is given out once, so the seed sends about one copy in all; a machine that gets nowhere is given blocks
-// that others have too. Nobody is believed: what a machine says of others (`avoid`) changes only its own answers, and
-// what it says of itself costs others at most the wait until they count as stuck. The other side is spread.py.
+// Tracker for the BitTorrent-like distribution of the bundle: records which instance has which block, and decides which
+// blocks each may download from the seed. A block that no other instance has or is downloading is assigned once, so the
+// seed sends about one copy in total; a stalled instance is also assigned blocks that peers have. The tracker is pure
+// (it receives reports and the time), and spread.py is its client.
+//
+// Reports are not trusted. An instance's claims about peers (`avoid`) affect only its own responses, and false claims
+// about itself delay the others at most until they count as stalled.
 
 import { z } from 'zod';
 import { BLOCKS_MAX } from './bundle-blocks.ts';
 
-/** Machines of a run and those that strangers with the token pretend to be. */
+/** Limit on tracked instances, including any that a third party with the token impersonates. */
 const MACHINES_MAX = 4096;
-/** In one answer. Each machine hears of others every time it reports. */
+/** Maximum number of peers per response. Every report returns a new sample. */
 const PEERS_MAX = 16;
 /**
- * Blocks on their way from the seed at once. More make each slower, and the first arrive later where they could be
- * passed on.
+ * Maximum number of concurrent block downloads from the seed. More would slow each one and delay the first blocks that
+ * peers can forward.
  */
 const LEASES_MAX = 8;
-/** While few machines are there one may fill the line alone. */
+/** While few instances are present, one instance may use much of the seed's bandwidth. */
 const LEASES_OF_ONE_MAX = 4;
 const LEASE_MS_MAX = 30_000;
-/** Without a new block for so long, a machine may take what others should have given it. */
+/** An instance without a new block for this long may download from the seed what its peers should have provided. */
 const STUCK_MS = 3_000;
-/** A machine that does not report is gone. Longer than a report takes over a full line. */
+/** An instance that has not reported for this long is dropped. Longer than a report takes over a saturated link. */
 const SILENT_MS_MAX = 12_000;
 const REPORTS_PER_S_MAX = 300;
 const PAUSE_S_MIN = 0.3;
 
 const reportSchema = z.strictObject({
-  /** Known to the machine and the tracker alone. */
+  /** Known only to the instance and the tracker. */
   id: z.string().regex(/^[0-9a-f]{32}$/),
-  /** Null when the machine serves nothing. */
+  /** Null if the instance does not serve blocks. */
   port: z.int().min(1).max(65_535).nullable(),
-  /** Where others reach it; null = the address that the report came from. */
+  /** Address at which peers reach the instance. Null means the source address of the report. */
   host: z
     .string()
     .regex(/^[0-9A-Za-z.:-]{1,253}$/)
     .nullable(),
-  /** Block i is bit i % 8 of byte i / 8; hex. */
+  /** Hex-encoded bitmap: block i is bit i % 8 of byte i / 8. */
   have: z
     .string()
     .regex(/^([0-9a-f]{2})+$/)
     .max(BLOCKS_MAX / 4),
-  /** Blocks that it was given to take from the seed and has not finished. */
+  /** Blocks that the instance was assigned from the seed and is still downloading. */
   taking: z.array(z.int().min(0)).max(64),
-  /** HOST:PORT of machines that do not give it what they say they have. */
+  /** HOST:PORT of peers that failed to deliver blocks that they advertise. */
   avoid: z.array(z.string().max(270)).max(64),
 });
 
@@ -57,27 +59,27 @@ export interface PeerEntry {
 
 export interface TrackerAnswer {
   readonly peers: readonly PeerEntry[];
-  /** Blocks to take from the seed now. */
+  /** Blocks to download from the seed next. */
   readonly take: readonly number[];
-  /** Machines that have had all blocks, of how many. */
+  /** Number of instances that have completed the download, out of `expected`. */
   readonly complete: number;
   readonly expected: number;
-  /** Until the next report. */
+  /** Delay before the next report. */
   readonly pauseS: number;
 }
 
 export interface TrackerInit {
   readonly blockCount: number;
-  /** Machines of the run. */
+  /** Number of instances in the run. */
   readonly expected: number;
-  /** 0 up to 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
 }
 
 export interface Tracker {
-  /** Null when there are too many machines already. */
+  /** Returns null if the limit on tracked instances is reached. */
   report(report: PeerReport, fromAddress: string, nowMs: number): TrackerAnswer | null;
-  /** Machines that have had all blocks. */
+  /** Returns the number of instances that have completed the download. */
   complete(): number;
 }
 
@@ -86,13 +88,13 @@ interface Machine {
   readonly port: number | null;
   readonly have: Buffer;
   readonly seenMs: number;
-  /** When it last had a block more. */
+  /** Time at which the instance last gained a block. */
   readonly changedMs: number;
-  /** Block, and when it was given out. */
+  /** Assignment time by block index. */
   readonly leases: ReadonlyMap<number, number>;
 }
 
-/** Null for whatever is no report about a bundle of so many blocks. */
+/** Returns null unless the text is a valid report for a bundle of `blockCount` blocks. */
 export function parseReport(text: string, blockCount: number): PeerReport | null {
   let value: unknown;
   try {
@@ -115,7 +117,7 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
   const blocks = Array.from({ length: blockCount }, (_, block) => block);
   const missingIn = (bits: Buffer): number[] => blocks.filter((block) => !has(bits, block));
 
-  /** Blocks that a machine may take from the seed on top of those that it is taking. */
+  /** Returns further blocks that the instance may download from the seed. */
   function give(machine: Machine, missing: readonly number[], sources: readonly Machine[], nowMs: number): number[] {
     const { leases, changedMs } = machine;
     const all = [...machines.values()].reduce((sum, each) => sum + each.leases.size, 0);
@@ -131,7 +133,7 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
     return (fresh.length === 0 && isStuck ? copies.slice(0, 1) : fresh).map(({ block }) => block);
   }
 
-  /** Those that have something for it first; the others will, and can be asked by it when the seed is gone. */
+  /** Samples peers, preferring those that have a missing block. The others may get one later, and can serve it if the seed disappears. */
   function someOf(sources: readonly Machine[], missing: readonly number[]): PeerEntry[] {
     if (missing.length === 0) return [];
     const drawn = sources.map((each) => ({ ...each, order: random() + (missing.some((block) => has(each.have, block)) ? 0 : 1) }));

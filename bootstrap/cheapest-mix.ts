@@ -1,9 +1,10 @@
-// The cheapest machines that carry a plan: how many of which type, of which vendor and region, on which market, and how
-// many endpoints run on each, because traffic costs more than machines and its price differs by vendor. A small integer
-// programme in CPLEX LP text; who solves it comes from outside (node/adapters/integer-program.ts has HiGHS). The answer
-// is not believed: it is checked against the need before it is given back. Spot counts by its share of the cores, and
-// only where a price of it is known. Offers are made from price tables by the caller's choice of vendors and regions;
-// nothing that is not offered is ever in a mix.
+// Finds the cheapest mix of instances for a plan: the count per type, provider, region and market, and the endpoints on
+// each. Endpoints are part of the model because egress costs more than instances and its price varies by provider.
+//
+// The model is a small integer program in CPLEX LP format. The solver is injected (node/adapters/integer-program.ts
+// wraps HiGHS), and its solution is verified against the requirements. The spot limit is a percentage of cores, and
+// spot is offered only where its price is known. Offers come from the price tables of the providers and regions that
+// the caller selects.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
@@ -18,9 +19,9 @@ export interface MixOffer {
   readonly machineType: string;
   readonly market: Market;
   readonly cores: number;
-  /** Whole; what one machine carries. */
+  /** Maximum number of endpoints per instance. An integer. */
   readonly endpointsMax: number;
-  /** For the whole run. */
+  /** Cost for the whole run. */
   readonly usdPerMachine: number;
   readonly usdPerEndpoint: number;
 }
@@ -28,9 +29,9 @@ export interface MixOffer {
 export interface MixNeed {
   readonly cores: number;
   readonly endpoints: number;
-  /** Each must have so much in any of its places, which are written `cloud:region`. A place may serve several. */
+  /** Minimum capacity per area, summed over its regions (written `cloud:region`). A region may belong to several areas. */
   readonly areas: readonly MixArea[];
-  /** 0 = no spot, 100 = all of the cores may be. Whole. */
+  /** Maximum percentage of cores on spot instances: an integer from 0 to 100. */
   readonly spotPercentMax: number;
   readonly machinesMax: number;
 }
@@ -53,21 +54,21 @@ export interface Mix {
   readonly totalUsd: number;
 }
 
-/** Values of the variables by name; null = no choice of values keeps all constraints. */
+/** Returns the variable values by name, or null if the program is infeasible. */
 export type IntegerProgramSolver = (lpText: string) => Promise<Result<ReadonlyMap<string, number> | null>>;
 
-/** More would be a whole vendor's list in all regions; the programme is solved while somebody waits. */
+/** Keeps the solve time short, because the user waits for it. More offers would amount to a provider's full list in all regions. */
 const OFFERS_MAX = 400;
 
 export interface OfferInit {
-  /** `cloud:region`; only these are offered. */
+  /** Regions to make offers for, as `cloud:region`. */
   readonly places: readonly string[];
   readonly runS: number;
   readonly endpointsPerCore: number;
   readonly egressBps?: number;
-  /** Address of its own for each machine. */
+  /** Whether each instance has a public address. */
   readonly hasAddress: boolean;
-  /** Of the headline network rate, for what endpoints send: 0 up to 1. */
+  /** Fraction of the advertised network bandwidth that endpoints may use, from 0 to 1. */
   readonly networkShareMax: number;
 }
 
@@ -99,8 +100,8 @@ export function offersOf(tables: ReadonlyMap<string, PriceTable>, init: OfferIni
 }
 
 /**
- * Problems: QUILT_MIX_NEED (a number that makes no sense, or too many offers), QUILT_MIX_NONE (no offer, or no mix of
- * them suffices), QUILT_MIX_SOLVER.
+ * Fails with QUILT_MIX_NEED (an invalid number, or too many offers), QUILT_MIX_NONE (no offer, or no sufficient mix) or
+ * QUILT_MIX_SOLVER.
  */
 export async function cheapestMix(offers: readonly MixOffer[], need: MixNeed, solve: IntegerProgramSolver): Promise<Result<Mix>> {
   const wrong = wrongIn(offers, need);
@@ -113,8 +114,8 @@ export async function cheapestMix(offers: readonly MixOffer[], need: MixNeed, so
   const all = offers.map((offer, index) => ({ offer, machines: at(`m${index}`), endpoints: at(`e${index}`) }));
   const broken = brokenNeeds(all, need);
   if (broken.length > 0) {
-    const message = `the solver's answer does not keep: ${broken.join('; ')}`;
-    return fail({ code: 'QUILT_MIX_SOLVER', message, hint: 'name the machines with --on, and report this' });
+    const message = `the solver's solution violates these constraints: ${broken.join('; ')}`;
+    return fail({ code: 'QUILT_MIX_SOLVER', message, hint: 'specify the instances with --on, and report this as a bug' });
   }
   const parts = all.filter(({ machines }) => machines > 0);
   return ok({ parts, totalUsd: costOf(parts) });
@@ -123,18 +124,19 @@ export async function cheapestMix(offers: readonly MixOffer[], need: MixNeed, so
 export const costOf = (parts: readonly MixPart[]): number =>
   parts.reduce((sum, { offer, machines, endpoints }) => sum + machines * offer.usdPerMachine + endpoints * offer.usdPerEndpoint, 0);
 
-/** What of the need these parts do not meet, in words. */
+/** Describes each requirement that these parts do not meet. */
 export function brokenNeeds(parts: readonly MixPart[], need: MixNeed): string[] {
   const sum = (of: (part: MixPart) => number, within: readonly MixPart[] = parts): number =>
     within.reduce((total, part) => total + of(part), 0);
   const coresOf = ({ offer, machines }: MixPart): number => offer.cores * machines;
   const endpointsOf = ({ endpoints }: MixPart): number => endpoints;
   const broken: string[] = [];
-  if (parts.some(({ machines, endpoints }) => machines < 0 || endpoints < 0)) broken.push('nothing may be negative');
+  if (parts.some(({ machines, endpoints }) => machines < 0 || endpoints < 0)) broken.push('no negative counts');
   if (sum(coresOf) < need.cores) broken.push(`${need.cores} cores`);
   if (sum(endpointsOf) < need.endpoints) broken.push(`${need.endpoints} endpoints`);
-  if (sum(({ machines }) => machines) > need.machinesMax) broken.push(`at most ${need.machinesMax} machines`);
-  if (parts.some(({ offer, machines, endpoints }) => endpoints > offer.endpointsMax * machines)) broken.push('what a machine carries');
+  if (sum(({ machines }) => machines) > need.machinesMax) broken.push(`at most ${need.machinesMax} instances`);
+  if (parts.some(({ offer, machines, endpoints }) => endpoints > offer.endpointsMax * machines))
+    broken.push('endpoint capacity per instance');
   const spot = parts.filter(({ offer }) => offer.market === 'spot');
   if (100 * sum(coresOf, spot) > need.spotPercentMax * sum(coresOf)) broken.push(`at most ${need.spotPercentMax} % spot`);
   for (const { name, places, cores, endpoints } of need.areas) {
@@ -147,7 +149,7 @@ export function brokenNeeds(parts: readonly MixPart[], need: MixNeed): string[] 
 
 const placeOf = ({ cloud, region }: MixOffer): string => `${cloud}:${region}`;
 
-/** CPLEX LP format. m0, m1, ... are machines, e0, e1, ... endpoints of the offers in their order. */
+/** Renders the program in CPLEX LP format. For offer i, `mi` is the instance count and `ei` the endpoint count. */
 function programText(offers: readonly MixOffer[], need: MixNeed): string {
   const machines = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `m${index}`]);
   const endpoints = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `e${index}`]);
@@ -189,8 +191,8 @@ function programText(offers: readonly MixOffer[], need: MixNeed): string {
 type Term = readonly [weight: number, name: string];
 
 /**
- * One term a line: readers of the format may refuse lines of more than 255 characters. Zero weights stay, so that no
- * row is empty.
+ * Writes one term per line, because LP parsers may reject lines longer than 255 characters. Zero weights are kept so
+ * that no row is empty.
  */
 const sumText = (terms: readonly Term[]): string =>
   terms.map(([weight, name]) => `${weight < 0 ? '-' : '+'} ${Math.abs(weight)} ${name}`).join('\n  ');
@@ -198,13 +200,14 @@ const sumText = (terms: readonly Term[]): string =>
 function wrongIn(offers: readonly MixOffer[], need: MixNeed): Problem | null {
   const wrong = (message: string, hint: string): Problem => ({ code: 'QUILT_MIX_NEED', message, hint });
   if (offers.length > OFFERS_MAX)
-    return wrong(`${offers.length} offers are too many to choose from`, `name regions, so that at most ${OFFERS_MAX} are left`);
+    return wrong(`${offers.length} offers are too many to choose from`, `specify regions to reduce the offers to at most ${OFFERS_MAX}`);
   const wholes = [need.cores, need.endpoints, need.machinesMax, ...need.areas.flatMap(({ cores, endpoints }) => [cores, endpoints])];
   const strange = wholes.find((value) => !Number.isSafeInteger(value) || value < 0 || value > 1e9);
-  if (strange !== undefined) return wrong(`${strange} cores, endpoints or machines`, 'whole numbers from 0 to a billion are possible');
+  if (strange !== undefined)
+    return wrong(`invalid number of cores, endpoints or instances: ${strange}`, 'use an integer from 0 to one billion');
   const { spotPercentMax } = need;
   if (!Number.isInteger(spotPercentMax) || spotPercentMax < 0 || spotPercentMax > 100)
-    return wrong(`a spot share of ${spotPercentMax} %`, 'a whole number from 0 to 100');
+    return wrong(`invalid spot percentage: ${spotPercentMax} %`, 'use an integer from 0 to 100');
   return null;
 }
 
@@ -213,7 +216,11 @@ function noMix(offers: readonly MixOffer[], { machinesMax, areas }: MixNeed): Pr
   const empty = areas.find(({ places, cores, endpoints }) => cores + endpoints > 0 && !places.some((place) => offered.has(place)));
   const message =
     empty === undefined
-      ? `no mix of ${offers.length} offers gives what is needed with at most ${machinesMax} machines`
-      : `nothing is offered in ${empty.name} (${empty.places.join(', ')})`;
-  return { code: 'QUILT_MIX_NONE', message, hint: 'allow more machines, other regions or vendors; types without a price are not offered' };
+      ? `no mix of ${offers.length} offers meets the requirements with at most ${machinesMax} instances`
+      : `no instance type is available in ${empty.name} (${empty.places.join(', ')})`;
+  return {
+    code: 'QUILT_MIX_NONE',
+    message,
+    hint: 'allow more instances, other regions or other providers; types without a price are not considered',
+  };
 }

@@ -1,38 +1,39 @@
-// What a rented machine does from its first second: renders cloud-init user data, and the shell script in it, as a pure
-// function. The order is the point: first the operating system's own kill timer (kill-timer.ts); then the program bundle,
-// by its hash, from the other machines that boot (spread.py) or, where that gets nowhere, from one of its addresses (a
-// committee instance gets it from the launcher: committee-boot.ts); then `quilt-swarm join`; and whatever happens, power off.
-// The only secret is the run's ticket, which expires, or the key that decrypts it. JSON is YAML,
-// so values are quoted by JSON.stringify there and as single-quoted words in the shell; nothing is pasted. How a vendor
-// encodes the text is the vendor's file.
+// Renders the cloud-init user data and the boot script of an instance. The order of the steps matters: arm the
+// operating system's kill timer (kill-timer.ts); download the bundle and verify its hash; run `quilt-swarm join`; power
+// off, whatever the outcome. The bundle comes from peers (spread.py), failing that from one of its URLs, or from the
+// launcher on a committee instance (committee-boot.ts).
+//
+// The only secret is the run's ticket, which expires, or the key that decrypts it. Every value is quoted: with
+// JSON.stringify in the user data (JSON is valid YAML) and with single quotes in the shell. Each provider's module
+// encodes the text.
 
 import { fail, ok, type Result } from '../node/base/errors.ts';
 import { type CommitteeBoot, mirrorSteps, receiveSteps } from './committee-boot.ts';
 import { AGAIN_UNIT, againUnit, everyBoot, killTimer } from './kill-timer.ts';
 
-/** How machines fetch the bundle from each other before they try its addresses. */
+/** Parameters for peer-to-peer download of the bundle, which instances try before the bundle URLs. */
 export interface BootSpread {
-  /** Of the seed, with its token: below it are spread.py, the block list, the blocks and the tracker. */
+  /** Base URL on the seed, including the token. It serves spread.py, the block list, the blocks and the tracker. */
   readonly url: string;
-  /** Hex, of spread.py. */
+  /** Hex-encoded hash of spread.py. */
   readonly scriptSha256: string;
-  /** Hex, of the block list. */
+  /** Hex-encoded hash of the block list. */
   readonly blocksSha256: string;
-  /** ADDRESS:PORT where this machine serves others until it joins; null where nobody can reach it. */
+  /** ADDRESS:PORT on which the instance serves peers until it joins, or null if peers cannot reach it. */
   readonly listen: string | null;
 }
 
 /** An instance that has its ticket from the start and downloads the bundle. */
 export interface DownloadBoot extends CommonBoot {
-  /** Joins the swarm; good until it expires. */
+  /** Ticket for joining the swarm, valid until it expires. */
   readonly ticket: string;
-  /** Tried in turn, all of them several times: a signed URL of the artifact store, the seed, seeds elsewhere. */
+  /** URLs that are tried in order, for several rounds: a signed URL of the artifact store, the seed, and seeds elsewhere. */
   readonly bundleUrls: readonly string[];
-  /** Absent: every machine fetches the whole bundle from `bundleUrls`. */
+  /** If absent, every instance downloads the whole bundle from `bundleUrls`. */
   readonly spread?: BootSpread;
   /**
-   * Where the machine asks how others see it (most vendors' public addresses are on no interface), and the port that is
-   * reached there. Absent: it announces what it listens on.
+   * URL that returns the instance's public address (most providers assign it to no interface), and the port to announce
+   * with it. If absent, the instance announces its listen address.
    */
   readonly announce?: { readonly url: string; readonly port: number };
 }
@@ -40,47 +41,41 @@ export interface DownloadBoot extends CommonBoot {
 export type BootInit = DownloadBoot | (CommonBoot & { readonly committee: CommitteeBoot });
 
 export interface CommonBoot {
-  /** Hex. A bundle with another hash is not started. */
+  /** Hex-encoded. A bundle with a different hash is not started. */
   readonly bundleSha256: string;
-  /** From the first second: then the machine goes, whatever runs on it. Whole seconds. */
+  /** Whole seconds from boot until the instance is shut down, regardless of what it is running. */
   readonly killAfterS: number;
   /**
-   * The vendor itself deletes the machine after `killAfterS`, with all that costs, but not one that has powered itself
-   * off: that one would keep its disk and its address, and the bill.
+   * Whether the provider deletes the instance and all its billed resources after `killAfterS`. It does not do so for an
+   * instance that has powered itself off, whose disk and address would still be billed.
    */
   readonly isDeletedByVendor?: boolean;
-  /** region, vendor and the like: `--label` of the node. */
+  /** The node's `--label` values, such as region and vendor. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Further words for `join`, such as `--listen` and its value. */
+  /** Extra arguments for `join`, such as `--listen` and its value. */
   readonly joinFlags: readonly string[];
-  /** Where everything of the run lies on the machine; for scripts it may be relative to where they are started. */
+  /** Working folder of the run on the instance. For scripts, it may be relative to their working directory. */
   readonly folder: string;
 }
 
 const FETCH_ROUNDS = 10;
 const FETCH_PAUSE_S = 6;
-/** One try; a continued download keeps what an earlier one got. */
+/** Time limit per attempt. The next attempt resumes a partial download. */
 const FETCH_S_MAX = 300;
 
-/**
- * Longer than spread.py takes at worst by its own bounds: getting, serving others, and one step of each that had just
- * begun.
- */
+/** Exceeds the worst case under spread.py's own limits: downloading, seeding, and one step of each that has just started. */
 const SPREAD_S_MAX = 1020;
 
-/** How much later our own timer comes where the vendor deletes machines: only if it did not. */
+/** Delay of the kill timer where the provider deletes instances, so that the timer only fires if the provider failed to. */
 const VENDOR_FIRST_S = 900;
 
-/** One word for a POSIX shell, whatever is in it (POSIX.1-2017, XCU 2.2.2). */
+/** Quotes any text as a single POSIX shell word (POSIX.1-2017, XCU 2.2.2). */
 export const shellWord = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
-/** Of our own timer, which counts from the first second. */
+/** Returns the seconds from boot until the kill timer fires. */
 const killAfter = ({ killAfterS, isDeletedByVendor = false }: BootInit): number => killAfterS + (isDeletedByVendor ? VENDOR_FIRST_S : 0);
 
-/**
- * Lines that leave bundle.tar.gz when the machines could give it to each other. Without python3, or when anything
- * fails, they leave nothing.
- */
+/** Returns shell commands that download bundle.tar.gz from peers. Without python3, or on any failure, they leave no file. */
 function spreadSteps({ url, scriptSha256, blocksSha256, listen }: BootSpread): string {
   const flags = ['--seed', url, '--blocks', blocksSha256, '--out', 'bundle.tar.gz', ...(listen === null ? [] : ['--listen', listen])];
   return `
@@ -93,7 +88,7 @@ if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else say "no bundle from
 rm -f spread.py`;
 }
 
-/** Leaves words for `join`, or none when the answer is no address. */
+/** Returns shell commands that set $announce to arguments for `join`, or leave it empty if the response is not an address. */
 const announceSteps = ({ url, port }: NonNullable<DownloadBoot['announce']>): string => `announce=
 if fetch ${shellWord(url)} address; then
   address=$(head -c 45 address)
@@ -101,7 +96,7 @@ if fetch ${shellWord(url)} address; then
 fi
 `;
 
-/** Lines that leave the ticket and bundle.tar.gz with the wanted hash, or exit. */
+/** Returns shell commands that write the ticket and download bundle.tar.gz with the expected hash, or exit. */
 const downloadSteps = ({ ticket, bundleUrls, spread }: DownloadBoot): string => `printf '%s\\n' ${shellWord(ticket)} >ticket
 
 fetch() {
@@ -128,7 +123,7 @@ if [ "$isFetched" = no ]; then say 'no source had the bundle with the hash of th
 const uploadSteps = (committee: CommitteeBoot): string => `${receiveSteps(committee)}
 hasHash "$wanted" bundle.tar.gz || { say 'the uploaded bundle does not have the hash of this run'; exit 1; }`;
 
-/** Lines for after the bundle is unpacked. They may leave words for `join` in $announce. */
+/** Returns shell commands that run after the bundle is extracted. They may set $announce to arguments for `join`. */
 function beforeJoinSteps(init: BootInit): string {
   if ('committee' in init) return mirrorSteps(init.committee);
   return `rm -f bundle.tar.gz\n${init.announce === undefined ? 'announce=\n' : announceSteps(init.announce)}`;
@@ -138,16 +133,13 @@ const POWER_OFF = 'say "the end, exit $code: power off"; sync; poweroff || shutd
 const LEFT_TO_VENDOR = 'say "the end, exit $code: the launch or the vendor deletes this machine"; sync';
 
 /**
- * To the console, which the vendor shows also of a machine that nobody can log in to. A line that nobody reads may block
- * it.
+ * Writes to the serial console, which the provider shows even if login is impossible. The write has a timeout because
+ * it can block when the console has no reader.
  */
 const TELL = `[ ! -w /dev/console ] || printf '%s\\n' "$*" | timeout 5 sed 's/^/quilt-swarm: /' >/dev/console`;
 const LAST_LINES = 8;
 
-/**
- * The script, from after the kill timer to the end of the machine. The console of a computer that is somebody's is left
- * alone.
- */
+/** Returns the script from after the kill timer until shutdown. Only cloud instances write to the console. */
 function bootSteps(init: BootInit, isRented: boolean): string {
   const { bundleSha256, labels, joinFlags, folder, isDeletedByVendor } = init;
   const flags = [...Object.entries(labels).flatMap(([name, value]) => ['--label', `${name}=${value}`]), ...joinFlags];
@@ -177,14 +169,14 @@ exit "$?"
 `;
 }
 
-/** For machines without cloud-init (local stand-ins, ssh): the same steps as one script. */
+/** Returns the same steps as a single script, for hosts without cloud-init (the local and ssh providers). */
 export const bootScript = (init: BootInit): string =>
   `#!/bin/sh\n${killTimer(String(killAfter(init)), init.folder)}\n${bootSteps(init, false)}`;
 
 /**
- * `#cloud-config` user data. The kill timer is in `bootcmd`, the first that cloud-init does with user data, long before
- * the boot is through; the script is written and run by `runcmd`, in the first boot only. Problem: QUILT_USER_DATA_SIZE
- * when it is larger than the vendor takes; QUILT_BOOT when a value makes no sense.
+ * Renders `#cloud-config` user data. The kill timer is in `bootcmd`, which cloud-init runs first, long before the boot
+ * completes. `runcmd` runs the script, on the first boot only. Fails with QUILT_USER_DATA_SIZE if the text exceeds the
+ * provider's limit, or QUILT_BOOT if a value is invalid.
  */
 export function renderUserData(init: BootInit, userDataBytesMax: number): Result<string> {
   const wrong = wrongValue(init);
@@ -201,21 +193,21 @@ export function renderUserData(init: BootInit, userDataBytesMax: number): Result
   const text = `#cloud-config\n${JSON.stringify(config, null, 1)}\n`;
   const sizeBytes = Buffer.byteLength(text);
   if (sizeBytes <= userDataBytesMax) return ok(text);
-  const message = `user data of ${sizeBytes} bytes, and the vendor takes ${userDataBytesMax}`;
-  return fail({ code: 'QUILT_USER_DATA_SIZE', message, hint: 'fewer labels, seeds in the ticket, or bundle URLs' });
+  const message = `the user data is ${sizeBytes} bytes, but the provider allows at most ${userDataBytesMax}`;
+  return fail({ code: 'QUILT_USER_DATA_SIZE', message, hint: 'use fewer labels, fewer seeds in the ticket, or fewer bundle URLs' });
 }
 
 function wrongValue(init: BootInit): string | null {
   const { bundleSha256, killAfterS, folder } = init;
   const { bundleUrls = [], spread, announce }: Partial<DownloadBoot> = init;
-  if (!Number.isSafeInteger(killAfterS) || killAfterS < 1) return `a kill timer of ${killAfterS} s`;
+  if (!Number.isSafeInteger(killAfterS) || killAfterS < 1) return `invalid kill timer: ${killAfterS} s`;
   const hashes = [bundleSha256, ...(spread === undefined ? [] : [spread.scriptSha256, spread.blocksSha256])];
   const noHash = hashes.find((hash) => !/^[0-9a-f]{64}$/.test(hash));
-  if (noHash !== undefined) return `'${noHash}' is no SHA-256`;
-  if (bundleUrls.length === 0 && !('committee' in init)) return 'no URL of the bundle';
+  if (noHash !== undefined) return `'${noHash}' is not a SHA-256 hash`;
+  if (bundleUrls.length === 0 && !('committee' in init)) return 'no bundle URL was given';
   const strange = [...bundleUrls, ...(spread === undefined ? [] : [spread.url]), ...(announce === undefined ? [] : [announce.url])].find(
     (url) => !/^https?:\/\/\S+$/.test(url),
   );
-  if (strange !== undefined) return `'${strange}' is no http(s) URL`;
-  return folder.startsWith('/') ? null : `'${folder}' is no absolute path`;
+  if (strange !== undefined) return `'${strange}' is not an http(s) URL`;
+  return folder.startsWith('/') ? null : `'${folder}' is not an absolute path`;
 }

@@ -1,15 +1,17 @@
-// The contract of a cloud: what a vendor must be able to do so that a run can rent machines there and be sure that none
-// stays behind. A vendor is one file or folder in bootstrap/clouds/ that exports `cloudType`; test/compliance runs the
-// same suite over all of them. What an instance does after it booted is cloud-init.ts, how many of which kind is
-// prices.ts and the launch command. Every expected failure is a Problem with what to do next; a vendor's refusal never
-// throws. All calls may be repeated: the same order launches the same instances, and ending what has ended is no error.
+// The interface that a cloud provider implements so that a run can launch instances and be sure that none is leaked. A
+// provider is a file or folder in bootstrap/clouds/ that exports `cloudType`, and test/compliance runs the same suite
+// against all of them.
+//
+// Expected failures are returned as a Problem with a hint, never thrown. All calls are idempotent: the same launch
+// request yields the same instances, and terminating a terminated instance succeeds. See cloud-init.ts for the boot
+// sequence, and prices.ts and the launch command for sizing.
 
 import type { Problem, Result } from '../node/base/errors.ts';
 import type { PublicPrices } from './prices/table.ts';
 
 /**
- * Why a vendor did not give what was asked: decides whether another zone, type or market is tried (plan B), or the
- * launch is rolled back.
+ * The reason why a provider rejected a request. It decides whether the launch falls back to another zone, type or
+ * market, or is rolled back.
  */
 export type RefusalCause =
   | 'capacity'
@@ -27,58 +29,54 @@ export interface Refusal extends Problem {
 
 export type Market = 'on-demand' | 'spot';
 
-/** Part of a run's order: some machines of one type in one region. */
+/** One part of a launch: a number of instances of one type in one region. */
 export interface LaunchOrder {
-  /** Marks everything that is made for the run; `reap` finds it by this. */
+  /** Tagged on every resource of the run, so that `reap` can find it. */
   readonly runId: string;
-  /**
-   * Distinguishes the orders of one run, and with `runId` makes the order idempotent: a to z, 0 to 9, '-', at most 20.
-   */
+  /** Identifies the request within its run and, with `runId`, makes it idempotent. At most 20 characters from a-z, 0-9 and '-'. */
   readonly orderId: string;
-  /** Wall clock, ms since 1970: from then on the machines are fair game for `reap`. */
+  /** Unix time in ms after which `reap` may terminate the instances. */
   readonly expiresWallMs: number;
   readonly region: string;
-  /** In the order of preference; empty = the vendor chooses. */
+  /** In order of preference. If empty, the provider chooses. */
   readonly zones: readonly string[];
-  /**
-   * In the order of preference: when one has no capacity the next is tried. The first is the one that was asked for.
-   */
+  /** In order of preference: the first is the requested type, and the next is tried when one has no capacity. */
   readonly machineTypes: readonly string[];
   readonly count: number;
-  /** The vendor's name of an image; null = the vendor file's default (a current Debian or Ubuntu with cloud-init). */
+  /** The provider's image name. Null selects the default, a current Debian or Ubuntu with cloud-init. */
   readonly image: string | null;
   /** Text of cloud-init user data, before any encoding. */
   readonly userData: string;
-  /** In the order of preference. `['spot', 'on-demand']` = spot with fall-back. */
+  /** In order of preference. `['spot', 'on-demand']` means spot with fallback to on-demand. */
   readonly markets: readonly Market[];
   /**
-   * 'reserved': an address of its own for each machine (elastic, floating, static), given back at the end; for targets
-   * that whitelist.
+   * 'reserved' gives each instance a dedicated (elastic, floating or static) IP address, for targets with an allowlist.
+   * It is released at teardown.
    */
   readonly address: 'ephemeral' | 'reserved' | 'none';
   /** The TCP port that peers may reach from outside. */
   readonly meshPort: number;
   /**
-   * Only for the committee: a second open TCP port, on which an instance receives the program and then serves it. Such
-   * instances have a firewall of their own, so that the port stays closed on all others.
+   * For the committee only: a second open TCP port, on which an instance receives the bundle and then serves it. These
+   * instances have a separate firewall, so that the port stays closed on all others.
    */
   readonly bundlePort?: number;
-  /** Disk space that the run's data needs on each instance (disk-size.ts). Left out: any disk suffices. */
+  /** Disk space that the run's data needs on each instance (disk-size.ts). If absent, any disk suffices. */
   readonly dataGB?: number;
-  /** The vendor's own limit where there is one (max run duration): ends the machine without any help of ours. */
+  /** Maximum run duration. A provider that supports one terminates the instance after it, without the launcher. */
   readonly wallMsMax: number;
 }
 
-/** The TCP ports that the firewall of an order's instances opens. */
+/** Returns the TCP ports that the firewall opens for a launch request's instances. */
 export const openPortsOf = ({ meshPort, bundlePort = 0 }: LaunchOrder): number[] => [meshPort, bundlePort].filter((port) => port > 0);
 
-/** A run has at most two firewalls in a region, whose names end in these: the load instances' and the committee's. */
+/** Name suffixes of a run's firewalls in a region: one for the load instances and one for the committee. */
 export const FIREWALL_SUFFIXES = ['', '-committee'] as const;
 export const firewallSuffixOf = ({ bundlePort }: LaunchOrder): string => FIREWALL_SUFFIXES[bundlePort === undefined ? 0 : 1];
 
 export type InstanceState = 'pending' | 'running' | 'stopping' | 'gone';
 
-/** A machine as the vendor lists it. Only machines that carry our marks are ever listed or ended. */
+/** An instance as the provider lists it. Only instances with quilt-swarm's tags are ever listed or terminated. */
 export interface Instance {
   readonly id: string;
   readonly runId: string;
@@ -93,38 +91,44 @@ export interface Instance {
   readonly privateAddress: string | null;
 }
 
-/** What would be asked of the vendor, before anything is spent. */
+/** The API calls that a launch would make. Planning costs nothing. */
 export interface LaunchPlan {
-  /** Sizes of the calls in their order; their sum is the order's count. */
+  /** Instance count of each API call, in order. The sum is the requested count. */
   readonly batches: readonly number[];
-  /** Sentences for the operator: what else is made (groups, addresses), what will be marked how. */
+  /** Notes for the operator: which other resources are created (security groups, addresses) and how they are tagged. */
   readonly notes: readonly string[];
 }
 
-/** `instances` may be fewer than ordered; then `refusals` says why, and the caller decides to go on or to roll back. */
+/** `instances` may hold fewer than requested. `errors` then gives the reasons, and the caller either continues or rolls back. */
 export interface LaunchOutcome {
   readonly instances: readonly Instance[];
   readonly refusals: readonly Refusal[];
-  /** A request may have made machines that are not among the instances: its answer was lost. */
+  /** True if a response was lost, so instances may exist that are not in `instances`. */
   readonly isUnclear?: boolean;
 }
 
 export interface InstanceFilter {
   readonly region: string;
-  /** Null = all runs of this program. */
+  /** Null selects all quilt-swarm runs. */
   readonly runId: string | null;
 }
 
-/** What was made around machines and carries our marks. It may outlive them, and addresses and disks are billed then too. */
+/**
+ * A tagged resource that is created for instances: an address, a security group or a disk. It can outlive them, and
+ * addresses and disks are then still billed.
+ */
 export interface Surrounding {
   readonly kind: 'address' | 'group' | 'disk';
   readonly id: string;
   readonly runId: string;
-  /** Null when it is not marked with an end: release 0.1 left that out at Google and OpenStack. */
+  /** Null if the resource has no expiry tag, which release 0.1 did not set on GCE and OpenStack. */
   readonly expiresWallMs: number | null;
 }
 
-/** What `terminate` could not end or give back. Empty = nothing of it is left, or it is on its way out. */
+/**
+ * The result of `terminate`. `errors` lists what could not be terminated or released; if it is empty, everything is
+ * deleted or being deleted.
+ */
 export interface TerminateOutcome {
   readonly ended: readonly string[];
   readonly refusals: readonly Refusal[];
@@ -135,66 +139,66 @@ export interface CloudFinding {
   readonly name: string;
   readonly isOk: boolean;
   readonly detail: string;
-  /** What to do; absent when it is ok. */
+  /** Hint on how to fix the problem. Absent if the check passed. */
   readonly remedy?: string;
 }
 
 export interface Cloud {
-  /** What was launched is in `list` from that moment: one empty list means that nothing is left. */
+  /** True if `list` is strongly consistent, so a single empty list proves that no instance remains. */
   readonly listsAtOnce?: boolean;
   /**
-   * Unknown region or type, user data over the limit, no credentials: everything that can be known before money is
-   * spent. `earlier` holds the orders of the same launch at this provider that come before this one and share its quotas.
+   * Checks everything that can be checked at no cost: region, instance type, user data size and credentials. `earlier`
+   * holds the preceding requests of the same launch at this provider, which count against the same quotas.
    */
   validate(order: LaunchOrder, earlier?: readonly LaunchOrder[]): Promise<readonly Refusal[]>;
   plan(order: LaunchOrder): LaunchPlan;
   /**
-   * Asks in batches, a bounded number at once. Aborting stops asking; what was made by then is in the outcome or found
-   * by `list`.
+   * Launches in batches, with limited concurrency. An abort stops further calls; instances created until then are in
+   * the outcome or are found by `list`.
    */
   launch(order: LaunchOrder, signal: AbortSignal): Promise<LaunchOutcome>;
   list(filter: InstanceFilter): Promise<Result<readonly Instance[]>>;
   /**
-   * Why machines that ended did, in the vendor's words, by id; those of which it says nothing are left out. Left out: it
-   * never says.
+   * Returns the provider's termination reason by instance ID, omitting instances that have none. Absent if the provider
+   * never reports reasons.
    */
   readonly whyEnded?: (region: string, ids: readonly string[]) => Promise<Result<ReadonlyMap<string, string>>>;
-  /** Of all runs of this program in the region. Left out: this cloud has nothing but machines. */
+  /** Lists the addresses, groups and disks of all quilt-swarm runs in the region. Absent if the provider only has instances. */
   readonly surroundings?: (region: string) => Promise<Result<readonly Surrounding[]>>;
   /**
-   * Ends these machines, and when none of the run is left in the region, gives back what was made around them (groups,
-   * addresses, disks, keys). An id that is not listed may be a new machine's: a vendor that lists late ends it too, or
-   * refuses. What is on its way out may be waited for until `untilWallMs`, and is a refusal then.
+   * Terminates these instances. Once the run has none left in the region, also releases its groups, addresses, disks
+   * and keys. An unlisted ID may belong to a new instance, so an eventually consistent provider either terminates it
+   * too or returns an error. Pending deletions may be awaited until `untilWallMs`, and are then reported as errors.
    */
   terminate(filter: InstanceFilter & { readonly runId: string }, ids: readonly string[], untilWallMs?: number): Promise<TerminateOutcome>;
-  /** Who pays for machines there: the account or project, as the vendor calls it. Left out: nobody is paid. */
+  /** Returns the account or project that is billed, as the provider names it. Absent if nothing is billed. */
   readonly account?: (region: string) => Promise<Result<string>>;
-  /** How far this computer's clock is ahead of the vendor's, by the last answer from there; null before one. */
+  /** Returns how far the local clock is ahead of the provider's, based on the last response, or null before the first. */
   readonly clockAheadMs?: (region: string) => number | null;
   check(region: string): Promise<readonly CloudFinding[]>;
   /**
-   * What keeps machines there from having a role of the vendor's, with which they may write to an S3 bucket. Left out:
-   * the vendor has no such role.
+   * Returns the problems that prevent instances from assuming an IAM role that may write to an S3 bucket. Absent if the
+   * provider has no such roles.
    */
   readonly checkRole?: (region: string) => Promise<readonly Problem[]>;
   /**
-   * Where the vendor's API tells: the highest spot price of the last day over the region's zones, US dollars an hour,
-   * by machine type.
+   * Returns the highest spot price of the last day across the region's zones, in US dollars per hour, by instance type.
+   * Absent if the API does not offer it.
    */
   readonly spotPrices?: (region: string, machineTypes: readonly string[]) => Promise<Result<ReadonlyMap<string, number>>>;
 }
 
-/** What a cloud gets from outside: no vendor file reads the environment, a clock or randomness by itself. */
+/** Dependencies that are injected into a provider. No provider module reads the environment, the clock or randomness directly. */
 export interface CloudComponents {
   readonly environment: (name: string) => string | undefined;
   readonly wallNowMs: () => number;
-  /** Resolves after the time, or rejects with the signal's reason. */
+  /** Resolves after `ms`, or rejects with the signal's reason. */
   readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>;
-  /** 0 up to 1; for the jitter of retries. */
+  /** Returns a number in [0, 1), for retry jitter. */
   readonly random: () => number;
-  /** Hears a sentence for people, while a vendor takes long. */
+  /** Receives progress messages for the user while the provider is slow. */
   readonly say?: (sentence: string) => void;
-  /** One line of the person at the terminal; null without one. */
+  /** Prompts for one line at the terminal. Returns null without a terminal. */
   readonly askLine?: (question: string) => Promise<string | null>;
 }
 
@@ -203,55 +207,62 @@ export interface CloudType {
   readonly name: string;
   readonly summary: string;
   /**
-   * How a machine of this vendor ends for good without the controller: 'shutdown' = power off terminates;
-   * 'max-run-duration' = the vendor counts; 'credential' = it must ask, with a restricted credential; 'process' = it is
-   * one.
+   * The way an instance is terminated without the launcher. 'shutdown': powering off terminates it. 'max-run-duration':
+   * the provider enforces a time limit. 'credential': the instance calls the API with a restricted credential.
+   * 'process': it is a process that exits.
    */
   readonly selfEnd: 'shutdown' | 'max-run-duration' | 'credential' | 'process';
-  /** Of the user data text, before encoding. */
+  /** Maximum size of the user data before encoding. */
   readonly userDataBytesMax: number;
   readonly markets: readonly Market[];
-  /** What a machine runs at its start: cloud-init's user data, or the same steps as a shell script (cloud-init.ts). */
+  /** What an instance runs at boot: cloud-init user data, or the same steps as a shell script (cloud-init.ts). */
   readonly boot: 'cloud-init' | 'script';
   /**
-   * The least rights that a launch needs there, as the vendor takes them, from the table of what is called. Left out:
-   * there are none to give.
+   * Returns the minimum permissions for a launch in the provider's policy format, derived from the table of API calls.
+   * Absent if the provider has no permissions.
    */
   readonly leastRights?: () => string;
-  /** Where the vendor publishes its prices: today's in a region, without an account. May take minutes. */
+  /** Fetches the current public prices for a region, without an account. May take minutes. Absent if the provider publishes none. */
   readonly publicPrices?: (components: Pick<CloudComponents, 'environment'>, region: string) => Promise<Result<PublicPrices>>;
-  /** Of a machine type, where its name tells. Left out: machines that are there already, or whose types say nothing. */
+  /**
+   * Derives the CPU architecture from the name of an instance type. Absent for existing hosts and for types whose names
+   * do not indicate it.
+   */
   readonly architectureOf?: (machineType: string) => 'amd64' | 'arm64';
-  /** Whether its spot machines are told before they are taken back, and `join --watch-notice NAME` hears it. */
+  /** Whether spot instances get an interruption notice that `join --watch-notice NAME` can receive. */
   readonly hasNotice?: boolean;
-  /** An instance has its reserved address from its first packet on. Otherwise it gets it only as its order completes. */
+  /**
+   * Whether an instance has its reserved address from its first packet. Otherwise the address is attached as the launch
+   * request completes.
+   */
   readonly bootsWithReservedAddress?: boolean;
-  /** Words for `join` on a machine of this type; where machines are shared, how much of one is this node's. */
+  /** Returns the `join` arguments for an instance of this type. On shared hosts, they set this node's portion of the host. */
   joinFlags(machineType: string): readonly string[];
   /**
-   * Where machines are known by files of this computer: the variables that name them, for the launch record, so that
-   * `reap` finds the machines from any folder. Nothing secret, and nothing that would run a program.
+   * For providers whose hosts are defined in local files: returns the environment variables that name those files. The
+   * launch record stores them, so that `reap` finds the hosts from any folder. They must hold no secrets and nothing
+   * that runs a program.
    */
   readonly whereabouts?: (environment: CloudComponents['environment']) => Readonly<Record<string, string>>;
   /**
-   * Variables, none of them secret, that choose between accounts or projects: compared where the account itself
+   * Non-secret environment variables that select the account or project. They are compared if the account itself
    * (`Cloud.account`) was not recorded.
    */
   readonly accountVariables?: readonly string[];
-  /** Variables that name the region where somebody works there: the first that is set is what `doctor` looks at. */
+  /** Environment variables that name the user's default region. `doctor` checks the first that is set. */
   readonly regionVariables?: readonly string[];
-  /** A Problem when credentials or settings are missing: which, and where they are read from. */
+  /** Fails if credentials or settings are missing. The Problem names them and says where they are read from. */
   create(components: CloudComponents): Promise<Result<Cloud>>;
 }
 
-/** Marks on everything that is made at a vendor: tags on AWS, labels on GCE, metadata on OpenStack. */
+/** Tag keys on every created resource: tags on AWS, labels on GCE, metadata on OpenStack. */
 export const MARKS = { run: 'quilt-run', order: 'quilt-order', expires: 'quilt-expires' } as const;
 
-/** The marks of things that have a description and no tags. */
+/** Encodes the tags as text, for resources that have a description but no tags. */
 export const marksText = ({ runId, expiresWallMs }: Pick<LaunchOrder, 'runId' | 'expiresWallMs'>): string =>
   `${MARKS.run}=${runId} ${MARKS.expires}=${expiresWallMs}`;
 
-/** Null when these are no marks of ours. */
+/** Parses the tags in a description. Returns null if it does not hold quilt-swarm's tags. */
 export function marksIn(description = ''): Pick<Surrounding, 'runId' | 'expiresWallMs'> | null {
   const marks = new Map(description.split(' ').map((word) => word.split('=') as [string, string | undefined]));
   const runId = marks.get(MARKS.run);

@@ -1,7 +1,8 @@
-// Elastic addresses: one for each machine of an order, for targets that admit known addresses only. AllocateAddress has
-// no client token, so an answer that was lost leaves an address behind; it carries the run's marks, and the next turn
-// and the end look for those first. Turns are one after the other: an address that is not attached yet is then nobody's. An address can be attached to a machine that runs, so all are waited for first: mostly
-// seconds, and as long as the vendor's own tools wait.
+// Allocates one Elastic IP address per instance, for targets with an IP allowlist.
+//
+// AllocateAddress has no client token, so a lost response leaks an address. The address carries the run's tags, and
+// both the next attempt and the teardown look for such addresses first. Attempts are sequential, so an unassociated
+// address is free to use. Only a running instance can be associated, so all instances are awaited first.
 
 import type { CloudComponents, Instance, LaunchOrder } from '../../cloud.ts';
 import { MARKS } from '../../cloud.ts';
@@ -20,7 +21,7 @@ const notYet = [
 
 export interface AddressOutcome {
   readonly instances: readonly Instance[];
-  /** Of machines for which there is no address. */
+  /** Instances that did not get an address. */
   readonly bare: readonly Instance[];
   readonly refusals: readonly Ec2Refusal[];
 }
@@ -31,13 +32,13 @@ export interface AddressInit extends Pick<CloudComponents, 'sleep'> {
   readonly signal: AbortSignal;
 }
 
-/** Ten minutes, as the waiter "instance running" of botocore has them. */
+/** Ten minutes in total, as in botocore's "instance running" waiter. */
 const RUNNING_LOOKS_MAX = 120;
 const RUNNING_LOOK_MS = 5_000;
 
 /**
- * Why machines get no address, by id: they have ended, did not start in time, an abort came first, or EC2 does not answer
- * any more.
+ * Waits for the instances to run. Returns an error by ID for each that terminated or did not start in time, also after
+ * an abort or when EC2 stops responding.
  */
 async function untilRunning({ call, order, sleep, signal }: AddressInit, machines: readonly Instance[]): Promise<Map<string, Ec2Refusal>> {
   const refusals = new Map(machines.filter(({ state }) => state !== 'running').map(({ id }) => [id, notRunning(id)]));
@@ -56,16 +57,16 @@ async function untilRunning({ call, order, sleep, signal }: AddressInit, machine
 
 const notRunning = (id: string): Ec2Refusal => ({
   code: 'QUILT_AWS_START',
-  message: `aws: ${id} does not run, so it gets no address`,
-  hint: 'try again, or another machine type or zone',
+  message: `aws: ${id} is not running, so no address can be associated with it`,
+  hint: 'try again, or use another instance type or zone',
   cause: 'vendor',
   vendorCode: 'IncorrectInstanceState',
   isPassing: false,
 });
 
-/** An answer that was lost may be of an address that is there: it is looked for this often. */
+/** Maximum number of attempts. After a lost response the address may exist, so each attempt looks for it. */
 const TURNS_MAX = 3;
-/** Until EC2 shows what it has just made. */
+/** Time for a new address to become visible in EC2's eventually consistent API. */
 const SHOWN_MS = 3_000;
 
 export async function provideAddresses(init: AddressInit, machines: readonly Instance[]): Promise<AddressOutcome> {
@@ -82,7 +83,7 @@ export async function provideAddresses(init: AddressInit, machines: readonly Ins
     refusals = answers.flatMap(({ answer }) => (answer.ok ? [] : [answer.refusal]));
     const isLost = refusals.some((refusal) => isUnclear(refusal) && ![...refused.values()].includes(refusal));
     if (!isLost || init.signal.aborted) break;
-    // An abort ends the wait, and the turns.
+    // An abort ends the wait and the loop.
     if (turn < TURNS_MAX) await init.sleep(SHOWN_MS, init.signal).catch(() => {});
     if (init.signal.aborted) break;
   }
@@ -114,7 +115,7 @@ async function provideOnce(
 
 const okay = (value: Address): Answer<Address> => ({ ok: true, value });
 
-/** Takes from `free` before it allocates. */
+/** Associates an address with the instance. Uses one from `free` before it allocates a new one. */
 async function provide(
   call: CallEc2,
   order: LaunchOrder,
@@ -133,7 +134,7 @@ async function provide(
   return attached.ok ? okay(address) : attached;
 }
 
-/** Gives back all addresses of a run; what cannot be given back is in the refusals. */
+/** Releases all addresses of a run. Returns an error for each that cannot be released. */
 export async function releaseAddresses(call: CallEc2, runId: string): Promise<readonly Ec2Refusal[]> {
   const known = await call('DescribeAddresses', { Filters: filtersOf(runId) });
   if (!known.ok) return [known.refusal];

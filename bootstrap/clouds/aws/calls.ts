@@ -1,9 +1,9 @@
-// One call to EC2 as a value: tried again when the vendor throttles, breaks or cannot be reached, with a growing,
-// jittered wait, a bounded number of times. Only what may be repeated without harm is repeated: every action here names
-// what it makes (a client token, a group name) or ends something, but AllocateAddress, which a caller marks `once`: it
-// is tried again only when the vendor said that it did nothing. People hear who is waited for, and a region that has been
-// silent for some minutes is tried once a call, so that whoever comes again does not wait for as long each time. Also the
-// bounded number of calls at once.
+// Wraps EC2 calls so that they return a result value, with limited concurrency and limited retries (exponential backoff
+// with jitter) on throttling, server errors and network errors.
+//
+// Every action is idempotent (through a client token or a group name, or because it deletes) except AllocateAddress.
+// Callers pass `isOnce` for it, so it is retried only if EC2 certainly did nothing. Slow calls are reported to the
+// user. A region that has not responded for minutes gets one attempt per call, so that repeated calls fail fast.
 
 import { retryWaits } from '../../../node/base/retry.ts';
 import { takeTurns } from '../../../node/base/turns.ts';
@@ -13,24 +13,24 @@ import type { ActionName, Ec2Actions, SendToEc2 } from './shapes.ts';
 
 export type Answer<Value> = { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly refusal: Ec2Refusal };
 
-/** A call that is refused gives up after about a minute. */
+/** A failing call gives up after about a minute. */
 const TRIES_MAX = 8;
-/** Of a region without any good answer, over all calls: no try begins later that is not a call's first. */
+/** Once a region has given no usable response to any call for this long, calls are not retried. */
 const SILENT_MS_MAX = 2 * 60_000;
-/** An answer takes a second or two. */
+/** Delay before a pending call is reported. A response normally takes a second or two. */
 const WAITING_MS = 10_000;
-/** Between two sentences about the same region. */
+/** Minimum interval between progress messages about one region. */
 const SAY_MS = 30_000;
 export const waitMs = retryWaits({ firstMs: 500, maxMs: 15_000 });
-/** EC2 refills a bucket of RunInstances at 2 a second; more at once is only throttled. */
+/** EC2 refills the RunInstances token bucket at 2 per second, so more concurrency only causes throttling. */
 const CALLS_MAX = 4;
 
 export interface CallInit {
-  /** Stops the waiting between tries; a request on its way is waited for, so that what it made is known. */
+  /** Cancels the backoff between attempts. A request in flight is awaited, so that the resources it created are known. */
   readonly signal?: AbortSignal;
-  /** Repeated only when the vendor certainly did nothing. */
+  /** Retry only if EC2 certainly did not execute the request. */
   readonly isOnce?: boolean;
-  /** Codes that mean 'not yet' here, such as NO_GROUP for a group just made. */
+  /** Error codes that indicate eventual consistency and are retried, such as NO_GROUP for a new group. */
   readonly notYet?: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export type CallEc2 = <Name extends ActionName>(
   init?: CallInit,
 ) => Promise<Answer<Ec2Actions[Name]['output']>>;
 
-/** `region`: for people. */
+/** `region` appears only in progress messages. */
 export function createCalls(send: SendToEc2, { sleep, random, wallNowMs, say }: CloudComponents, region = ''): CallEc2 {
   let silentSinceMs: number | null = null;
   let saidMs = Number.NEGATIVE_INFINITY;
@@ -53,7 +53,7 @@ export function createCalls(send: SendToEc2, { sleep, random, wallNowMs, say }: 
     if (say === undefined) return send(name, input);
     const answered = new AbortController();
     sleep(WAITING_MS, answered.signal).then(
-      () => tell(`waiting for an answer to ${name}`),
+      () => tell(`waiting for a response to ${name}`),
       () => {},
     );
     return send(name, input).finally(() => answered.abort());
@@ -76,11 +76,11 @@ export function createCalls(send: SendToEc2, { sleep, random, wallNowMs, say }: 
       const isPassing = isClock ? !hasClock : isWorthRepeating(refusal, isOnce, notYet);
       hasClock ||= isClock;
       if (tries === TRIES_MAX || !isPassing || isSilent || signal?.aborted) return { ok: false, refusal };
-      if (isUnclear(refusal) || refusal.cause === 'throttled') tell(`trying again: ${refusal.message}`);
+      if (isUnclear(refusal) || refusal.cause === 'throttled') tell(`retrying: ${refusal.message}`);
       try {
         await sleep(waitMs(tries, random()), signal);
       } catch {
-        // Aborted while waiting: what the vendor said last is the answer.
+        // Aborted during the backoff: return the last error.
         return { ok: false, refusal };
       }
     }
@@ -88,7 +88,7 @@ export function createCalls(send: SendToEc2, { sleep, random, wallNowMs, say }: 
 }
 
 const BROKEN = ['InternalError', 'InternalFailure', 'ServiceUnavailable', 'Unavailable', 'RequestTimeout', 'InsufficientDataError'];
-/** The library corrects its clock by the answer's after the first of these. A second one means credentials that have expired. */
+/** The SDK corrects its clock offset after the first of these errors. A second one means that the credentials have expired. */
 const CLOCK = ['RequestExpired', 'RequestTimeTooSkewed'];
 
 function isWorthRepeating(refusal: Ec2Refusal, isOnce: boolean, notYet: readonly string[]): boolean {
@@ -96,19 +96,16 @@ function isWorthRepeating(refusal: Ec2Refusal, isOnce: boolean, notYet: readonly
   return !isOnce && isUnclear(refusal);
 }
 
-/** Whether it may have been carried out all the same: the answer was lost, or something broke on the way. */
+/** Whether the request may have been executed despite the error, because the response was lost or the server failed. */
 export const isUnclear = ({ cause, vendorCode, isPassing }: Ec2Refusal): boolean =>
   cause === 'unreachable' || isPassing || BROKEN.includes(vendorCode);
 
-/** `work` over all, a bounded number at once; answers in the order of `items`. */
+/** Maps `work` over the items with limited concurrency. The results are in the order of `items`. */
 export function pooled<Item, Value>(items: readonly Item[], work: (item: Item, index: number) => Promise<Value>): Promise<Value[]> {
   const turn = takeTurns(CALLS_MAX);
   return Promise.all(items.map((item, index) => turn(() => work(item, index))));
 }
 
-/**
- * Of a call that may be tried without harm and was refused for a reason that is none here, such as 'it is gone
- * already'.
- */
+/** Whether the call failed with one of these codes. Used for harmless errors, such as a resource that is already deleted. */
 export const isRefusedFor = (answer: Answer<unknown>, codes: readonly string[]): boolean =>
   !answer.ok && codes.includes(answer.refusal.vendorCode);

@@ -1,6 +1,6 @@
-// Disks that outlive their machines: a launch template or an image may say that one is to be kept, and it is billed
-// until somebody deletes it. Every disk that is made with a machine carries the run's marks; those that are left when
-// the machines are gone are deleted. One that is still attached goes with its machine, or is free at the next look.
+// Deletes EBS volumes that outlive their instances. A launch template or an image can keep a volume on termination, and
+// it is billed until it is deleted. Every volume is created with the run's tags. A volume that is still attached is
+// either deleted with its instance or is available at the next attempt.
 
 import type { Answer, CallEc2 } from './calls.ts';
 import { isRefusedFor, pooled } from './calls.ts';
@@ -13,14 +13,14 @@ const PAGES_MAX = 100;
 const GOING = ['deleting', 'deleted'];
 const FREE = ['available', 'error'];
 
-/** Null = of all runs. Without those that are on their way out. */
+/** Lists the volumes of a run, or of all runs if `runId` is null, except those that are being deleted. */
 async function disksOf(call: CallEc2, runId: string | null): Promise<Answer<readonly Volume[]>> {
   const disks: Volume[] = [];
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
     const input = { Filters: filtersOf(runId), MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
     const answer = await call('DescribeVolumes', input);
-    // Policies of before disks were looked for do not have the right. `doctor` says so; a run must not fail of it.
+    // Older IAM policies lack this permission. `doctor` reports that, and it must not fail a run.
     if (!answer.ok && answer.refusal.cause === 'permission') break;
     if (!answer.ok) return answer;
     disks.push(...(answer.value.Volumes ?? []).filter(({ State = '' }) => !GOING.includes(State)));
@@ -30,13 +30,13 @@ async function disksOf(call: CallEc2, runId: string | null): Promise<Answer<read
   return { ok: true, value: disks };
 }
 
-/** Those that no machine has. */
+/** Lists the unattached volumes of all runs. */
 export async function freeDisks(call: CallEc2): Promise<Answer<readonly Volume[]>> {
   const disks = await disksOf(call, null);
   return disks.ok ? { ok: true, value: disks.value.filter(({ State = '' }) => FREE.includes(State)) } : disks;
 }
 
-/** Of a run that has no machines any more. What cannot be deleted is in the refusals. */
+/** Deletes the volumes of a run that has no instances left. Returns an error for each that cannot be deleted. */
 export async function deleteDisks(call: CallEc2, runId: string): Promise<readonly Ec2Refusal[]> {
   const disks = await disksOf(call, runId);
   if (!disks.ok) return [disks.refusal];
@@ -50,8 +50,8 @@ export async function deleteDisks(call: CallEc2, runId: string): Promise<readonl
 
 const notFree = (id: string, state: string): Ec2Refusal => ({
   code: 'QUILT_AWS_DISK',
-  message: `aws: the disk ${id} is still ${state}`,
-  hint: 'it goes with its machine, or is deleted at the next try; detach it if another machine has it',
+  message: `aws: volume ${id} is still ${state}`,
+  hint: 'it is deleted with its instance or at the next attempt; detach it if another instance uses it',
   cause: 'vendor',
   vendorCode: 'VolumeInUse',
   isPassing: true,

@@ -1,7 +1,6 @@
-// What `doctor --cloud aws` finds out in a region without making anything: is EC2 reached, are the credentials good,
-// which permissions are missing (dry runs of what makes something, real calls of what only reads), is there a default
-// network, how many addresses are left. Ending cannot be tried dry without something to end, and the limit of virtual
-// processors is not EC2's to tell: the finding says so.
+// The checks of `doctor --cloud aws` for one region, none of which creates a resource: reachability, credentials,
+// permissions (dry runs of writes, real calls for reads), the default VPC and the Elastic IP quota. Termination cannot
+// be dry-run without an instance, and the EC2 API does not report the vCPU quota; the findings say so.
 
 import type { CloudFinding, LaunchOrder } from '../../cloud.ts';
 import type { Answer, CallEc2 } from './calls.ts';
@@ -46,14 +45,14 @@ export async function checkRegion(call: CallEc2, region: string, subnetIds: read
     checkAddresses(call),
   ]);
   return [
-    { name: 'reachability', isOk: true, detail: `EC2 answers; zones ${names}` },
-    { name: 'credentials', isOk: true, detail: 'EC2 takes them' },
+    { name: 'reachability', isOk: true, detail: `EC2 responds; zones ${names}` },
+    { name: 'credentials', isOk: true, detail: 'accepted by EC2' },
     ...[permissions, network, addresses],
     {
-      name: 'quota of processors',
+      name: 'vCPU quota',
       isOk: true,
       detail:
-        'not known to EC2; a launch over it tries the next type or market. The Service Quotas console shows "Running On-Demand Standard instances"',
+        'not reported by EC2; a launch that exceeds it tries the next type or market. See "Running On-Demand Standard instances" in the Service Quotas console',
     },
   ];
 }
@@ -62,7 +61,7 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
   const order = sampleOrder(region);
   const { vpcId, subnets } = own.ok ? own.value : DEFAULT_NETWORK;
   const [place] = placesOf(order, subnets);
-  if (place === undefined) throw new Error('the sample order has no place');
+  if (place === undefined) throw new Error('the sample launch request has no placement');
   const tags = marksOf(order);
   const tried: readonly (readonly [string, Answer<unknown>])[] = await Promise.all([
     named('RunInstances', call('RunInstances', { ...requestOf(order, place, null, 'dry-run-doctor', 1), DryRun: true })),
@@ -87,13 +86,22 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
   const name = 'permissions';
   const missing = tried.filter(([, answer]) => !answer.ok && answer.refusal.cause === 'permission').map(([action]) => `ec2:${action}`);
   if (missing.length > 0)
-    return { name, isOk: false, detail: `not allowed: ${missing.join(', ')}`, remedy: `give the user this policy:\n${renderPolicy()}` };
-  // Without a network EC2 gets no further; that is the next finding's.
+    return {
+      name,
+      isOk: false,
+      detail: `not allowed: ${missing.join(', ')}`,
+      remedy: `attach this policy to the user:\n${renderPolicy()}`,
+    };
+  // Without a VPC, EC2 rejects the dry run early. The network check reports that.
   const expected = ['DryRunOperation', ...NO_NETWORK];
   const broken = tried.find(([, answer]) => !answer.ok && !expected.includes(answer.refusal.vendorCode))?.[1];
   if (broken !== undefined && !broken.ok)
     return { name, isOk: false, detail: broken.refusal.message, remedy: broken.refusal.hint ?? 'try again' };
-  return { name, isOk: true, detail: `allowed: ${tried.map(([action]) => action).join(', ')}; ending cannot be tried without a machine` };
+  return {
+    name,
+    isOk: true,
+    detail: `allowed: ${tried.map(([action]) => action).join(', ')}; termination cannot be checked without an instance`,
+  };
 }
 
 const named = async <Value>(name: string, answer: Promise<Answer<Value>>): Promise<readonly [string, Answer<Value>]> => [
@@ -112,13 +120,13 @@ async function checkNetwork(call: CallEc2, region: string, own: FoundNetwork): P
   const attributes = await attributesOf(call);
   if (!attributes.ok) return { name, isOk: false, detail: attributes.refusal.message, remedy: attributes.refusal.hint ?? '' };
   const vpc = attributes.value.get('default-vpc') ?? NO_VPC;
-  if (vpc !== NO_VPC) return { name, isOk: true, detail: `default network ${vpc}` };
-  return { name, isOk: false, detail: `${region} has no default network`, remedy: `${NAME_A_SUBNET} --region ${region}` };
+  if (vpc !== NO_VPC) return { name, isOk: true, detail: `default VPC ${vpc}` };
+  return { name, isOk: false, detail: `${region} has no default VPC`, remedy: `${NAME_A_SUBNET} --region ${region}` };
 }
 
 async function checkAddresses(call: CallEc2): Promise<CloudFinding> {
-  const name = 'quota of addresses';
+  const name = 'address quota';
   const room = await addressRoom(call);
   if (!room.ok) return { name, isOk: false, detail: room.refusal.message, remedy: room.refusal.hint ?? '' };
-  return { name, isOk: true, detail: `${room.value.free} of ${room.value.max} elastic addresses are free` };
+  return { name, isOk: true, detail: `${room.value.free} of ${room.value.max} Elastic IP addresses are available` };
 }

@@ -1,16 +1,16 @@
-// Why machines ended, in EC2's own words. A machine that EC2 took back within seconds of its start has no console to
-// read, and this is all that is known of it ("Troubleshoot instance launch issues", EC2 User Guide).
+// Fetches EC2's reasons for terminated instances. An instance that EC2 terminates within seconds of its launch has no
+// console output, so this is the only diagnostic ("Troubleshoot instance launch issues", EC2 User Guide).
 
 import type { Answer, CallEc2 } from './calls.ts';
 
 const ONE_DESCRIPTION_MAX = 100;
 
-/** What EC2's sentence does not say. */
+/** Explanations that are appended to EC2's message. */
 const MEANINGS: Readonly<Record<string, string>> = {
-  'Client.InternalError': 'usually a disk encrypted with a key that may not be used here: see the policy of the KMS key',
-  'Client.VolumeLimitExceeded': 'ask for a higher limit of disks in the Service Quotas console',
-  'Server.InsufficientInstanceCapacity': 'name more zones or machine types in --on',
-  'Server.SpotInstanceTermination': 'the spot machine was taken back: @spot+ falls back to others',
+  'Client.InternalError': 'usually the volume is encrypted with a key that this account may not use: check the KMS key policy',
+  'Client.VolumeLimitExceeded': 'request a higher EBS volume quota in the Service Quotas console',
+  'Server.InsufficientInstanceCapacity': 'list more zones or instance types in --on',
+  'Server.SpotInstanceTermination': 'the spot instance was interrupted: use @spot+ to fall back to on-demand',
 };
 
 export async function endReasons(call: CallEc2, ids: readonly string[]): Promise<Answer<ReadonlyMap<string, string>>> {
@@ -20,7 +20,7 @@ export async function endReasons(call: CallEc2, ids: readonly string[]): Promise
     if (!answer.ok) return answer;
     for (const { InstanceId = '', StateReason } of (answer.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? [])) {
       const { Code = '', Message = '' } = StateReason ?? {};
-      // The message mostly begins with the code.
+      // The message usually begins with the code.
       const said = Message.startsWith(Code) ? Message : `${Code}: ${Message}`;
       const meaning = MEANINGS[Code];
       if (said !== '') reasons.set(InstanceId, meaning === undefined ? said : `${said} (${meaning})`);

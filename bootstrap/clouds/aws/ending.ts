@@ -1,7 +1,9 @@
-// Ends machines of a run and, when none is left, gives back what was made around them: addresses, then the group, which
-// EC2 holds on to until the machines have really gone, then disks that were to be kept. Only what carries the run's marks
-// is touched: ids are compared to the list first. Ending what has ended, or what is being ended by somebody else at the
-// same time, is no error. A new machine that EC2 does not know everywhere yet is: it counts as there.
+// Terminates the instances of a run. When none is left, it releases the addresses, then the security groups (which EC2
+// keeps until the instances are fully terminated), then any retained volumes.
+//
+// IDs are checked against the list first, so only resources with the run's tags are touched. Terminating an instance
+// twice, even concurrently, succeeds. A new instance that EC2 does not yet recognize yields an error and counts as
+// still existing.
 
 import type { CloudComponents, Instance, TerminateOutcome } from '../../cloud.ts';
 import { releaseAddresses } from './addresses.ts';
@@ -12,7 +14,7 @@ import { filtersOf, isAlive, listInstances, runsOf } from './listing.ts';
 import { type Ec2Refusal, NO_GROUP, NO_INSTANCE } from './refusals.ts';
 
 const IDS_MAX = 100;
-/** Machines take half a minute to go, seldom more than two. */
+/** Instances take about 30 seconds to terminate, and rarely more than two minutes. */
 const GROUP_LOOKS_MAX = 48;
 const GROUP_LOOK_MS = 5_000;
 const IN_USE = ['DependencyViolation', 'InvalidGroup.InUse'];
@@ -22,7 +24,7 @@ export interface EndInit extends Pick<CloudComponents, 'sleep' | 'wallNowMs'> {
   readonly region: string;
   readonly runId: string;
   readonly ids: readonly string[];
-  /** What is on its way out is not waited for any longer. */
+  /** Deadline for waiting on pending deletions. */
   readonly untilWallMs?: number;
 }
 
@@ -42,13 +44,13 @@ export async function endRun(init: EndInit): Promise<TerminateOutcome> {
   const left = listed.value.filter((instance) => isAlive(instance) && !ended.includes(instance.id));
   if (left.length > 0) return { ended, refusals };
   const addresses = await releaseAddresses(call, runId);
-  // Who has to come again for a new machine does not wait for its group.
+  // If a new instance could not be terminated, the caller must retry anyway, so do not wait for the group.
   const groups = await deleteGroups(late.refusals.length === 0 ? init : { ...init, untilWallMs: 0 });
   const kept = [...addresses, ...groups, ...(await deleteDisks(call, runId))];
   return { ended, refusals: [...refusals, ...kept] };
 }
 
-/** New machines are missing from the list for a while, and may be ended before. What EC2 shows without the run's mark is not. */
+/** Terminates new instances that the list does not show yet. Skips any that EC2 shows without the run's tag. */
 async function endUnlisted({ call, runId, ids }: EndInit, listed: readonly Instance[]): Promise<Ended> {
   const unlisted = ids.filter((id) => !listed.some((instance) => instance.id === id));
   if (unlisted.length === 0) return { ended: [], refusals: [] };
@@ -71,8 +73,8 @@ async function endIds(call: CallEc2, ids: readonly string[]): Promise<Ended> {
 }
 
 /**
- * One id that EC2 does not know fails the whole call, so those that it names are left out and the rest asked again. They
- * have not ended: EC2 may not know them yet.
+ * One unknown ID fails the whole call, so retry without the IDs that the error names. Those do not count as terminated,
+ * because EC2 may not recognize them yet.
  */
 async function terminateAll(call: CallEc2, ids: readonly string[]): Promise<Ended> {
   let left = ids;
@@ -107,7 +109,7 @@ async function deleteGroup(
     const deleted = await call('DeleteSecurityGroup', { GroupId });
     if (deleted.ok || isRefusedFor(deleted, NO_GROUP)) return { ok: true, value: {} };
     if (!isRefusedFor(deleted, IN_USE)) return deleted;
-    const hint = 'its machines are still going, or something else uses it: aws ec2 describe-network-interfaces shows what';
+    const hint = 'its instances are still terminating, or another resource uses it: check with aws ec2 describe-network-interfaces';
     if (look === GROUP_LOOKS_MAX || wallNowMs() >= untilWallMs) return { ok: false, refusal: { ...deleted.refusal, hint } };
     await sleep(GROUP_LOOK_MS);
   }

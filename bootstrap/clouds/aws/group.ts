@@ -1,6 +1,6 @@
-// A security group of a run in a region: made once, marked like everything, and open to the order's ports from anywhere,
-// because peers at other vendors have no addresses that are known before. Several orders of a run may ask for it at the
-// same time; a group of the same name without our marks is somebody else's and is not touched.
+// Creates and tags the security group of a run in a region. Its ports are open to all addresses, because the addresses
+// of peers at other providers are not known in advance. Several launch requests may ask for the group concurrently. A
+// group with the same name but without the run's tags is not touched.
 
 import { type CloudComponents, firewallSuffixOf, type LaunchOrder, MARKS, openPortsOf } from '../../cloud.ts';
 import { type Answer, type CallEc2, isRefusedFor } from './calls.ts';
@@ -9,10 +9,10 @@ import type { Network } from './network.ts';
 import { NO_GROUP } from './refusals.ts';
 import { type IpPermission, type SecurityGroup, tagOf } from './shapes.ts';
 
-/** The smallest of the vendor that is a page; a run has at most two groups in a region. */
+/** A small page suffices, because a run has at most two groups in a region. */
 const PAGE = 100;
 const PAGES_MAX = 100;
-/** Seconds until EC2 shows a new group. */
+/** Number of polls, one second apart, for a new group to become visible. */
 const LOOKS_MAX = 20;
 const LOOK_MS = 1_000;
 
@@ -39,7 +39,7 @@ export interface GroupInit extends Pick<CloudComponents, 'sleep'> {
   readonly signal: AbortSignal;
 }
 
-/** The group's id; made when it is not there. */
+/** Returns the group's ID, and creates the group if it does not exist. */
 export async function ensureGroup(init: GroupInit): Promise<Answer<string>> {
   const { call, order, signal } = init;
   const found = await groupsOf(call, order.runId, signal);
@@ -58,7 +58,7 @@ export async function ensureGroup(init: GroupInit): Promise<Answer<string>> {
   return opened.ok || isRefusedFor(opened, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : opened;
 }
 
-/** From these networks, as 203.0.113.0/24. */
+/** Returns an ingress rule for a TCP port from these CIDR blocks, such as 203.0.113.0/24. */
 export const allowTcp = (port: number, ...networks: readonly string[]): IpPermission => ({
   IpProtocol: 'tcp',
   FromPort: port,
@@ -81,8 +81,9 @@ async function makeGroup({ call, order, network: { vpcId }, signal, sleep }: Gro
   );
   if (made.ok) return { ok: true, value: made.value.GroupId ?? '' };
   if (!isRefusedFor(made, ['InvalidGroup.Duplicate'])) return made;
-  // Another order of the run was faster, or a launcher that died since, or a try of ours whose answer was lost. EC2 may
-  // not show it at once. By its name as a filter: the parameter for names knows only groups of the default network.
+  // The group was created by another request of the run, by a launcher that has since died, or by an attempt whose
+  // response was lost. EC2 may not show it yet. Search with a name filter, because the GroupNames parameter only covers
+  // the default VPC.
   const named = [{ Name: 'group-name', Values: [groupNameOf(order)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
   for (let look = 1; look <= LOOKS_MAX && !signal.aborted; look++) {
     const found = await call('DescribeSecurityGroups', { Filters: named }, { signal });
@@ -93,6 +94,6 @@ async function makeGroup({ call, order, network: { vpcId }, signal, sleep }: Gro
     if (groups.length > 0) break;
     await sleep(LOOK_MS);
   }
-  const hint = `delete the security group ${groupNameOf(order)} when it is nobody's, or take another run id`;
+  const hint = `delete the security group ${groupNameOf(order)} if it is unused, or use another run ID`;
   return { ok: false, refusal: { ...made.refusal, hint } };
 }

@@ -1,6 +1,5 @@
-// Whose keys these are: GetCallerIdentity of the Security Token Service, which needs no right and no library of its own.
-// An EC2 that is not Amazon's (AWS_ENDPOINT_URL_EC2) answers for its accounts too, so that nothing is asked of Amazon
-// about keys that are not for it.
+// Finds the account of the credentials with STS GetCallerIdentity, which needs no permission and no extra SDK package.
+// If AWS_ENDPOINT_URL_EC2 names a server outside AWS, the call goes there too, so that its keys are never sent to AWS.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
@@ -8,7 +7,7 @@ import { domainOf, isAmazon } from './partitions.ts';
 
 export interface IdentityInit extends Pick<CloudComponents, 'environment'> {
   readonly region: string;
-  /** The headers of a signed POST. */
+  /** Returns the headers of a signed POST request. */
   readonly sign: (service: string, url: URL, body: string) => Promise<Readonly<Record<string, string>>>;
 }
 
@@ -16,7 +15,7 @@ const BODY = 'Action=GetCallerIdentity&Version=2011-06-15';
 const ANSWER_MS_MAX = 10_000;
 const TRIES_MAX = 3;
 
-/** Tokens of a region's own service are good everywhere, and a region that is switched on later knows no others. */
+/** Uses the regional STS endpoint: its tokens are valid in every region, and opt-in regions accept no others. */
 export function identityUrlOf(environment: CloudComponents['environment'], region: string): string {
   const named = environment('AWS_ENDPOINT_URL_STS') ?? environment('AWS_ENDPOINT_URL');
   const ec2 = environment('AWS_ENDPOINT_URL_EC2');
@@ -25,7 +24,7 @@ export function identityUrlOf(environment: CloudComponents['environment'], regio
   return `https://sts.${region}.${domainOf(region)}`;
 }
 
-/** The number of the account. Problem: QUILT_AWS_IDENTITY. */
+/** Returns the account ID. Fails with QUILT_AWS_IDENTITY. */
 export async function accountOf({ environment, region, sign }: IdentityInit): Promise<Result<string>> {
   const url = new URL(identityUrlOf(environment, region));
   let said = '';
@@ -44,6 +43,6 @@ export async function accountOf({ environment, region, sign }: IdentityInit): Pr
       said = cause instanceof Error ? cause.message : message;
     }
   }
-  const hint = 'check the credentials, and that this computer reaches that address; AWS_ENDPOINT_URL_STS names another';
+  const hint = 'check the credentials and that this computer can reach that address; AWS_ENDPOINT_URL_STS overrides it';
   return fail({ code: 'QUILT_AWS_IDENTITY', message: `aws GetCallerIdentity at ${url.host}: ${said}`, hint });
 }

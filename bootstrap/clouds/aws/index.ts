@@ -1,7 +1,9 @@
-// Amazon EC2. A machine ends for good when its system shuts down (InstanceInitiatedShutdownBehavior=terminate), without
-// any credential on it. What this folder does is told in its files: order-shape.ts (requests and tokens), launching.ts
-// (plan B), ending.ts, listing.ts, network.ts, group.ts, addresses.ts, disks.ts, order-checks.ts, doctor.ts, identity.ts; calls.ts
-// and refusals.ts are how the vendor's moods become values; permissions.ts is the least policy; sdk.ts is the vendor's library.
+// The Amazon EC2 provider. An instance terminates when its operating system shuts down
+// (InstanceInitiatedShutdownBehavior=terminate), so it needs no credentials.
+//
+// run-instances.ts builds requests and client tokens, launch.ts handles capacity fallback, and terminate.ts tears down.
+// calls.ts and errors.ts turn API failures into values, permissions.ts defines the least-privilege policy, and sdk.ts
+// wraps the AWS SDK.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { type Cloud, type CloudComponents, type CloudType, type LaunchOrder, type LaunchPlan, openPortsOf } from '../../cloud.ts';
@@ -28,11 +30,11 @@ import { spotPricesOf } from './spot-prices.ts';
 import { listSurroundings } from './surroundings.ts';
 
 export interface AwsCloudInit extends CloudComponents {
-  /** Opens a region, when it is named. */
+  /** Creates the client for a region, on first use. */
   readonly sendTo: (region: string, onVendorTime: OnVendorTime) => SendToEc2;
   readonly accountIn?: (region: string) => Promise<Result<string>>;
   readonly extras?: OperatorExtras;
-  /** Where machines stand instead of the default network. */
+  /** Subnets to use instead of the default VPC. */
   readonly subnetIds?: readonly string[];
 }
 
@@ -96,15 +98,18 @@ function planOf(order: LaunchOrder, extras: OperatorExtras, subnetIds: readonly 
     batches: batchesOf(count),
     notes: [
       `security group ${groupNameOf(order)} in ${region}, open to TCP ${openPortsOf(order).join(' and ')} from anywhere`,
-      ...(address === 'reserved' ? [`${count} elastic addresses, given back at the end`] : []),
+      ...(address === 'reserved' ? [`${count} Elastic IP addresses, released at teardown`] : []),
       ...extrasNotes(extras),
-      ...(subnetIds.length === 0 ? [] : [`those of ${subnetIds.join(', ')} that ${region} has, in this order`]),
+      ...(subnetIds.length === 0 ? [] : [`subnets ${subnetIds.join(', ')}, if they are in ${region}, in this order`]),
       `tried in this order: ${places.join('; ')}`,
     ],
   };
 }
 
-/** By profile. A code is good for one login, so the next cloud of this process, such as at the next look of `reap`, has it too. */
+/**
+ * Cached by profile. An MFA code is valid only once, so later provider objects in this process (such as at the next
+ * poll of `reap`) reuse the login.
+ */
 const logins = new Map<string, Login>();
 
 async function create(components: CloudComponents): Promise<Result<Cloud>> {
@@ -116,7 +121,7 @@ async function create(components: CloudComponents): Promise<Result<Cloud>> {
   const subnetIds = subnetIdsFrom(environment);
   if ('code' in subnetIds) return fail(subnetIds);
   const profile = environment('AWS_ACCESS_KEY_ID') === undefined ? (environment('AWS_PROFILE') ?? 'default') : null;
-  // Any region serves to ask the chain; no request is sent to EC2.
+  // The credential chain works with any region, and no request is sent to EC2.
   const region = environment('AWS_REGION') ?? environment('AWS_DEFAULT_REGION') ?? 'us-east-1';
   const login = logins.get(profile ?? '') ?? openLogin(library.value, { ...components, region });
   try {
@@ -134,7 +139,7 @@ async function create(components: CloudComponents): Promise<Result<Cloud>> {
 
 export const cloudType: CloudType = {
   name: 'aws',
-  summary: 'Amazon EC2; credentials as the AWS command line has them, AWS_ENDPOINT_URL_EC2 for another endpoint',
+  summary: 'Amazon EC2; uses the same credentials as the AWS CLI, and AWS_ENDPOINT_URL_EC2 overrides the endpoint',
   selfEnd: 'shutdown',
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand', 'spot'],

@@ -1,8 +1,10 @@
-// Carries an order out: the run's group, then batches, each over the places of plan B until it is full, then a look at
-// what came up, then addresses. Capacity makes a batch go on to the next place, a quota to the next type or market;
-// anything else would be the same elsewhere and stops the order. What one batch learned of a place spares the others
-// the call. A launcher that comes again gets the same machines by the tokens (order-shape.ts); when plan B went another
-// way the first time, the surplus is ended before this returns.
+// Executes a launch request: creates the security group, launches the batches, checks the new instances, and assigns
+// addresses.
+//
+// Each batch falls back through the placements until it is full. A capacity error moves to the next placement and a
+// quota error to the next type or market; any other error stops the launch. Batches share the set of exhausted
+// placements. A restarted launcher gets the same instances through the client tokens (run-instances.ts), and any
+// surplus from a different fallback path is terminated.
 
 import type { CloudComponents, Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
 import { provideAddresses } from './addresses.ts';
@@ -19,17 +21,17 @@ export interface LaunchInit extends Pick<CloudComponents, 'wallNowMs' | 'sleep'>
   readonly call: CallEc2;
   readonly order: LaunchOrder;
   readonly network: Network;
-  /** Null: the root volume is as the image or the launch template has it. */
+  /** Null keeps the root volume of the image or launch template. */
   readonly rootVolume: BlockDevice | null;
   readonly signal: AbortSignal;
 }
 
-/** What the batches of an order have found out together. */
+/** State that all batches of a request share. */
 interface Progress {
   readonly exhausted: Set<Place>;
   readonly refusals: Refusal[];
   isStopped: boolean;
-  /** A request may have been carried out although it failed. */
+  /** True if a failed call may have been executed. */
   isUnclear: boolean;
 }
 
@@ -55,7 +57,7 @@ export async function launchOrder(init: LaunchInit): Promise<LaunchOutcome> {
   progress.refusals.push(...left);
   if (order.address !== 'reserved' || signal.aborted || instances.length === 0) return outcomeOf(order, instances, progress);
   const addressed = await provideAddresses(init, instances);
-  // Without its own address a machine is of no use to the target that asked for one.
+  // An instance without its reserved address is useless against a target with an allowlist.
   const ended = signal.aborted ? { refusals: [] } : await endInstances(call, addressed.bare);
   const kept = signal.aborted ? instances : addressed.instances;
   return outcomeOf(order, kept, { ...progress, refusals: [...progress.refusals, ...addressed.refusals, ...ended.refusals] });
@@ -68,7 +70,7 @@ function outcomeOf(
   instances: readonly Instance[],
   { refusals, isUnclear }: Pick<Progress, 'refusals' | 'isUnclear'>,
 ): LaunchOutcome {
-  // What plan B met on its way is of no interest when all machines came.
+  // Errors during fallback are irrelevant if all instances were launched.
   if (instances.length >= count) return { instances, refusals: [] };
   return { instances, refusals: [...new Map(refusals.map((each) => [each.message, each])).values()], ...(isUnclear ? { isUnclear } : {}) };
 }
@@ -97,7 +99,7 @@ async function launchBatch(
       const alive = (answer.value.Instances ?? []).filter(({ State }) => State?.Name === 'pending' || State?.Name === 'running');
       made.push(...alive);
       if (alive.length > 0) {
-        // EC2 gives what it has and does not say why there is not more.
+        // EC2 launches as many as it can and gives no reason for the shortfall.
         if (alive.length < left) progress.refusals.push(givenInPart(order, place, alive.length, left));
         continue;
       }
@@ -114,19 +116,19 @@ async function launchBatch(
 }
 
 /**
- * The places that a refusal at one of them rules out for the rest of this order; none when it is not a matter of the
- * place.
+ * Returns the placements that an error at one placement rules out for the rest of the request. Empty if the error does
+ * not depend on the placement.
  */
 export function closedBy({ cause }: Refusal, place: Place, places: readonly Place[]): readonly Place[] {
   if (cause === 'capacity') return [place];
-  // A quota counts over all zones of a region.
+  // A quota applies to all zones of a region.
   if (cause === 'quota') return places.filter(({ market, machineType }) => market === place.market && machineType === place.machineType);
   return [];
 }
 
 /**
- * Machines as EC2 shows them now; one that ended at once (no disk, no capacity after all) is a refusal with EC2's
- * reason.
+ * Returns the current state of new instances. One that terminated immediately (a volume error, or no capacity after
+ * all) is recorded as an error with EC2's reason.
  */
 async function lookAt(init: LaunchInit, made: readonly Ec2Instance[], { refusals }: Progress): Promise<readonly Instance[]> {
   const { call, order, signal, wallNowMs } = init;
@@ -137,7 +139,7 @@ async function lookAt(init: LaunchInit, made: readonly Ec2Instance[], { refusals
   const instances = [...byId.values()].flatMap((instance) => {
     const [mine] = instanceOf(instance, order.region);
     if (mine === undefined || isAlive(mine)) return mine ?? [];
-    const { Code = 'Server.InternalError', Message = 'it ended at once' } = instance.StateReason ?? {};
+    const { Code = 'Server.InternalError', Message = 'the instance terminated immediately' } = instance.StateReason ?? {};
     refusals.push(refusalOf(mine.id, { name: nameOfReason(Code), message: Message }, wallNowMs()));
     return [];
   });
@@ -146,14 +148,14 @@ async function lookAt(init: LaunchInit, made: readonly Ec2Instance[], { refusals
 
 const givenInPart = ({ region }: LaunchOrder, { market, machineType, zone }: Place, got: number, asked: number): Refusal => ({
   code: 'QUILT_AWS_CAPACITY',
-  message: `aws RunInstances: ${zone ?? region} gave ${got} of ${asked} ${machineType} ${market}`,
-  hint: 'name more zones or machine types in --on, or the other market',
+  message: `aws RunInstances: ${zone ?? region} provided only ${got} of ${asked} ${machineType} ${market}`,
+  hint: 'list more zones or instance types in --on, or use the other market',
   cause: 'capacity',
 });
 
 const goneAlready = ({ runId, orderId }: LaunchOrder): Refusal => ({
   code: 'QUILT_AWS_ORDER_USED',
-  message: `aws: order ${orderId} of run ${runId} was launched before, and its machines are gone`,
-  hint: 'take a new run id',
+  message: `aws: request ${orderId} of run ${runId} was already launched, and its instances are terminated`,
+  hint: 'use a new run ID',
   cause: 'invalid',
 });

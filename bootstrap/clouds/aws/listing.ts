@@ -1,6 +1,6 @@
-// What EC2 has that carries the marks of this program: instances, page by page, as the contract's Instance. A stopped
-// instance still has its disk and address and is started again by anybody, so it counts as running: it has to be ended.
-// New instances may be missing for some seconds.
+// Lists the EC2 instances that carry quilt-swarm's tags and converts them to `Instance`. A stopped instance counts as
+// running, because it keeps its volume and address and can be restarted, so it must be terminated. New instances may be
+// missing from the list for a few seconds.
 
 import type { Instance, InstanceState, LaunchOrder } from '../../cloud.ts';
 import { MARKS } from '../../cloud.ts';
@@ -8,16 +8,16 @@ import type { Answer, CallEc2, CallInit } from './calls.ts';
 import { type Ec2Instance, type Filter, type Tag, tagOf } from './shapes.ts';
 
 const PAGE = 1000;
-/** A vendor that never ends its pages must not hold us for ever. */
+/** Guards against a server that paginates forever. */
 const PAGES_MAX = 1000;
 const ONE_DESCRIPTION_MAX = 100;
 
-/** Null = all runs of this program. */
+/** Returns the tag filters for one run, or for all runs if `runId` is null. */
 export function filtersOf(runId: string | null): readonly Filter[] {
   return runId === null ? [{ Name: 'tag-key', Values: [MARKS.run] }] : [{ Name: `tag:${MARKS.run}`, Values: [runId] }];
 }
 
-/** The marks as tags; a name for people. */
+/** Returns the run's tags, plus a Name tag for the console. */
 export function marksOf({ runId, orderId, expiresWallMs }: LaunchOrder): readonly Tag[] {
   return [
     { Key: 'Name', Value: `quilt ${runId} ${orderId}` },
@@ -44,10 +44,10 @@ export async function listInstances(
     token = answer.value.NextToken;
     if (token === undefined || token === '') return { ok: true, value: found };
   }
-  throw new Error(`EC2 answered ${PAGES_MAX} pages of instances and more`);
+  throw new Error(`EC2 returned more than ${PAGES_MAX} pages of instances`);
 }
 
-/** The runs of these instances, as far as EC2 shows them; empty = it has no mark of ours. */
+/** Returns the run ID of each instance that EC2 shows. The ID is empty if the instance has no run tag. */
 export async function runsOf(call: CallEc2, ids: readonly string[]): Promise<Answer<ReadonlyMap<string, string>>> {
   const runs = new Map<string, string>();
   for (let from = 0; from < ids.length; from += ONE_DESCRIPTION_MAX) {
@@ -60,7 +60,7 @@ export async function runsOf(call: CallEc2, ids: readonly string[]): Promise<Ans
   return { ok: true, value: runs };
 }
 
-/** These instances, asked for until EC2 shows all of them: it may not for some seconds after they were made. */
+/** Describes new instances. Retries until EC2 shows all of them, which can take a few seconds. */
 export async function describeNew(call: CallEc2, ids: readonly string[], signal: AbortSignal): Promise<readonly Ec2Instance[]> {
   const found: Ec2Instance[] = [];
   for (let from = 0; from < ids.length; from += ONE_DESCRIPTION_MAX) {
@@ -71,7 +71,7 @@ export async function describeNew(call: CallEc2, ids: readonly string[], signal:
   return found;
 }
 
-/** None when it has no id or no marks of ours. */
+/** Returns an empty array if the instance has no ID or no run tag. */
 export function instanceOf(instance: Ec2Instance, region: string): Instance[] {
   const { InstanceId: id, Tags, InstanceType = '', InstanceLifecycle, State, Placement } = instance;
   const runId = tagOf(Tags, MARKS.run);

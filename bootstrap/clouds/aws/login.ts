@@ -1,18 +1,19 @@
-// Whose keys requests are signed with. The vendor's library reads keys once and keeps them for as long as it runs; people
-// and CI renew them in the meantime, also during a run, whose machines must still be ended. So keys that EC2 refuses are
-// looked for again, and only others are tried. One login serves all regions: a code from a phone is good once.
+// Holds the credentials that requests are signed with. The AWS SDK caches credentials for the life of the process, but
+// users and CI rotate them, even during a run whose instances must still be terminated. When EC2 rejects the
+// credentials, they are reloaded, and the call is retried only if they changed. One login serves all regions, because
+// an MFA code is valid only once.
 
 export interface Keys {
   readonly accessKeyId: string;
   readonly sessionToken?: string | undefined;
 }
 
-/** Of the library's own chain: keeps what it found until that expires by its own date. */
+/** The SDK's credential provider chain, which caches credentials until they expire. */
 export type FindKeys = () => Promise<Keys>;
 
 export interface Login {
   readonly keys: FindKeys;
-  /** Whether there are others now than those that were refused. */
+  /** Reloads the credentials. Returns whether they differ from the rejected ones. */
   renew(refused: Keys): Promise<boolean>;
 }
 
@@ -27,12 +28,12 @@ const REFUSED = [
   'SignatureDoesNotMatch',
 ];
 
-/** By the vendor's code of an error. */
+/** Whether the error code means that AWS rejected the credentials. */
 export const isOfKeys = (error: unknown): boolean => REFUSED.includes((error as Error).name);
 
 const areSame = (one: Keys, other: Keys): boolean => one.accessKeyId === other.accessKeyId && one.sessionToken === other.sessionToken;
 
-/** `openChain` looks everywhere anew, files included. */
+/** `openChain` creates a new provider chain, which rereads all sources, including files. */
 export function createLogin(openChain: () => FindKeys): Login {
   let chain = openChain();
   let renewing: Promise<void> | null = null;
@@ -45,7 +46,7 @@ export function createLogin(openChain: () => FindKeys): Login {
     keys: () => chain(),
     async renew(refused) {
       try {
-        // Another call may have done it since.
+        // Another call may have reloaded them already.
         if (areSame(await chain(), refused)) {
           renewing ??= lookAgain().finally(() => {
             renewing = null;
@@ -54,7 +55,7 @@ export function createLogin(openChain: () => FindKeys): Login {
         }
         return !areSame(await chain(), refused);
       } catch {
-        // There are none any more: what the vendor said of the old ones says more.
+        // No credentials are found anymore. The original AWS error is more informative.
         return false;
       }
     },

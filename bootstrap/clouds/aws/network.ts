@@ -1,7 +1,6 @@
-// In which network machines stand: the default one of the account's region, or subnets of the operator's own
-// (QUILT_AWS_SUBNET, ids with commas between), for accounts that have no default network or want another. One variable
-// serves launches in several regions: each takes the subnets that it has. They must be of one network, because the
-// run's security group belongs to one. They are tried in the order in which they are named.
+// Selects the network for instances: the region's default VPC, or the subnets in QUILT_AWS_SUBNET (comma-separated
+// IDs). The variable may list subnets of several regions, and each region uses those that it has, in the listed order.
+// They must be in one VPC, because the run's security group belongs to one.
 
 import type { LaunchOrder, Refusal } from '../../cloud.ts';
 import type { CallEc2 } from './calls.ts';
@@ -9,14 +8,14 @@ import type { CallEc2 } from './calls.ts';
 export interface Subnet {
   readonly id: string;
   readonly zone: string;
-  /** Addresses that are free there. */
+  /** Number of available IP addresses. */
   readonly free: number;
 }
 
 export interface Network {
-  /** Null = the default one. */
+  /** Null means the default VPC. */
   readonly vpcId: string | null;
-  /** Empty = EC2 takes the default one of the zone. */
+  /** If empty, EC2 uses the zone's default subnet. */
   readonly subnets: readonly Subnet[];
 }
 
@@ -26,18 +25,18 @@ const SUBNET = /^subnet-([0-9a-f]{8}|[0-9a-f]{17})$/;
 
 const refusal = (cause: Refusal['cause'], message: string, hint: string): Refusal => ({ code: 'QUILT_AWS_ORDER', message, hint, cause });
 
-/** A refusal when the variable cannot be read. */
+/** Returns an error if the variable is malformed. */
 export function subnetIdsFrom(environment: (name: string) => string | undefined): readonly string[] | Refusal {
   const ids = (environment('QUILT_AWS_SUBNET') ?? '').split(/[\s,]+/).filter((id) => id !== '');
   if (ids.every((id) => SUBNET.test(id))) return [...new Set(ids)];
-  return refusal('invalid', 'QUILT_AWS_SUBNET cannot be read', 'subnet-..., or several with commas between');
+  return refusal('invalid', 'invalid QUILT_AWS_SUBNET', 'use subnet-..., or several separated by commas');
 }
 
 export type FoundNetwork = { readonly ok: true; readonly value: Network } | { readonly ok: false; readonly refusal: Refusal };
 
 export async function findNetwork(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<FoundNetwork> {
   if (subnetIds.length === 0) return { ok: true, value: DEFAULT_NETWORK };
-  // As a filter: asked for by its id, a subnet of another region would be an error.
+  // Use a filter, because requesting another region's subnet by ID is an error.
   const found = await call('DescribeSubnets', { Filters: [{ Name: 'subnet-id', Values: subnetIds }] });
   if (!found.ok) return found;
   const rows = subnetIds.flatMap((id) => (found.value.Subnets ?? []).find(({ SubnetId }) => SubnetId === id) ?? []);
@@ -49,7 +48,7 @@ export async function findNetwork(call: CallEc2, region: string, subnetIds: read
       refusal: refusal(
         'not-found',
         `aws ${region} has none of ${subnetIds.join(', ')}`,
-        `QUILT_AWS_SUBNET names subnets; ${here} shows them`,
+        `check the subnets in QUILT_AWS_SUBNET; list the existing ones with ${here}`,
       ),
     };
   if (others.length > 0)
@@ -57,8 +56,8 @@ export async function findNetwork(call: CallEc2, region: string, subnetIds: read
       ok: false,
       refusal: refusal(
         'invalid',
-        `the subnets of QUILT_AWS_SUBNET in ${region} are of several networks: ${[vpcId, ...others].join(', ')}`,
-        'name subnets of one of them',
+        `the subnets of QUILT_AWS_SUBNET in ${region} are in different VPCs: ${[vpcId, ...others].join(', ')}`,
+        'list subnets of a single VPC',
       ),
     };
   const subnets = rows.map(({ SubnetId = '', AvailabilityZone = '', AvailableIpAddressCount = 0 }) => ({
@@ -69,7 +68,7 @@ export async function findNetwork(call: CallEc2, region: string, subnetIds: read
   return { ok: true, value: { vpcId, subnets } };
 }
 
-/** Zones of the order in which no machine could stand. */
+/** Returns an error for each requested zone that has no configured subnet. */
 export function zonesWithoutSubnet({ zones }: LaunchOrder, { subnets }: Network): readonly Refusal[] {
   if (subnets.length === 0) return [];
   return zones

@@ -1,10 +1,11 @@
-// What an operator may add to every machine on AWS, from the environment: a key pair to log in with
-// (QUILT_AWS_KEY_NAME), the instance profile whose role the machines have (QUILT_AWS_INSTANCE_PROFILE, a name or an
-// ARN), and a launch template for what a launch does not say itself - disks, placement (QUILT_AWS_LAUNCH_TEMPLATE, a
-// name or lt-..., with :VERSION), tags of one's own on all that is made (QUILT_AWS_TAGS, without which some organisations
-// let nobody launch), and from where machines take logins (QUILT_AWS_SSH_FROM). What the order says wins over the template: image, type, network, user data, marks,
-// and that power off terminates. What it cannot win over, and what keeps machines from ending or bills them otherwise, is
-// refused before. All of them are the operator's own: never made, never deleted.
+// Optional AWS settings from the environment that apply to every instance: a key pair (QUILT_AWS_KEY_NAME), an instance
+// profile (QUILT_AWS_INSTANCE_PROFILE, a name or ARN), a launch template for disks or placement
+// (QUILT_AWS_LAUNCH_TEMPLATE, a name or lt-..., with optional :VERSION), custom tags that some organizations require
+// (QUILT_AWS_TAGS), and the sources allowed to use SSH (QUILT_AWS_SSH_FROM).
+//
+// The launch request overrides the template's image, type, network, user data, tags and shutdown behavior. A template
+// is rejected if it has a setting that cannot be overridden and that prevents termination or changes billing. These
+// resources belong to the operator and are never created or deleted.
 
 import { isIP } from 'node:net';
 import type { Refusal } from '../../cloud.ts';
@@ -23,7 +24,7 @@ import type {
   TemplateData,
 } from './shapes.ts';
 
-/** What every request that makes machines has besides. */
+/** Fields that are added to every RunInstances request. */
 interface MachineExtras {
   readonly KeyName?: string;
   readonly IamInstanceProfile?: InstanceProfile;
@@ -31,12 +32,12 @@ interface MachineExtras {
 }
 export interface OperatorExtras extends MachineExtras {
   readonly tags?: readonly Tag[];
-  /** Networks, as 203.0.113.7/32. */
+  /** CIDR blocks, such as 203.0.113.7/32. */
   readonly sshFrom?: readonly string[];
 }
 
 const SSH_PORT = 22;
-/** EC2 takes 50, of which four are ours. */
+/** EC2 allows 50 tags, and quilt-swarm uses four. */
 const TAGS_MAX = 46;
 const TAG_NAME = /^(?!aws:)[\p{L}\p{N} _.:/=+@-]{1,128}$/iu;
 const TAG_VALUE = /^[\p{L}\p{N} _.:/=+@-]{0,256}$/u;
@@ -44,31 +45,32 @@ const KEY_NAME = /^[\x20-\x7e]{1,255}$/;
 const PROFILE = /^(arn:aws[a-z-]*:iam::\d{12}:instance-profile\/[\x21-\x7e]{1,600}|[\w+=,.@-]{1,128})$/;
 const TEMPLATE = /^([a-zA-Z0-9().\-/_]{3,128})(?::(\d{1,9}|\$Latest|\$Default))?$/;
 
-/** A refusal when a variable cannot be read. */
+/** Returns an error if a variable is malformed. */
 export function extrasFrom(environment: (name: string) => string | undefined): OperatorExtras | Refusal {
   const wrong = (name: string, hint: string): Refusal => ({
     code: 'QUILT_AWS_ORDER',
-    message: `${name} cannot be read`,
+    message: `invalid ${name}`,
     hint,
     cause: 'invalid',
   });
   const key = environment('QUILT_AWS_KEY_NAME');
   const profile = environment('QUILT_AWS_INSTANCE_PROFILE');
   const template = environment('QUILT_AWS_LAUNCH_TEMPLATE');
-  if (key !== undefined && !KEY_NAME.test(key)) return wrong('QUILT_AWS_KEY_NAME', 'the name of a key pair of the region');
+  if (key !== undefined && !KEY_NAME.test(key)) return wrong('QUILT_AWS_KEY_NAME', 'use the name of a key pair in the region');
   if (profile !== undefined && !PROFILE.test(profile))
-    return wrong('QUILT_AWS_INSTANCE_PROFILE', 'the name of an instance profile, or arn:aws:iam::ACCOUNT:instance-profile/NAME');
+    return wrong('QUILT_AWS_INSTANCE_PROFILE', 'use the name of an instance profile, or arn:aws:iam::ACCOUNT:instance-profile/NAME');
   const [, name, version = '$Default'] = TEMPLATE.exec(template ?? '') ?? [];
-  if (template !== undefined && name === undefined) return wrong('QUILT_AWS_LAUNCH_TEMPLATE', 'a name or lt-..., and :VERSION if you like');
+  if (template !== undefined && name === undefined)
+    return wrong('QUILT_AWS_LAUNCH_TEMPLATE', 'use a name or lt-..., optionally followed by :VERSION');
   const tags = readOwnTags(environment('QUILT_AWS_TAGS') ?? '', { name: TAG_NAME, value: TAG_VALUE, countMax: TAGS_MAX });
   if (tags === null)
-    return wrong('QUILT_AWS_TAGS', 'NAME=VALUE, several with commas between, as EC2 takes them; none that begins with quilt-');
+    return wrong('QUILT_AWS_TAGS', 'use comma-separated NAME=VALUE pairs that are valid EC2 tags; no name may begin with quilt-');
   const sshFrom = (environment('QUILT_AWS_SSH_FROM') ?? '')
     .split(/[\s,]+/)
     .filter((word) => word !== '')
     .map(networkOf);
   if (!sshFrom.every((network) => network !== null))
-    return wrong('QUILT_AWS_SSH_FROM', 'an address or a network, as 203.0.113.7 or 203.0.113.0/24');
+    return wrong('QUILT_AWS_SSH_FROM', 'use an address or a CIDR block, such as 203.0.113.7 or 203.0.113.0/24');
   const which = name?.startsWith('lt-') ? { LaunchTemplateId: name } : { LaunchTemplateName: name ?? '' };
   return {
     ...(key === undefined ? {} : { KeyName: key }),
@@ -87,8 +89,8 @@ function networkOf(text: string): string | null {
 }
 
 /**
- * The same line to EC2, with the extras in every request that makes something: also in the dry run, which so finds a key
- * that is not there, and a tag that is missing.
+ * Wraps `send` to add the settings to every request that creates a resource. That includes dry runs, which therefore
+ * detect an unknown key pair or a missing required tag.
  */
 export function withExtras(send: SendToEc2, { tags = [], sshFrom = [], ...machine }: OperatorExtras): SendToEc2 {
   const ssh = sshFrom.map((network) => allowTcp(SSH_PORT, network));
@@ -105,17 +107,17 @@ export function withExtras(send: SendToEc2, { tags = [], sshFrom = [], ...machin
 const permissionsIn = (input: object): readonly IpPermission[] =>
   (input as Ec2Actions['AuthorizeSecurityGroupIngress']['input']).IpPermissions;
 
-/** One's own name wins over the one that is made up. */
+/** A custom tag overrides a generated one, such as Name. */
 const tagged = (specifications: unknown, own: readonly Tag[]): readonly TagSpecification[] =>
   (specifications as RunInstancesInput['TagSpecifications']).map(({ ResourceType, Tags }) => ({
     ResourceType,
     Tags: [...Tags.filter((tag) => !own.some(({ Key }) => Key === tag.Key)), ...own],
   }));
 
-/** For the plan. */
+/** Describes the settings for the launch plan. */
 export const extrasNotes = ({ KeyName, IamInstanceProfile, LaunchTemplate, tags = [], sshFrom = [] }: OperatorExtras): string[] => [
   ...(KeyName === undefined ? [] : [`key pair ${KeyName}`]),
-  ...(KeyName === undefined || sshFrom.length > 0 ? [] : ['no logins: QUILT_AWS_SSH_FROM=ADDRESS opens port 22 to it']),
+  ...(KeyName === undefined || sshFrom.length > 0 ? [] : ['SSH is closed: set QUILT_AWS_SSH_FROM=ADDRESS to open port 22 to that address']),
   ...(sshFrom.length === 0 ? [] : [`TCP ${SSH_PORT} open to ${sshFrom.join(', ')}`]),
   ...(tags.length === 0 ? [] : [`tags ${tags.map(({ Key, Value }) => `${Key}=${Value}`).join(', ')}`]),
   ...(IamInstanceProfile === undefined ? [] : [`instance profile ${IamInstanceProfile.Name ?? IamInstanceProfile.Arn}`]),
@@ -126,8 +128,8 @@ export const extrasNotes = ({ KeyName, IamInstanceProfile, LaunchTemplate, tags 
 
 const NO_ROLE: Refusal = {
   code: 'QUILT_AWS_ROLE',
-  message: 'machines of aws have no role, so none of them may write to the bucket',
-  hint: 'make a role for EC2 that may write there, and name its instance profile: QUILT_AWS_INSTANCE_PROFILE=NAME (bootstrap/LAUNCH.md)',
+  message: 'aws instances have no IAM role, so they cannot write to the bucket',
+  hint: 'create an EC2 role that may write to it, and set its instance profile: QUILT_AWS_INSTANCE_PROFILE=NAME (bootstrap/LAUNCH.md)',
   cause: 'invalid',
 };
 
@@ -137,13 +139,13 @@ export async function templateDataOf(call: CallEc2, { Version, ...which }: Launc
 }
 
 /**
- * What a template must not have, as a request takes none of it back: a market (a persistent spot request launches again
- * what was ended), and protection from being ended.
+ * Template fields that a request cannot override: market options (a persistent spot request relaunches terminated
+ * instances), and termination or stop protection.
  */
 const REFUSED: readonly (readonly [keyof TemplateData, string])[] = [
-  ['InstanceMarketOptions', 'the market is said by --on (@spot)'],
-  ['DisableApiTermination', 'machines with it cannot be ended'],
-  ['DisableApiStop', 'machines with it cannot be ended'],
+  ['InstanceMarketOptions', 'the market is set with --on (@spot)'],
+  ['DisableApiTermination', 'such instances cannot be terminated'],
+  ['DisableApiStop', 'such instances cannot be terminated'],
 ];
 
 export async function templateRefusals(call: CallEc2, { LaunchTemplate }: OperatorExtras): Promise<readonly Refusal[]> {
@@ -153,17 +155,17 @@ export async function templateRefusals(call: CallEc2, { LaunchTemplate }: Operat
   return REFUSED.filter(([field]) => !['undefined', 'false'].includes(String(found.value[field]))).map(([field, why]) => ({
     code: 'QUILT_AWS_ORDER',
     message: `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has ${field}: ${why}`,
-    hint: 'make a version of it without that, and name it: QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
+    hint: 'create a template version without that field, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
     cause: 'invalid',
   }));
 }
 
-/** Null: machines of a launch get a role, by a profile or by the launch template of the region. */
+/** Returns null if instances get an IAM role, from the instance profile or from the region's launch template. */
 export async function roleRefusal(call: CallEc2, { IamInstanceProfile, LaunchTemplate }: OperatorExtras): Promise<Refusal | null> {
   if (IamInstanceProfile !== undefined) return null;
   if (LaunchTemplate === undefined) return NO_ROLE;
   const found = await templateDataOf(call, LaunchTemplate);
-  // Who may not look may still launch with it, and knows what is in it.
+  // A user who may not describe the template may still launch with it, so assume that it has a role.
   if (!found.ok) return found.refusal.cause === 'permission' ? null : found.refusal;
   return found.value.IamInstanceProfile !== undefined
     ? null

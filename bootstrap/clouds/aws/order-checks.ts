@@ -1,7 +1,6 @@
-// Everything about an order that can be known before money is spent: first what needs no question to EC2, then zones,
-// types, the image, the addresses still to be had, and at last a dry run of the very request, which EC2 checks as far
-// as permissions and parameters go. A dry run says nothing of capacity and of how many virtual processors the account
-// may still have: those show when machines are launched, and lead to plan B.
+// Validates a launch request before anything is billed: first offline, then the zones, instance types, image and
+// Elastic IP quota, and finally a dry run of the actual request, which checks permissions and parameters. A dry run
+// does not check capacity or the vCPU quota; those errors appear at launch and trigger the fallback.
 
 import { suggestion } from '../../../node/base/suggest.ts';
 import type { LaunchOrder, Refusal } from '../../cloud.ts';
@@ -10,7 +9,7 @@ import { type Network, zonesWithoutSubnet } from './network.ts';
 import { imageOf, placesOf, requestOf } from './order-shape.ts';
 import { isRegion } from './partitions.ts';
 
-/** EC2 takes 16 KB before the encoding. */
+/** EC2 allows 16 KB before Base64 encoding. */
 export const USER_DATA_BYTES_MAX = 16_384;
 const COUNT_MAX = 1_000;
 const RUN_ID = /^[A-Za-z0-9][A-Za-z0-9-]{0,62}$/;
@@ -22,27 +21,30 @@ const PAGES_MAX = 50;
 const wrong = (message: string, hint: string): Refusal => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid' });
 const absent = (message: string, hint: string): Refusal => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'not-found' });
 
-/** No question to EC2. */
+/** Runs the checks that need no API call. */
 export function wrongIn(order: LaunchOrder): readonly Refusal[] {
   const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = order;
   const refusals: Refusal[] = [];
-  if (!isRegion(region)) refusals.push(absent(`aws has no region '${region}'`, 'write it as us-east-1, without the letter of a zone'));
+  if (!isRegion(region))
+    refusals.push(absent(`aws has no region '${region}'`, 'use a region name such as us-east-1, without a zone letter'));
   if (count < 1 || count > COUNT_MAX || !Number.isInteger(count))
-    refusals.push(wrong(`${count} machines in one order`, `1 to ${COUNT_MAX} are possible`));
-  if (machineTypes.length === 0) refusals.push(wrong('no machine type', 'name one, as c7i.large'));
-  if (markets.length === 0) refusals.push(wrong('no market', 'on-demand, spot or both'));
+    refusals.push(wrong(`cannot launch ${count} instances in one request`, `use a count from 1 to ${COUNT_MAX}`));
+  if (machineTypes.length === 0) refusals.push(wrong('no instance type was given', 'specify one, such as c7i.large'));
+  if (markets.length === 0) refusals.push(wrong('no market was given', 'use on-demand, spot or both'));
   const bytes = Buffer.byteLength(userData);
   if (bytes > USER_DATA_BYTES_MAX)
-    refusals.push(wrong(`user data of ${bytes} bytes`, `EC2 takes ${USER_DATA_BYTES_MAX}; let it fetch what it needs`));
+    refusals.push(
+      wrong(`the user data is too large: ${bytes} bytes`, `EC2 allows ${USER_DATA_BYTES_MAX}; download large content at boot instead`),
+    );
   if (image !== null && !IMAGE.test(image))
-    refusals.push(wrong(`'${image}' is no image`, 'give an ami-..., or resolve:ssm: and the name of a parameter'));
-  if (!(meshPort >= 1 && meshPort <= 65_535)) refusals.push(wrong(`port ${meshPort}`, 'give one of 1 to 65535'));
+    refusals.push(wrong(`'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'));
+  if (!(meshPort >= 1 && meshPort <= 65_535)) refusals.push(wrong(`invalid port ${meshPort}`, 'use a port from 1 to 65535'));
   if (!RUN_ID.test(runId) || !ORDER_ID.test(orderId))
-    refusals.push(wrong(`'${runId}' and '${orderId}' are no marks`, 'letters, digits and -'));
+    refusals.push(wrong(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
   return refusals;
 }
 
-/** Of an order in which nothing is wrong by itself (`wrongIn`). */
+/** Validates a request against the EC2 API. It must have passed `validateEc2RequestOffline`. */
 export async function validateOrder(
   call: CallEc2,
   order: LaunchOrder,
@@ -50,7 +52,7 @@ export async function validateOrder(
   earlier: readonly LaunchOrder[],
 ): Promise<readonly Refusal[]> {
   const zones = await call('DescribeAvailabilityZones', {});
-  // Without an answer to the first question the others have none either.
+  // If the first call fails, the others would fail too.
   if (!zones.ok) return [zones.refusal];
   const names = (zones.value.AvailabilityZones ?? []).flatMap(({ ZoneName }) => ZoneName ?? []);
   const noZones = order.zones
@@ -72,13 +74,13 @@ async function wrongTypes(call: CallEc2, order: LaunchOrder, { subnets }: Networ
   return machineTypes.flatMap((type) => {
     const places = offers.value.get(type) ?? [];
     const hint = `aws ec2 describe-instance-type-offerings --region ${region} --location-type availability-zone`;
-    if (places.length === 0) return [absent(`aws ${region} has no machine type '${type}'`, hint)];
+    if (places.length === 0) return [absent(`aws ${region} has no instance type '${type}'`, hint)];
     if (zones.length === 0 || zones.some((zone) => places.includes(zone))) return [];
-    return [absent(`no zone of ${zones.join(', ')} has ${type}`, `it is in ${places.join(', ')}`)];
+    return [absent(`${type} is not offered in ${zones.join(', ')}`, `it is offered in ${places.join(', ')}`)];
   });
 }
 
-/** Zones by type. */
+/** Returns the zones that offer each instance type. */
 async function offersOf(call: CallEc2, machineTypes: readonly string[]): Promise<Answer<ReadonlyMap<string, readonly string[]>>> {
   const zones = new Map<string, string[]>();
   let token: string | undefined;
@@ -103,7 +105,7 @@ async function wrongImage(call: CallEc2, { image, region }: LaunchOrder): Promis
   const found = await call('DescribeImages', { ImageIds: [image] });
   if (!found.ok) return [found.refusal];
   if ((found.value.Images ?? []).length > 0) return [];
-  return [absent(`aws ${region} has no image ${image}`, 'an image belongs to one region: give one of this one, or leave --image away')];
+  return [absent(`aws ${region} has no image ${image}`, 'images are regional: use one from this region, or omit --image')];
 }
 
 async function wrongAddresses(call: CallEc2, order: LaunchOrder, earlier: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
@@ -115,8 +117,8 @@ async function wrongAddresses(call: CallEc2, order: LaunchOrder, earlier: readon
   if (!room.ok) return [room.refusal];
   if (room.value.free >= count) return [];
   const { free, max } = room.value;
-  const message = `${count} elastic addresses${sharing.length === 0 ? '' : ' for this launch together'}, and ${free} of the ${max} that the account may have in ${region} are free`;
-  const hint = 'order less, release addresses, or ask for a higher limit in the Service Quotas console';
+  const message = `${count} Elastic IP addresses are needed${sharing.length === 0 ? '' : ' for the whole launch'}, but only ${free} of the account's ${max} in ${region} are available`;
+  const hint = 'launch fewer instances, release addresses, or request a higher quota in the Service Quotas console';
   return [{ code: 'QUILT_AWS_QUOTA', message, hint, cause: 'quota' }];
 }
 
@@ -129,7 +131,7 @@ export async function addressRoom(call: CallEc2): Promise<Answer<{ free: number;
   return { ok: true, value: { max, free: max - (used.value.Addresses ?? []).length } };
 }
 
-/** What EC2 itself says of the account; 'none' as default-vpc means that there is none. */
+/** Returns the account attributes. A default-vpc of 'none' means that there is no default VPC. */
 export async function attributesOf(call: CallEc2): Promise<Answer<ReadonlyMap<string, string>>> {
   const answer = await call('DescribeAccountAttributes', { AttributeNames: ['vpc-max-elastic-ips', 'default-vpc'] });
   if (!answer.ok) return answer;
@@ -139,7 +141,7 @@ export async function attributesOf(call: CallEc2): Promise<Answer<ReadonlyMap<st
   return { ok: true, value: new Map(rows) };
 }
 
-/** Asks for one machine of the first place without making it; EC2's word for 'it would have worked' is an error. */
+/** Dry-runs one instance at the first placement. EC2 reports success as the error DryRunOperation. */
 async function dryRun(call: CallEc2, order: LaunchOrder, { subnets }: Network): Promise<readonly Refusal[]> {
   const [place] = placesOf(order, subnets);
   if (place === undefined) return [];
@@ -148,5 +150,5 @@ async function dryRun(call: CallEc2, order: LaunchOrder, { subnets }: Network): 
   if (!answer.ok && answer.refusal.vendorCode === 'DryRunOperation') return [];
   if (answer.ok) return [];
   const image = imageOf(order.image, place.machineType);
-  return [{ ...answer.refusal, message: `${answer.refusal.message} (asked for one ${place.machineType} with ${image})` }];
+  return [{ ...answer.refusal, message: `${answer.refusal.message} (dry run of one ${place.machineType} with ${image})` }];
 }

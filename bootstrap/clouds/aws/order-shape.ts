@@ -1,8 +1,9 @@
-// From an order to requests, as pure functions: the sizes of its batches, the places that are tried for one in their
-// order, the client token of each try, and the request itself. A token is a hash of everything that makes a try what it
-// is, so a launcher that comes again sends the same tokens and EC2 gives it the same instances; what differs in spite
-// of an equal token (other user data, say) EC2 refuses. The market is the outer loop of plan B, then the type, then the
-// zone: a cheaper market is worth more to the operator than a type, and a type more than a zone.
+// Pure functions that turn a launch request into RunInstances calls: batch sizes, fallback placements, client tokens
+// and call parameters.
+//
+// A client token is a hash of everything that identifies an attempt, so a restarted launcher gets the same instances.
+// EC2 rejects a reused token with different parameters, such as other user data. Fallback tries other zones first, then
+// other types, then other markets, because the market matters most to the operator and the zone least.
 
 import { createHash } from 'node:crypto';
 import type { LaunchOrder, Market } from '../../cloud.ts';
@@ -10,9 +11,7 @@ import { marksOf } from './listing.ts';
 import type { Subnet } from './network.ts';
 import type { RunInstancesInput, TagSpecification } from './shapes.ts';
 
-/**
- * One request's worth. A larger batch fails as a whole more often, a smaller one costs more calls of a small allowance.
- */
+/** Instances per call. Larger batches fail as a whole more often; smaller ones use more of the API rate limit. */
 const BATCH = 20;
 
 export const batchesOf = (count: number): readonly number[] =>
@@ -21,13 +20,13 @@ export const batchesOf = (count: number): readonly number[] =>
 export interface Place {
   readonly market: Market;
   readonly machineType: string;
-  /** Null = EC2 chooses. */
+  /** Null lets EC2 choose. */
   readonly zone: string | null;
-  /** Left out: the default one of the zone. */
+  /** If absent, the zone's default subnet is used. */
   readonly subnetId?: string;
 }
 
-/** All that the operator allowed, in the order of preference. `subnets`: the operator's own; empty = the default ones. */
+/** Returns all allowed placements in order of preference. An empty `subnets` means the default subnets. */
 export function placesOf({ markets, machineTypes, zones }: LaunchOrder, subnets: readonly Subnet[] = []): readonly Place[] {
   const wanted =
     subnets.length === 0 ? (zones.length === 0 ? [{ zone: null }] : zones.map((zone) => ({ zone }))) : subnetsIn(zones, subnets);
@@ -40,8 +39,8 @@ function subnetsIn(zones: readonly string[], subnets: readonly Subnet[]): readon
 }
 
 /**
- * 64 characters, as many as EC2 takes. `size` is in it because what is left of a batch after a partial answer is
- * another request.
+ * Returns 64 characters, the maximum that EC2 allows. `size` is included because the remainder of a partly filled batch
+ * is a different call.
  */
 export function clientTokenOf({ runId, orderId, region }: LaunchOrder, batchIndex: number, place: Place, size: number): string {
   const where = place.subnetId ?? place.zone ?? '';
@@ -49,25 +48,23 @@ export function clientTokenOf({ runId, orderId, region }: LaunchOrder, batchInde
   return createHash('sha256').update(JSON.stringify(words)).digest('hex');
 }
 
-/** Debian 12, of the publisher's own public parameter; EC2 looks it up when it launches. */
+/** Debian 12, from Debian's public SSM parameter, which EC2 resolves at launch. */
 const DEFAULT_IMAGE = 'resolve:ssm:/aws/service/debian/release/12/latest';
 
-/**
- * Types of AWS's own processors have a g after their generation: c7g, m8gd, is4gen; g6 is a graphics type, g5g both.
- */
+/** Graviton types have a g after the generation: c7g, m8gd, is4gen. g6 is a GPU type, and g5g is both. */
 export const architectureOf = (machineType: string): 'arm64' | 'amd64' =>
   /^(a1|[a-z]+\d+[a-z]*g[a-z]*)\./.test(machineType) ? 'arm64' : 'amd64';
 
 export const imageOf = (image: string | null, machineType: string): string => image ?? `${DEFAULT_IMAGE}/${architectureOf(machineType)}`;
 
 /**
- * Types whose cores are theirs in bursts, which cost credits. Unlimited ones: a generator without credits is slowed down
- * to a fraction of its cores, and measures itself. What they cost at most is in the estimate (prices/aws.json).
+ * Burstable types are launched with unlimited CPU credits. A generator that ran out of credits would be throttled and
+ * would measure itself. The estimate includes the maximum surcharge (prices/aws.json).
  */
 const isBurstable = (machineType: string): boolean => /^t\d/.test(machineType);
 
 const SPOT = {
-  // A persistent request would launch again what was ended.
+  // A persistent request would relaunch terminated instances.
   InstanceMarketOptions: {
     MarketType: 'spot',
     SpotOptions: { SpotInstanceType: 'one-time', InstanceInterruptionBehavior: 'terminate' },
@@ -75,8 +72,9 @@ const SPOT = {
 } as const;
 
 /**
- * Nitro v6 types forget an idle TCP connection after 350 s, which would look as if the target had dropped it. Five days is the
- * default of all other types. Only Nitro types take the setting, and every type from the sixth generation on is one.
+ * Nitro v6 types stop tracking an idle TCP connection after 350 s, which would look as if the target had dropped it.
+ * Five days is the default of all other types. Only Nitro types accept the setting, and every type from the sixth
+ * generation on is one.
  */
 const IDLE_TCP = { ConnectionTrackingSpecification: { TcpEstablishedTimeout: 432_000 } } as const;
 const isRecentGeneration = (machineType: string): boolean => Number(/^[a-z]+(\d+)/.exec(machineType)?.[1]) >= 6;
@@ -93,7 +91,7 @@ export function requestOf(order: LaunchOrder, place: Place, groupId: string | nu
     ClientToken: token,
     ImageId: imageOf(image, place.machineType),
     InstanceType: place.machineType,
-    // One is enough: what is missing goes on to the next place.
+    // Accept a partial batch. The remainder goes to the next placement.
     MinCount: 1,
     MaxCount: size,
     UserData: Buffer.from(userData).toString('base64'),
@@ -103,8 +101,8 @@ export function requestOf(order: LaunchOrder, place: Place, groupId: string | nu
       {
         DeviceIndex: 0,
         DeleteOnTermination: true,
-        // A machine with an address of its own has no other before: a target that admits only that one never sees
-        // another.
+        // An instance that gets a reserved address has no other public address first, so a target with an allowlist
+        // never sees a different one.
         AssociatePublicIpAddress: address === 'ephemeral',
         ...(groupId === null ? {} : { Groups: [groupId] }),
         ...(place.subnetId === undefined ? {} : { SubnetId: place.subnetId }),
@@ -112,7 +110,7 @@ export function requestOf(order: LaunchOrder, place: Place, groupId: string | nu
       },
     ],
     TagSpecifications: marked,
-    // A subnet is in one zone.
+    // A subnet already determines the zone.
     ...(place.zone === null || place.subnetId !== undefined ? {} : { Placement: { AvailabilityZone: place.zone } }),
     ...(isBurstable(place.machineType) ? { CreditSpecification: { CpuCredits: 'unlimited' } } : {}),
     ...(place.market === 'spot' ? SPOT : {}),

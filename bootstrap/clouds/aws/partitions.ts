@@ -1,7 +1,7 @@
-// Amazon's separate worlds: the commercial one, China, Europe's own, and those of governments. Each has its domain. By
-// the beginnings of region names, as the vendor's own table of partitions tells them apart.
+// AWS partitions (commercial, China, European Sovereign Cloud and government) and their DNS domains. A region's
+// partition is determined by the prefix of its name, as in the SDK's partition table.
 
-/** The first that fits. */
+/** The first match wins. */
 const DOMAINS: readonly (readonly [RegExp, string])[] = [
   [/^cn-/, 'amazonaws.com.cn'],
   [/^eusc-/, 'amazonaws.eu'],

@@ -1,24 +1,25 @@
-// The actions that this cloud needs, each with its reason, and the least policy that allows them. The policy is made
-// from the table, and a test compares the table to what is really sent, so that neither asks for more than is used.
-// What ends or changes something is allowed on things with this program's marks only. Besides EC2's: CreateTags, which
-// marks in the same request need, the public image parameter that `resolve:ssm:` reads, and the role that machines get.
-// Who may pass any role may do all that any role may: hence only those whose names begin with quilt-. The policy fits
-// every partition (China, GovCloud), as IAM takes a wildcard there.
+// The IAM actions that the AWS provider needs, with the reason for each, and the least-privilege policy generated from
+// them. A test compares the table with the calls actually made.
+//
+// Destructive actions are allowed only on resources with quilt-swarm's tags. The policy also covers CreateTags for
+// tagging on creation, the public SSM parameter that `resolve:ssm:` reads, and PassRole. Passing a role grants all its
+// permissions, so only roles named quilt-* are allowed. The ARNs have a wildcard partition, so the policy also works in
+// China and GovCloud.
 
 import { MARKS } from '../../cloud.ts';
 
 export type Scope =
-  /** EC2 has no narrower form for it. */
+  /** Any resource: EC2 supports no narrower scope for the action. */
   | 'any'
-  /** On things that carry the run's mark. */
+  /** Resources with the run tag. */
   | 'marked'
-  /** Machines and disks only when they are given the mark in the same request. */
+  /** Instances and volumes, only if the same request tags them. */
   | 'marking'
-  /** The vendor's public parameters. */
+  /** Public SSM parameters. */
   | 'public-parameters'
-  /** Only while one of the making actions is carried out. */
+  /** Only as part of one of the create actions. */
   | 'while-making'
-  /** To machines only, and only roles of this program's name. */
+  /** Only to EC2 instances, and only roles named quilt-*. */
   | 'own-roles';
 
 export interface PermissionRow {
@@ -28,34 +29,34 @@ export interface PermissionRow {
 }
 
 export const permissionRows: readonly PermissionRow[] = [
-  { action: 'ec2:RunInstances', scope: 'marking', why: 'launches machines' },
-  { action: 'ec2:CreateTags', scope: 'while-making', why: 'marks what is made, in the request that makes it' },
+  { action: 'ec2:RunInstances', scope: 'marking', why: 'launches instances' },
+  { action: 'ec2:CreateTags', scope: 'while-making', why: 'tags resources on creation' },
   { action: 'ssm:GetParameters', scope: 'public-parameters', why: 'finds the current image' },
-  { action: 'ec2:DescribeInstances', scope: 'any', why: 'finds what a run has' },
-  { action: 'ec2:TerminateInstances', scope: 'marked', why: 'ends machines' },
+  { action: 'ec2:DescribeInstances', scope: 'any', why: 'lists the instances of a run' },
+  { action: 'ec2:TerminateInstances', scope: 'marked', why: 'terminates instances' },
   { action: 'ec2:CreateSecurityGroup', scope: 'any', why: 'one group for the load instances of a run, and one for its committee' },
   { action: 'ec2:DescribeSecurityGroups', scope: 'any', why: 'finds the group of a run' },
   {
     action: 'ec2:AuthorizeSecurityGroupIngress',
     scope: 'marked',
-    why: 'opens the mesh port, and on the committee the port for the program',
+    why: 'opens the mesh port, and the bundle port on the committee',
   },
-  { action: 'ec2:DeleteSecurityGroup', scope: 'marked', why: 'gives the group back' },
-  { action: 'ec2:AllocateAddress', scope: 'any', why: 'an address of its own for each machine, when the order says so' },
+  { action: 'ec2:DeleteSecurityGroup', scope: 'marked', why: 'deletes the security group' },
+  { action: 'ec2:AllocateAddress', scope: 'any', why: 'allocates an Elastic IP address per instance, if requested' },
   { action: 'ec2:DescribeAddresses', scope: 'any', why: 'finds the addresses of a run' },
   { action: 'ec2:AssociateAddress', scope: 'any', why: 'attaches an address' },
   { action: 'ec2:DisassociateAddress', scope: 'any', why: 'detaches an address' },
-  { action: 'ec2:ReleaseAddress', scope: 'marked', why: 'gives an address back' },
-  { action: 'ec2:DescribeVolumes', scope: 'any', why: 'finds disks of a run that were to be kept' },
-  { action: 'ec2:DeleteVolume', scope: 'marked', why: 'deletes them' },
-  { action: 'iam:PassRole', scope: 'own-roles', why: 'gives machines the role of QUILT_AWS_INSTANCE_PROFILE, when it is set' },
-  { action: 'ec2:DescribeSubnets', scope: 'any', why: 'finds the network of QUILT_AWS_SUBNET, when it is set' },
-  { action: 'ec2:DescribeLaunchTemplateVersions', scope: 'any', why: 'looks what QUILT_AWS_LAUNCH_TEMPLATE decides' },
-  { action: 'ec2:DescribeAvailabilityZones', scope: 'any', why: 'checks the zones of an order' },
-  { action: 'ec2:DescribeInstanceTypeOfferings', scope: 'any', why: 'checks the machine types of an order' },
-  { action: 'ec2:DescribeSpotPriceHistory', scope: 'any', why: 'reads what spot machines cost lately' },
-  { action: 'ec2:DescribeImages', scope: 'any', why: 'checks the image of an order and the size of its root volume' },
-  { action: 'ec2:DescribeAccountAttributes', scope: 'any', why: 'checks the limit of addresses and the default network' },
+  { action: 'ec2:ReleaseAddress', scope: 'marked', why: 'releases an address' },
+  { action: 'ec2:DescribeVolumes', scope: 'any', why: 'finds the retained volumes of a run' },
+  { action: 'ec2:DeleteVolume', scope: 'marked', why: 'deletes retained volumes' },
+  { action: 'iam:PassRole', scope: 'own-roles', why: 'gives instances the role of QUILT_AWS_INSTANCE_PROFILE, if it is set' },
+  { action: 'ec2:DescribeSubnets', scope: 'any', why: 'finds the VPC of QUILT_AWS_SUBNET, if it is set' },
+  { action: 'ec2:DescribeLaunchTemplateVersions', scope: 'any', why: 'reads the settings of QUILT_AWS_LAUNCH_TEMPLATE' },
+  { action: 'ec2:DescribeAvailabilityZones', scope: 'any', why: 'validates the requested zones' },
+  { action: 'ec2:DescribeInstanceTypeOfferings', scope: 'any', why: 'validates the requested instance types' },
+  { action: 'ec2:DescribeSpotPriceHistory', scope: 'any', why: 'reads recent spot prices' },
+  { action: 'ec2:DescribeImages', scope: 'any', why: 'validates the image and reads the size of its root volume' },
+  { action: 'ec2:DescribeAccountAttributes', scope: 'any', why: 'checks the Elastic IP quota and the default VPC' },
 ];
 
 interface Statement {
@@ -69,7 +70,7 @@ interface Statement {
 const actionsOf = (scope: Scope): readonly string[] => permissionRows.filter((row) => row.scope === scope).map(({ action }) => action);
 const MAKING = ['RunInstances', 'CreateSecurityGroup', 'AllocateAddress'];
 const MADE = ['instance', 'volume'];
-/** What a launch uses besides what it makes; the last ones only when the launch template says so. */
+/** Existing resources that a launch uses. The last ones apply only if the launch template refers to them. */
 const USED = [
   'image',
   'network-interface',
@@ -84,7 +85,7 @@ const USED = [
 ];
 const arnsOf = (kinds: readonly string[]): readonly string[] => kinds.map((kind) => `arn:*:ec2:*:*:${kind}/*`);
 
-/** Statements of an IAM policy, in the order of their names. */
+/** Returns the statements of the IAM policy. */
 function policyStatements(): readonly Statement[] {
   const hasMark = (where: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${where}/${MARKS.run}`]: 'false' } });
   return [
@@ -116,10 +117,10 @@ function policyStatements(): readonly Statement[] {
   ];
 }
 
-/** Images and snapshots of others have no account in their names. */
+/** The ARNs of images and snapshots have no account ID. */
 const publicImages = (arn: string): string => arn.replace(/:\*:(image|snapshot)\//, '::$1/').replace('ec2::', 'ec2:*::');
 
-/** The least policy as IAM takes it. */
+/** Returns the least-privilege policy as IAM JSON. */
 export function renderPolicy(): string {
   return JSON.stringify({ Version: '2012-10-17', Statement: policyStatements() }, null, 2);
 }

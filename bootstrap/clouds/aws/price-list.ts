@@ -1,19 +1,18 @@
-// What Amazon asks for machines, disks, addresses and traffic today, from the price list that it publishes for
-// everybody (docs.aws.amazon.com, "Reading the service price list file"): one CSV file a service and region, five lines
-// about the file, one with the columns' names, then a rate a line. That of EC2 has hundreds of megabytes, of which a few
-// hundred lines matter: it is read as it comes, and nothing of it is kept but those. Columns are found by name, because
-// their number grows.
+// Reads current prices of instances, volumes, addresses and egress from the public AWS price list ("Reading the service
+// price list file", docs.aws.amazon.com). There is one CSV file per service and region: five metadata lines, a header,
+// and one rate per line. The EC2 file has hundreds of megabytes, so it is streamed and only the few hundred relevant
+// lines are kept. Columns are found by name, because AWS adds new ones.
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import type { MachinePrice, PublicPrices } from '../../prices/table.ts';
 import { isRegion } from './partitions.ts';
 
 const HOST = 'https://pricing.us-east-1.amazonaws.com';
-/** Of one file, unpacked: several times what the largest has. */
+/** Limit on one decompressed file: several times the size of the largest. */
 const BYTES_MAX = 4e9;
-/** Of one file: on a slow line a file of hundreds of megabytes takes minutes. */
+/** Time limit per file. Hundreds of megabytes take minutes on a slow link. */
 const READ_MS_MAX = 15 * 60_000;
-/** No line of the list is near this long; an answer without line ends is not the list. */
+/** Far longer than any real line. A response without line breaks is not a price list. */
 const LINE_LENGTH_MAX = 100_000;
 const ABOUT_LINES_MAX = 20;
 
@@ -25,9 +24,9 @@ export interface PriceListInit {
 /** One rate, by column name. */
 type Rate = (column: string) => string;
 
-/** Problem: QUILT_PRICE_LIST. Prices of traffic and addresses are in files of their own: without them they are left out. */
+/** Fails with QUILT_PRICE_LIST. Egress and address prices come from separate files, and are omitted if those cannot be read. */
 export async function readPriceList({ region, environment }: PriceListInit): Promise<Result<PublicPrices>> {
-  if (!isRegion(region)) return fail(broken(`${region} is no region of Amazon's`));
+  if (!isRegion(region)) return fail(broken(`${region} is not an AWS region`));
   const origin = environment('AWS_ENDPOINT_URL_PRICING') ?? environment('AWS_ENDPOINT_URL') ?? HOST;
   const urlOf = (service: string): string => `${origin.replace(/\/+$/, '')}/offers/v1.0/aws/${service}/current/${region}/index.csv`;
   const machines = new Map<string, MachinePrice>();
@@ -40,7 +39,7 @@ export async function readPriceList({ region, environment }: PriceListInit): Pro
     if (known === undefined || known.onDemandUsdPerHour < usd) machines.set(machine.machineType, machine);
   });
   if (!listed.ok) return listed;
-  if (machines.size === 0) return fail(broken(`no machine in the list of ${region}`));
+  if (machines.size === 0) return fail(broken(`the list for ${region} has no instance types`));
   const addressUsdPerHour = await dearestRate(urlOf('AmazonVPC'), USAGE.address);
   const egressUsdPerGB = await dearestRate(urlOf('AWSDataTransfer'), USAGE.egress);
   return ok({
@@ -52,12 +51,12 @@ export async function readPriceList({ region, environment }: PriceListInit): Pro
   });
 }
 
-/** By usage type, which begins with the region's short name. Longer beginnings are of local zones. */
+/** Patterns for the usage type, which begins with the region's short code. Longer prefixes belong to Local Zones. */
 const USAGE = {
   machine: /^([A-Z0-9]+-)?BoxUsage:/,
   disk: /^([A-Z0-9]+-)?EBS:VolumeUsage\.gp3$/,
   address: /^([A-Z0-9]+-)?PublicIPv4:InUseAddress$/,
-  /** To the internet; other ends have other usage types. */
+  /** Transfer to the internet. Other destinations have other usage types. */
   egress: /^([A-Z0-9]+-)?DataTransfer-Out-Bytes$/,
 } as const;
 
@@ -71,7 +70,7 @@ async function dearestRate(url: string, usage: RegExp): Promise<number | undefin
   return read.ok ? dearest : undefined;
 }
 
-/** A machine that nobody else is on by contract costs more, and so does one with software or a reservation. */
+/** Accepts only plain Linux rates with shared tenancy. Dedicated tenancy, preinstalled software and reservations cost more. */
 function machineOf(rate: Rate, region: string, usd: number): MachinePrice | null {
   if (!USAGE.machine.test(rate('usageType')) || rate('Operating System') !== 'Linux' || rate('Tenancy') !== 'Shared') return null;
   if (rate('Pre Installed S/W') !== 'NA' || rate('CapacityStatus') !== 'Used' || rate('Unit') !== 'Hrs') return null;
@@ -82,13 +81,13 @@ function machineOf(rate: Rate, region: string, usd: number): MachinePrice | null
   return common.machineType === '' ? null : { ...common, ...(networkGbitS === null ? {} : { networkGbitS }) };
 }
 
-/** 'Up to 12.5 Gigabit', '12500 Megabit'; older types have words for it. */
+/** Parses 'Up to 12.5 Gigabit' or '12500 Megabit'. Returns null for older types, which have labels such as 'Moderate'. */
 function gigabits(text: string): number | null {
   const [, amount, unit] = /([\d.]+) (Giga|Mega)bit/i.exec(text) ?? [];
   return amount === undefined ? null : Number(amount) / (unit?.toLowerCase() === 'mega' ? 1000 : 1);
 }
 
-/** Calls back for each rate on demand in dollars that is not free. The value is the day of the list. */
+/** Calls `onRate` for each nonzero on-demand rate in US dollars. Returns the publication date of the list. */
 async function readRates(url: string, onRate: (rate: Rate, usd: number) => void): Promise<Result<string>> {
   let asOf = '';
   let columns: ReadonlyMap<string, number> | null = null;
@@ -99,10 +98,10 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
       const fields = fieldsOf(line);
       if (fields[0] === 'Publication Date') asOf = fields[1]?.slice(0, 10) ?? '';
       if (fields[0] === 'SKU') columns = new Map(fields.map((name, index) => [name.toLowerCase(), index]));
-      else if (lineCount > ABOUT_LINES_MAX) throw new Error('this is no price list');
+      else if (lineCount > ABOUT_LINES_MAX) throw new Error('the response is not a price list');
       return;
     }
-    // Nine lines of ten are reservations: not worth taking apart.
+    // Nine in ten lines are reservations, so skip them before parsing.
     if (!line.includes('"OnDemand"')) return;
     const fields = fieldsOf(line);
     const at = columns;
@@ -114,17 +113,17 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
     const answer = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(READ_MS_MAX) });
     if (!answer.ok || answer.body === null) {
       await answer.body?.cancel();
-      return fail(broken(`${url} answered ${answer.status}`));
+      return fail(broken(`${url} returned status ${answer.status}`));
     }
     await readLines(answer.body, onLine);
   } catch (error) {
     const { message, cause } = error as Error;
     return fail(broken(`${url}: ${cause instanceof Error ? cause.message : message}`));
   }
-  return /^\d{4}-\d\d-\d\d$/.test(asOf) && columns !== null ? ok(asOf) : fail(broken(`${url} is no price list`));
+  return /^\d{4}-\d\d-\d\d$/.test(asOf) && columns !== null ? ok(asOf) : fail(broken(`${url} is not a price list`));
 }
 
-/** No field has a line end in it. */
+/** Assumes that no field contains a line break. */
 async function readLines(body: ReadableStream<Uint8Array>, onLine: (line: string) => void): Promise<void> {
   const decoder = new TextDecoder();
   let rest = '';
@@ -134,18 +133,18 @@ async function readLines(body: ReadableStream<Uint8Array>, onLine: (line: string
     if (byteCount > BYTES_MAX) throw new Error(`more than ${BYTES_MAX / 1e9} GB`);
     const lines = (rest + decoder.decode(bytes, { stream: true })).split('\n');
     rest = lines.pop() ?? '';
-    if (rest.length > LINE_LENGTH_MAX) throw new Error('this is no price list');
+    if (rest.length > LINE_LENGTH_MAX) throw new Error('the response is not a price list');
     for (const line of lines) onLine(line);
   }
   if (rest !== '') onLine(rest);
 }
 
-/** Of one line of RFC 4180. */
+/** Splits one CSV line into fields (RFC 4180). */
 const fieldsOf = (line: string): string[] =>
   [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,"\r]*))/g)].map(([, quoted, plain = '']) => quoted?.replaceAll('""', '"') ?? plain);
 
 const broken = (message: string): Problem => ({
   code: 'QUILT_PRICE_LIST',
   message: `aws price list: ${message}`,
-  hint: 'estimates go on with the prices they had; `quilt-swarm prices` shows them and their age',
+  hint: 'estimates use the previous prices; `quilt-swarm prices` shows them and their age',
 });

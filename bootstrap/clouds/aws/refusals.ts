@@ -1,7 +1,7 @@
-// EC2's error codes as refusals (bootstrap/cloud.ts): which cause each has, which decides between plan B, another try
-// and giving up, and what the operator does next. Source: "Error codes for the Amazon EC2 API" and the common errors of
-// the query API. A code that is not in the table is the vendor's, shown as it came; network errors of Node and
-// credential errors of the vendor's library are in it too.
+// Maps EC2 error codes to a `CloudError` (bootstrap/cloud.ts): a cause, which decides between fallback, retry and
+// failure, and a hint for the operator. Sources: "Error codes for the Amazon EC2 API" and the common errors of the
+// Query API. The table also covers Node's network errors and the SDK's credential errors. An unknown code is shown
+// unchanged.
 
 import type { Refusal, RefusalCause } from '../../cloud.ts';
 
@@ -11,26 +11,26 @@ interface Row {
   readonly hint: string;
 }
 
-const ANOTHER_PLACE = 'name more zones or machine types in --on, or the other market';
-const RAISE = 'ask for a higher limit in the Service Quotas console of the region, or order less';
+const ANOTHER_PLACE = 'list more zones or instance types in --on, or use the other market';
+const RAISE = 'request a higher quota in the Service Quotas console of the region, or launch fewer instances';
 const RENEW = 'renew the credentials (for single sign-on: aws sso login) and try again';
 
 const OPT_IN =
-  'the region may have to be switched on for the account (aws account enable-region), and then takes session tokens of its own STS endpoint only (AWS_STS_REGIONAL_ENDPOINTS=regional)';
-/** Ended by a fault that EC2 does not take for its own. */
+  'the region may need to be enabled for the account (aws account enable-region), and then only accepts session tokens from its regional STS endpoint (AWS_STS_REGIONAL_ENDPOINTS=regional)';
+/** Termination reason for a failure that EC2 attributes to the client. */
 const CLIENT_FAULT = 'Client.InternalError';
 
-/** A machine that is gone, or not known everywhere yet. */
+/** The instance no longer exists, or is not visible yet. */
 export const NO_INSTANCE = ['InvalidInstanceID.NotFound'];
-/** A security group that is not there, or not everywhere yet. */
+/** The security group does not exist, or is not visible yet. */
 export const NO_GROUP = ['InvalidGroup.NotFound', 'InvalidGroupId.NotFound', 'InvalidSecurityGroupID.NotFound'];
 
-/** What is asked for would stand in the default network, and the region has none. */
+/** The request needs the default VPC, and the region has none. */
 export const NO_NETWORK = ['VPCIdNotSpecified', 'DefaultVpcDoesNotExist', 'MissingInput'];
-export const NAME_A_SUBNET = 'name a subnet of yours, QUILT_AWS_SUBNET=subnet-..., or make a default network: aws ec2 create-default-vpc';
+export const NAME_A_SUBNET = 'set QUILT_AWS_SUBNET=subnet-..., or create a default VPC: aws ec2 create-default-vpc';
 
 export const refusalRows: readonly Row[] = [
-  // EC2 says most of them with HTTP 500 or 503, so they must be known by name: they do not pass by themselves.
+  // EC2 returns most of these with HTTP 500 or 503. They are matched by code, because a retry does not help.
   {
     codes: [
       ...['InsufficientInstanceCapacity', 'InsufficientHostCapacity', 'InsufficientCapacityOnHost', 'InsufficientCapacity'],
@@ -43,14 +43,18 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['VolumeTypeNotAvailableInZone'],
     cause: 'capacity',
-    hint: `the zone does not have the kind of disk that the image or launch template asks for: ${ANOTHER_PLACE}`,
+    hint: `the zone lacks the volume type that the image or launch template requires: ${ANOTHER_PLACE}`,
   },
   {
     codes: ['ReservationCapacityExceeded'],
     cause: 'capacity',
     hint: `the capacity reservation of the launch template is full: enlarge it, or ${ANOTHER_PLACE}`,
   },
-  { codes: ['Unsupported', 'InstanceTypeNotSupported'], cause: 'capacity', hint: `the zone does not have the type: ${ANOTHER_PLACE}` },
+  {
+    codes: ['Unsupported', 'InstanceTypeNotSupported'],
+    cause: 'capacity',
+    hint: `the zone does not offer the instance type: ${ANOTHER_PLACE}`,
+  },
   {
     codes: ['VcpuLimitExceeded', 'InstanceLimitExceeded', 'MaxSpotInstanceCountExceeded', 'SpotInstanceCountLimitExceeded'],
     cause: 'quota',
@@ -59,7 +63,7 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['AddressLimitExceeded'],
     cause: 'quota',
-    hint: 'release elastic addresses, or ask for a higher limit in the Service Quotas console',
+    hint: 'release Elastic IP addresses, or request a higher quota in the Service Quotas console',
   },
   { codes: ['VolumeLimitExceeded', 'SecurityGroupLimitExceeded', 'NetworkInterfaceLimitExceeded'], cause: 'quota', hint: RAISE },
   {
@@ -77,12 +81,12 @@ export const refusalRows: readonly Row[] = [
       'PriorRequestNotComplete',
     ],
     cause: 'throttled',
-    hint: 'other programs use the same account; try again in some minutes',
+    hint: 'other clients share the API rate limit of this account; try again in a few minutes',
   },
   {
     codes: ['InternalError', 'InternalFailure', 'ServiceUnavailable', 'Unavailable', 'RequestTimeout', 'InsufficientDataError'],
     cause: 'vendor',
-    hint: 'EC2 has a fault; look at its status page and try again',
+    hint: 'EC2 had an internal error; check its status page and try again',
   },
   {
     codes: ['RequestExpired', 'RequestTimeTooSkewed', 'InvalidSignatureException'],
@@ -93,7 +97,7 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['AuthFailure', 'InvalidClientTokenId', 'UnrecognizedClientException', 'SignatureDoesNotMatch', 'MissingAuthenticationToken'],
     cause: 'credentials',
-    hint: `check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; if they are right elsewhere, ${OPT_IN}`,
+    hint: `check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; if they work in other regions, ${OPT_IN}`,
   },
   {
     codes: ['CredentialsProviderError', 'TokenProviderError', 'ProcessCredentialsError'],
@@ -103,12 +107,12 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['ERR_INVALID_CHAR'],
     cause: 'credentials',
-    hint: 'there is a line end or a strange character within AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_SESSION_TOKEN: set it again',
+    hint: 'AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY or AWS_SESSION_TOKEN contains a line break or an invalid character: set it again',
   },
   {
     codes: ['NoCode'],
     cause: 'credentials',
-    hint: 'start it at a terminal, which asks for the code; or log in first: eval "$(aws configure export-credentials --format env)"',
+    hint: 'run the command in a terminal to enter the MFA code, or log in first: eval "$(aws configure export-credentials --format env)"',
   },
   {
     codes: ['OptInRequired', 'PendingVerification', 'Blocked'],
@@ -118,32 +122,32 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['OperationNotPermitted'],
     cause: 'permission',
-    hint: 'is the machine protected? aws ec2 modify-instance-attribute --no-disable-api-termination (and --no-disable-api-stop) --instance-id i-...',
+    hint: 'if the instance has termination protection, run: aws ec2 modify-instance-attribute --no-disable-api-termination (and --no-disable-api-stop) --instance-id i-...',
   },
   {
     codes: [CLIENT_FAULT, 'CustomerKeyHasBeenRevoked'],
     cause: 'permission',
-    hint: 'as a rule the key that a disk is encrypted with may not be used: bootstrap/LAUNCH.md has the rights for it',
+    hint: 'usually the KMS key that encrypts a volume may not be used: bootstrap/LAUNCH.md lists the required permissions',
   },
   {
     codes: ['UnauthorizedOperation', 'AccessDenied', 'AccessDeniedException', 'Client.UnauthorizedOperation'],
     cause: 'permission',
-    hint: 'give the user the policy that doctor --cloud aws --rights prints; it lets machines have roles named quilt-... only',
+    hint: 'attach the policy that doctor --cloud aws --rights prints to the user; it only allows instance roles named quilt-...',
   },
   {
     codes: ['AuthFailure.ServiceLinkedRoleCreationNotPermitted'],
     cause: 'permission',
-    hint: 'once for each account: aws iam create-service-linked-role --aws-service-name spot.amazonaws.com',
+    hint: 'run once per account: aws iam create-service-linked-role --aws-service-name spot.amazonaws.com',
   },
   {
     codes: ['InvalidAMIID.NotFound', 'InvalidAMIID.Malformed', 'InvalidAMIID.Unavailable', 'InvalidParameter.ImageId'],
     cause: 'not-found',
-    hint: 'an image belongs to one region: give an ami-... of this one, or leave --image away',
+    hint: 'images are regional: use an ami-... from this region, or omit --image',
   },
   {
     codes: ['InvalidKeyPair.NotFound'],
     cause: 'not-found',
-    hint: 'QUILT_AWS_KEY_NAME names a key pair of another region, or none',
+    hint: 'the key pair in QUILT_AWS_KEY_NAME does not exist in this region',
   },
   {
     codes: [
@@ -151,33 +155,37 @@ export const refusalRows: readonly Row[] = [
       'InvalidLaunchTemplateId.VersionNotFound',
     ],
     cause: 'not-found',
-    hint: 'QUILT_AWS_LAUNCH_TEMPLATE names a template of another region, or none',
+    hint: 'the template in QUILT_AWS_LAUNCH_TEMPLATE does not exist in this region',
   },
   {
     codes: ['InvalidSubnetID.NotFound', 'InvalidSubnetId.NotFound', 'InvalidSubnet'],
     cause: 'not-found',
-    hint: 'QUILT_AWS_SUBNET names a subnet that is gone: aws ec2 describe-subnets shows those that there are',
+    hint: 'a subnet in QUILT_AWS_SUBNET no longer exists: list the existing ones with aws ec2 describe-subnets',
   },
-  { codes: ['InvalidInstanceType', 'InvalidInstanceType.NotFound'], cause: 'not-found', hint: 'take a machine type that the region has' },
+  {
+    codes: ['InvalidInstanceType', 'InvalidInstanceType.NotFound'],
+    cause: 'not-found',
+    hint: 'use an instance type that the region offers',
+  },
   {
     codes: [...NO_INSTANCE, ...NO_GROUP, 'InvalidAllocationID.NotFound', 'InvalidAssociationID.NotFound'],
     cause: 'not-found',
-    hint: 'EC2 does not show it yet, or it is gone: try again',
+    hint: 'the resource is not visible yet, or was deleted: try again',
   },
   {
     codes: NO_NETWORK,
     cause: 'invalid',
-    hint: `the region has no default network: ${NAME_A_SUBNET}`,
+    hint: `the region has no default VPC: ${NAME_A_SUBNET}`,
   },
   {
     codes: ['IdempotentParameterMismatch', 'IdempotentInstanceTerminated'],
     cause: 'invalid',
-    hint: 'this run id was launched with another order before: take a new one, or quilt-swarm reap it',
+    hint: 'this run ID was already launched with different parameters: use a new one, or clean it up with quilt-swarm reap',
   },
   {
     codes: ['ENOTFOUND', 'EAI_AGAIN'],
     cause: 'unreachable',
-    hint: 'check the region, AWS_ENDPOINT_URL_EC2 and the name server',
+    hint: 'check the region, AWS_ENDPOINT_URL_EC2 and DNS',
   },
   {
     codes: [
@@ -192,36 +200,36 @@ export const refusalRows: readonly Row[] = [
       'UND_ERR_SOCKET',
     ],
     cause: 'unreachable',
-    hint: 'check the network, a proxy, and AWS_ENDPOINT_URL_EC2',
+    hint: 'check the network, any proxy, and AWS_ENDPOINT_URL_EC2',
   },
 ];
 
 const rowByCode: ReadonlyMap<string, Row> = new Map(refusalRows.flatMap((row) => row.codes.map((code) => [code, row] as const)));
-/** Of codes that are not in the table, by their form. Wrong ids and parameters would be the same at the next try. */
+/** Patterns for codes that are not in the table. Invalid IDs and parameters would fail again on a retry. */
 const FORMS: readonly (readonly [RegExp, RefusalCause, string | null])[] = [
   [/^Insufficient/, 'capacity', ANOTHER_PLACE],
   [/LimitExceeded$/, 'quota', RAISE],
   [/^(Client\.|Invalid|Missing|Unknown|Malformed|Unsupported)/, 'invalid', null],
 ];
-/** The vendor's clock and ours may differ by this much before it refuses signatures. */
+/** Clock skew above which AWS rejects signatures. */
 const SKEW_MS_MAX = 5 * 60_000;
 
-/** A refusal that remembers the vendor's code. */
+/** A `CloudError` with the EC2 error code. */
 export interface Ec2Refusal extends Refusal {
   readonly vendorCode: string;
-  /** Something on the way to EC2 failed (HTTP 500, 502, 503, 504) without a code of EC2's: the next try may pass. */
+  /** True for HTTP 500, 502, 503 or 504 without a known EC2 code. A retry may succeed. */
   readonly isPassing: boolean;
 }
 
-/** EC2 has no code of its own for it. */
+/** EC2 has no dedicated code for this error. */
 const NO_PROFILE =
-  'QUILT_AWS_INSTANCE_PROFILE names no instance profile of this account, or one made a moment ago: aws iam list-instance-profiles';
+  'the profile in QUILT_AWS_INSTANCE_PROFILE does not exist in this account, or was only just created: check with aws iam list-instance-profiles';
 
-/** What an organisation forbids no policy of a user allows. */
+/** No user policy can override an organization's explicit deny. */
 const DENIED =
-  'a policy forbids it, whatever else is allowed: as a rule of the organisation, which wants tags (QUILT_AWS_TAGS=NAME=VALUE,...), or other regions or machine types';
-const FOREIGN = 'something on the way answers in its place: a proxy, a firewall, or what AWS_ENDPOINT_URL_EC2 names';
-/** The library's words for an answer that is not of the API's form. */
+  'a policy explicitly denies this: usually an organization policy that requires tags (QUILT_AWS_TAGS=NAME=VALUE,...) or restricts regions or instance types';
+const FOREIGN = 'another server responded instead of EC2: check for a proxy or firewall, and check AWS_ENDPOINT_URL_EC2';
+/** Matches the SDK's messages for a response that is not in the API's format. */
 const NOT_OF_EC2 = /\$response|Deserialization error/;
 
 const PASSING = [500, 502, 503, 504];
@@ -235,8 +243,8 @@ interface ErrorLike {
 }
 
 /**
- * Why a machine ended (StateReason.Code), as a code of the table. What begins with Client is no fault of EC2's, so it
- * keeps that beginning where the rest would say so.
+ * Converts a termination reason (StateReason.Code) to a code in the table. The Client prefix is kept where the bare
+ * code would blame EC2 or is unknown.
  */
 export function nameOfReason(code: string): string {
   const name = code.replace(/^(Server|Client)\./, '');
@@ -244,15 +252,15 @@ export function nameOfReason(code: string): string {
   return code.startsWith('Client.') && !isKnown ? code : name;
 }
 
-/** The vendor's code; for an error of the network, the system's. */
+/** Returns the AWS error code, or the system error code for a network error. */
 export function codeOf(error: unknown): string {
   const { name = 'Error', code } = error as ErrorLike;
   return !rowByCode.has(name) && code !== undefined && rowByCode.has(code) ? code : name;
 }
 
 /**
- * `action` is what was asked, `wallNowMs` the clock here: compared to the answer's, it tells a wrong clock from wrong
- * credentials.
+ * Converts an SDK error for `action`. The local time `wallNowMs` is compared with the response's Date header to
+ * distinguish clock skew from bad credentials.
  */
 export function refusalOf(action: string, error: unknown, wallNowMs: number): Ec2Refusal {
   const vendorCode = codeOf(error);
@@ -262,15 +270,15 @@ export function refusalOf(action: string, error: unknown, wallNowMs: number): Ec
   const row = rowByCode.get(vendorCode) ?? (isPassing ? rowByCode.get('InternalError') : undefined);
   const [, formCause = 'vendor', formHint = null] = FORMS.find(([form]) => form.test(vendorCode)) ?? [];
   const cause = row?.cause ?? formCause;
-  const unknown = /iamInstanceProfile/.test(message) ? NO_PROFILE : 'look the code up in "Error codes for the Amazon EC2 API"';
+  const unknown = /iamInstanceProfile/.test(message) ? NO_PROFILE : 'look up the code in "Error codes for the Amazon EC2 API"';
   const isForeign = NOT_OF_EC2.test(message);
   const hint = isForeign ? FOREIGN : /explicit deny/.test(message) ? DENIED : (row?.hint ?? formHint ?? unknown);
   const refusal = { code: `QUILT_AWS_${cause.replace('-', '_').toUpperCase()}` as const, vendorCode, cause, isPassing };
   const name = isPassing ? `HTTP ${status}` : vendorCode;
-  const said = `aws ${action}: ${name}: ${isForeign ? "the answer is none of EC2's" : message.slice(0, 500)}`;
+  const said = `aws ${action}: ${name}: ${isForeign ? 'the response is not from EC2' : message.slice(0, 500)}`;
   const skewMs = cause === 'credentials' ? wallNowMs - Date.parse($response?.headers?.date ?? '') : 0;
   if (Number.isNaN(skewMs)) return { ...refusal, message: said, hint };
-  // EC2's word for credentials that have expired, too.
+  // EC2 also returns RequestExpired for expired credentials.
   if (Math.abs(skewMs) <= SKEW_MS_MAX) return { ...refusal, message: said, hint: vendorCode === 'RequestExpired' ? RENEW : hint };
   const seconds = Math.round(Math.abs(skewMs) / 1000);
   const wrongClock = `this computer's clock is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'} AWS's`;

@@ -1,6 +1,6 @@
-// The root volume of an order's instances. It stays as the image has it unless the run's data needs more. A launch
-// template that describes the root volume decides alone, because a mapping in the request would replace its settings,
-// such as encryption.
+// Sizes the root volume of instances. The image's size is kept unless the run's data needs more. A root volume defined
+// in the launch template is never overridden, because a mapping in the request would replace its settings, such as
+// encryption.
 
 import type { LaunchOrder } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
@@ -13,7 +13,7 @@ interface RootDevice {
   readonly sizeGB: number;
 }
 
-/** Of Debian's images. */
+/** The root device of Debian's images. */
 const DEFAULT_ROOT: RootDevice = { name: '/dev/xvda', sizeGB: 8 };
 
 const refused = (message: string, hint: string): Answer<never> => ({
@@ -34,8 +34,8 @@ export async function rootVolumeFor(call: CallEc2, order: LaunchOrder, extras: O
   if (sizeGB >= neededGB) return { ok: true, value: null };
   if (fixed !== undefined) {
     return refused(
-      `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, and this run needs ${neededGB} GB`,
-      'make a version with a larger root volume, and name it: QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
+      `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, but this run needs ${neededGB} GB`,
+      'create a template version with a larger root volume, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
     );
   }
   return { ok: true, value: { DeviceName: root.value.name, Ebs: { VolumeSize: neededGB, VolumeType: 'gp3', DeleteOnTermination: true } } };
@@ -47,8 +47,8 @@ async function rootDeviceOf(call: CallEc2, image: string | null, neededGB: numbe
   if (found?.ok === false) return found;
   const { RootDeviceName: name, BlockDeviceMappings = [] } = found?.value.Images?.[0] ?? {};
   if (name === undefined) {
-    const message = `this run needs a root volume of ${neededGB} GB, and the root device of the image ${image} is not known`;
-    return refused(message, 'name the image by its id: --image ami-...');
+    const message = `this run needs a root volume of ${neededGB} GB, but the root device of image ${image} is unknown`;
+    return refused(message, 'specify the image by its ID: --image ami-...');
   }
   return { ok: true, value: { name, sizeGB: BlockDeviceMappings.find(({ DeviceName }) => DeviceName === name)?.Ebs?.VolumeSize ?? 0 } };
 }

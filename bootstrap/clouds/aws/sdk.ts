@@ -1,8 +1,7 @@
-// The vendor's library, and the only file that knows it: one client for each region. Endpoint and keys come from the
-// environment that the cloud was given; where it names none, the library's own chain finds credentials (profile, single
-// sign-on, instance role), and login.ts keeps them. The library's own retries are off, because calls.ts does them with
-// the clock and the randomness of this program. It takes a third of a second and 140 MB to load, so it is loaded when a
-// cloud is created.
+// The only module that uses the AWS SDK, with one client per region. The endpoint and keys come from the injected
+// environment; without keys, the SDK's credential chain (profile, SSO, instance role) finds them and login.ts holds
+// them. SDK retries are disabled, because calls.ts retries with the injected clock and randomness. The SDK takes a
+// third of a second and 140 MB to load, so it is loaded on demand.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { proxySettings } from '../../../node/base/proxy-settings.ts';
@@ -12,14 +11,14 @@ import type { OnVendorTime, SendToEc2 } from './shapes.ts';
 
 export interface SdkInit extends Pick<CloudComponents, 'environment' | 'askLine'> {
   readonly region: string;
-  /** Of `openLogin`. Default: one of its own. */
+  /** A login from `openLogin`. By default the client creates one. */
   readonly login?: Login;
   readonly onVendorTime?: OnVendorTime;
-  /** For a whole answer; without one in this time the call failed. */
+  /** Timeout for a complete response. */
   readonly answerMsMax?: number;
 }
 
-/** A dead peer is noticed after this; EC2 answers RunInstances of a batch in seconds. */
+/** Timeouts that detect a dead peer. EC2 responds to a RunInstances batch within seconds. */
 const CONNECT_MS = 10_000;
 const REQUEST_MS = 60_000;
 
@@ -28,7 +27,7 @@ interface Answered {
 }
 type Handler = (request: unknown) => Promise<Answered>;
 
-/** Of the library, as far as it is used: a client of a region, and a class for each action. */
+/** The part of the SDK that is used: a regional client, and a command class per action. */
 interface Library {
   readonly EC2Client: new (
     config: object,
@@ -37,31 +36,31 @@ interface Library {
     readonly middlewareStack: { add(middleware: (next: Handler) => Handler, options: object): void };
     readonly config: {
       credentials(): Promise<Keys>;
-      /** Of @smithy/core, for a service by its signing name. */
+      /** Returns the @smithy/core signer for a service's signing name. */
       signer(scheme: never): Promise<{ sign(request: never): Promise<{ readonly headers: Readonly<Record<string, string>> }> }>;
     };
   };
   readonly commands: Readonly<Record<string, (new (input: unknown) => unknown) | undefined>>;
 }
 
-/** Problem: QUILT_AWS_LIBRARY. */
+/** Fails with QUILT_AWS_LIBRARY. */
 export async function loadLibrary(): Promise<Result<Library>> {
   try {
     const library = await import('@aws-sdk/client-ec2');
     return ok({ EC2Client: library.EC2Client as unknown as Library['EC2Client'], commands: library as unknown as Library['commands'] });
   } catch (error) {
-    const message = `aws: the vendor's library does not load: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_AWS_LIBRARY', message, hint: 'install @aws-sdk/client-ec2 beside quilt-swarm' });
+    const message = `aws: cannot load the AWS SDK: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_AWS_LIBRARY', message, hint: 'install @aws-sdk/client-ec2 next to quilt-swarm' });
   }
 }
 
 export interface Client {
   readonly send: SendToEc2;
-  /** Headers of a POST to another service of the region, signed with the same credentials. */
+  /** Returns the headers of a POST to another service in the region, signed with the same credentials. */
   sign(service: string, url: URL, body: string): Promise<Readonly<Record<string, string>>>;
 }
 
-/** Pasted into the settings of a CI, a key easily has a line end. */
+/** Trims the values, because a key pasted into CI settings often ends in a line break. */
 function keysIn(environment: SdkInit['environment']): (Keys & { readonly secretAccessKey: string }) | null {
   const [accessKeyId, secretAccessKey, sessionToken] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map((name) =>
     environment(name)?.trim(),
@@ -75,14 +74,16 @@ export function openLogin({ EC2Client }: Library, { environment, askLine, region
   if (keys !== null) return createLogin(() => async () => keys);
   const requestHandler = handlerOf(environment, REQUEST_MS);
   const mfaCodeProvider = (device: string): Promise<string> => askCode(device, askLine);
-  // The last two are options of the library's chain, which gets them from the client.
+  // The client passes the last two options on to the SDK's credential chain.
   return createLogin((): FindKeys => new EC2Client({ region, requestHandler, mfaCodeProvider, ignoreCache: true }).config.credentials);
 }
 
 async function askCode(device: string, askLine: CloudComponents['askLine']): Promise<string> {
-  const code = await askLine?.(`code of ${device}: `);
+  const code = await askLine?.(`MFA code for ${device}: `);
   if (code !== undefined && code !== null) return code.trim();
-  throw Object.assign(new Error(`the profile wants a code of ${device}, and there is no terminal to ask at`), { name: 'NoCode' });
+  throw Object.assign(new Error(`the profile requires an MFA code for ${device}, but there is no terminal to prompt at`), {
+    name: 'NoCode',
+  });
 }
 
 function handlerOf(environment: SdkInit['environment'], answerMsMax: number): object {
@@ -91,7 +92,7 @@ function handlerOf(environment: SdkInit['environment'], answerMsMax: number): ob
   return {
     connectionTimeout: CONNECT_MS,
     requestTimeout: answerMsMax,
-    // Without it the library only warns of a request that takes too long, and waits for ever.
+    // Without this, the SDK only warns about a slow request and waits forever.
     throwOnRequestTimeout: true,
     ...(agent === null ? {} : { httpAgent: agent, httpsAgent: agent }),
   };
@@ -105,7 +106,7 @@ export function openClient(library: Library, init: SdkInit): Client {
     maxAttempts: 1,
     requestHandler: handlerOf(environment, answerMsMax),
     ...(endpoint === undefined ? {} : { endpoint }),
-    // By this mark the library asks for them each time.
+    // This flag stops the SDK from caching the credentials itself.
     credentials: Object.assign(() => login.keys(), { memoized: true }),
   });
   const tellTime =
@@ -119,7 +120,7 @@ export function openClient(library: Library, init: SdkInit): Client {
   client.middlewareStack.add(tellTime, { step: 'deserialize', name: 'tellTime' });
   const send = async (name: string, input: unknown): Promise<unknown> => {
     const Command = library.commands[`${name}Command`];
-    if (Command === undefined) throw new Error(`the library has no ${name}Command`);
+    if (Command === undefined) throw new Error(`the AWS SDK has no ${name}Command`);
     const keys = await login.keys();
     try {
       return await client.send(new Command(input));

@@ -1,6 +1,5 @@
-// What this cloud uses of the EC2 API: the actions with the fields that are sent and read, no others. The names are
-// those of the EC2 API reference and of the vendor's library, so that the library's client fits as it is. The library
-// is not needed to read or test anything but sdk.ts.
+// Types for the subset of the EC2 API that the provider uses. The names match the EC2 API reference and the AWS SDK, so
+// the SDK's client satisfies them directly. Only sdk.ts needs the SDK itself.
 
 export interface Tag {
   readonly Key?: string | undefined;
@@ -52,7 +51,7 @@ export interface Volume {
   readonly Tags?: readonly Tag[] | undefined;
 }
 
-/** One of both. */
+/** Exactly one of the two fields is set. */
 export interface InstanceProfile {
   readonly Arn?: string | undefined;
   readonly Name?: string | undefined;
@@ -81,7 +80,7 @@ export interface Image {
   readonly BlockDeviceMappings?: readonly BlockDevice[] | undefined;
 }
 
-/** The parts of a launch template that decide how instances end, how they are billed, and how large their disks are. */
+/** The launch template fields that affect termination, billing and disk size. */
 export interface TemplateData {
   readonly BlockDeviceMappings?: readonly BlockDevice[] | undefined;
   readonly IamInstanceProfile?: InstanceProfile | undefined;
@@ -155,7 +154,7 @@ export interface Ec2Actions {
     input: DryRun & {
       readonly GroupName: string;
       readonly Description: string;
-      /** Left out: the default network. */
+      /** If absent, the default VPC is used. */
       readonly VpcId?: string;
       readonly TagSpecifications: readonly TagSpecification[];
     };
@@ -165,7 +164,7 @@ export interface Ec2Actions {
     input: Paged & { readonly Filters?: readonly Filter[] };
     output: Page & { readonly SecurityGroups?: readonly SecurityGroup[] | undefined };
   };
-  /** Answers in one page what an operator names. */
+  /** The subnets that an operator lists fit in one page. */
   DescribeSubnets: { input: { readonly Filters: readonly Filter[] }; output: { readonly Subnets?: readonly Subnet[] | undefined } };
   DescribeLaunchTemplateVersions: {
     input: { readonly LaunchTemplateId?: string; readonly LaunchTemplateName?: string; readonly Versions: readonly string[] };
@@ -180,7 +179,7 @@ export interface Ec2Actions {
     output: { readonly AllocationId?: string | undefined; readonly PublicIp?: string | undefined };
   };
   AssociateAddress: { input: { readonly AllocationId: string; readonly InstanceId: string }; output: object };
-  /** Not paged by the vendor. */
+  /** EC2 does not paginate this action. */
   DescribeAddresses: {
     input: { readonly Filters?: readonly Filter[] };
     output: { readonly Addresses?: readonly Address[] | undefined };
@@ -233,10 +232,10 @@ export interface Ec2Actions {
 
 export type ActionName = keyof Ec2Actions;
 
-/** One request, no retry. Rejects with an error whose `name` is the vendor's code, or the network's. */
+/** Sends one request without retries. Rejects with an error whose `name` is the AWS or network error code. */
 export type SendToEc2 = <Name extends ActionName>(name: Name, input: Ec2Actions[Name]['input']) => Promise<Ec2Actions[Name]['output']>;
 
-/** Hears what time it was at EC2, with each answer. */
+/** Receives the server time of each EC2 response. */
 export type OnVendorTime = (wallMs: number) => void;
 
 export const tagOf = (tags: readonly Tag[] | undefined, key: string): string | undefined => tags?.find((tag) => tag.Key === key)?.Value;

@@ -1,5 +1,5 @@
-// What spot machines cost lately, from EC2's own history: the highest of the last day over all zones, so that an
-// estimate made from it stays a ceiling while the market is calm.
+// Reads recent spot prices from EC2's price history. It uses the highest price of the last day across all zones, so
+// that an estimate remains an upper bound while prices are stable.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CallEc2 } from './calls.ts';
@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 const PAGE = 1000;
 const PAGES_MAX = 100;
 
-/** US dollars an hour by machine type; a type without history is left out. */
+/** Returns US dollars per hour by instance type. Types without a history are omitted. */
 export async function spotPricesOf(
   call: CallEc2,
   machineTypes: readonly string[],

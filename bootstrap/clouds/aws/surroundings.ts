@@ -1,5 +1,5 @@
-// Groups, elastic addresses and disks of all runs in a region, as they are marked. They outlive the machines that they were
-// made for when a launcher died; of disks only those that were to be kept, and that no machine has.
+// Lists the tagged security groups, Elastic IP addresses and volumes of all runs in a region. They outlive their
+// instances if a launcher dies. Only retained, unattached volumes are included.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { MARKS, type Surrounding } from '../../cloud.ts';

@@ -1,8 +1,9 @@
-// Calls of the Compute Engine API (REST, v1) over plain fetch: one call with its token, its retries and its time limit;
-// lists with their pages; operations until they are done. What passes by itself (throttling, 5xx, the network, a token
-// that has ended) is tried again with growing pauses, so every call that makes something must be safe to repeat: the
-// caller gives a request id. A call in flight is never torn: an abort takes effect at the next pause, so that nothing
-// is made that nobody knows of.
+// A client for the Compute Engine REST API (v1) on plain fetch: authenticated calls with retries and timeouts,
+// pagination, and waiting for operations.
+//
+// Transient failures (throttling, 5xx, network errors, an expired token) are retried with exponential backoff, so every
+// call that creates a resource must be idempotent: the caller supplies a request ID. An abort never cancels a call in
+// flight. It takes effect at the next backoff, so no resource is created unnoticed.
 
 import { retryWaits } from '../../../node/base/retry.ts';
 import { takeTurns } from '../../../node/base/turns.ts';
@@ -21,22 +22,22 @@ export interface Operation {
 
 export interface CallInit {
   readonly method?: 'GET' | 'POST' | 'DELETE';
-  /** Below /compute/v1/. */
+  /** Path relative to /compute/v1/. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
-  /** For messages: what is being done. */
+  /** Description of the action, for error messages. */
   readonly doing: string;
   readonly signal?: AbortSignal;
-  /** Asked when the call's turn comes; false = it is not made, and its answer is a refusal. */
+  /** Checked when the call leaves the queue. If it returns false, the call is skipped and yields an error. */
   readonly isWanted?: () => boolean;
-  /** A throttled call is not repeated after this time. */
+  /** Deadline after which a throttled call is not retried. */
   readonly untilWallMs?: number | undefined;
 }
 
 /**
- * What a list that many operations share says about one of them. `unknown` means that only the operation itself can tell,
- * and a refusal means that the list could not be read.
+ * The state of one operation, as inferred from a shared list. `unknown` means that the operation itself must be polled,
+ * and an error means that the list could not be read.
  */
 export type Progress = 'done' | 'running' | 'unknown' | Refusal;
 
@@ -50,7 +51,7 @@ export interface FinishInit {
   readonly watch?: (() => Promise<Progress>) | undefined;
 }
 
-/** `isUnknown`: the wait ended before the operation did, so the operation may still succeed. */
+/** `isUnknown` means that the wait ended before the operation did, so the operation may still succeed. */
 export type Finished = Answer<null> & { readonly isUnknown?: true };
 
 interface Page {
@@ -59,20 +60,21 @@ interface Page {
 
 export interface ComputeApi {
   call<T>(init: CallInit): Promise<Answer<T>>;
-  /** Waits until the operation is done. A poll that fails says nothing about the operation, and is repeated. */
+  /** Waits until the operation is done. A failed poll does not indicate the operation's state, and is retried. */
   finish(operation: Operation, init: FinishInit): Promise<Finished>;
   /** Waits before poll number `polls`, counted from 0. Returns false if the signal aborted the wait. */
   pauseBeforePoll(polls: number, signal?: AbortSignal): Promise<boolean>;
-  /** All pages. */
+  /** Fetches all pages of a list. */
   pages<T extends Page>(init: CallInit): Promise<Answer<readonly T[]>>;
 }
 
-/** All instances of a launch start at the same time; only their calls wait for each other. */
+/** All instances of a launch start concurrently; only their API calls are queued. */
 const CALLS_AT_ONCE = 16;
 const TRIES_MAX = 6;
 /**
- * Rate quotas refill only once a minute (cloud.google.com/compute/api-quota), so throttled tries are counted separately.
- * Reads wait at least 95 s. Writes wait at least 9 minutes, because a large order can need the quota of several minutes.
+ * Rate quotas refill only once a minute (cloud.google.com/compute/api-quota), so throttled attempts are counted
+ * separately. Reads wait at least 95 s. Writes wait at least 9 minutes, because a large launch can need the quota of
+ * several minutes.
  */
 const THROTTLED_TRIES_MAX = { GET: 14, POST: 60, DELETE: 60 };
 const pauseMs = retryWaits({ firstMs: 1_000, maxMs: 20_000 });
@@ -81,17 +83,17 @@ const CALL_MS_MAX = 60_000;
 const POLL_MS = 2_000;
 const POLL_MS_MAX = 5_000;
 /**
- * Machines start within seconds; a vendor in trouble takes minutes. The launch gives up first, the machine's own limit
- * is a third guard.
+ * Instances start within seconds, or minutes if the provider is degraded. The launch times out before this limit, and
+ * the instance's maximum run duration is a further safeguard.
  */
 const POLLS_MAX = 150;
-/** Polls in a row that fail, each after all its retries. */
+/** Maximum number of consecutive failed polls, each after all its retries. */
 const FAILED_POLLS_MAX = 5;
 const PAGE_ROWS = '500';
 const PAGES_MAX = 200;
 
 export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep, random, wallNowMs, say }: CloudComponents): ComputeApi {
-  /** False when the wait was given up. */
+  /** Returns false if the wait was aborted. */
   const pause = async (ms: number, signal?: AbortSignal): Promise<boolean> => {
     try {
       await sleep(ms, signal);
@@ -124,7 +126,7 @@ export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep,
       return answer.ok ? { value: JSON.parse(text) as unknown } : { error: errorIn(answer.status, text), token: token.value };
     } catch (error) {
       const { message, cause } = error as Error;
-      if (error instanceof SyntaxError) return { error: { status: 500, word: '', message: 'the answer is no JSON' } };
+      if (error instanceof SyntaxError) return { error: { status: 500, word: '', message: 'the response is not valid JSON' } };
       return { error: { status: null, word: 'network', message: cause instanceof Error ? cause.message : message } };
     }
   };
@@ -132,7 +134,7 @@ export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep,
   const sayThrottled = (): void => {
     if (wallNowMs() - throttleSaidMs < THROTTLE_SAY_MS) return;
     throttleSaidMs = wallNowMs();
-    say?.('gce: the rate quota of the API is used up; waiting for it to refill');
+    say?.('gce: the API rate quota is exhausted; waiting for it to refill');
   };
   const call = async <T>(init: CallInit): Promise<Answer<T>> => {
     const { method = 'GET', untilWallMs = Number.POSITIVE_INFINITY } = init;
@@ -203,12 +205,12 @@ async function finish(
   return { ok: false, refusal: refusalOf(doing, { status: null, word: error.code ?? '', message: error.message ?? '' }) };
 }
 
-const givenUp: VendorError = { status: null, word: 'aborted', message: 'not waited for any longer' };
+const givenUp: VendorError = { status: null, word: 'aborted', message: 'the wait was aborted' };
 const tooMany: VendorError = { status: null, word: 'pages', message: `more than ${PAGES_MAX} pages` };
 const slow = ({ name, status }: Operation, polls: number): VendorError => ({
   status: null,
   word: 'slow',
-  message: `operation ${name} is still ${status} after ${polls} looks`,
+  message: `operation ${name} is still ${status} after ${polls} polls`,
 });
 
 function errorIn(status: number, text: string): VendorError {

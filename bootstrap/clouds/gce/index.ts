@@ -1,8 +1,9 @@
-// Google Compute Engine over its REST API with plain fetch: the clients on npm weigh 90 MB and more. Each machine ends
-// by Google's own hand after maxRunDuration, whatever becomes of the node or the launcher. A machine that powered itself
-// off would only be stopped, and Google would forget that time (cloud.google.com, "Limit the run time of a VM"), so ours
-// stay on until then; what was stopped all the same is deleted by the launch's end or by `reap`. Environment: a login
-// (token.ts), QUILT_GCE_PROJECT, QUILT_GCE_NETWORK, QUILT_GCE_SUBNETWORK, QUILT_GCE_SERVICE_ACCOUNT, QUILT_GCE_ENDPOINT.
+// The Google Compute Engine provider. It calls the REST API with plain fetch, because the npm clients take 90 MB or more.
+//
+// GCE deletes each instance after maxRunDuration, independently of the node and the launcher. Powering off would only
+// stop an instance and clear that timer ("Limit the run time of a VM", cloud.google.com), so instances stay on; any
+// that are stopped are deleted at teardown or by `reap`. Configuration: credentials (token.ts), QUILT_GCE_PROJECT,
+// QUILT_GCE_NETWORK, QUILT_GCE_SUBNETWORK, QUILT_GCE_SERVICE_ACCOUNT and QUILT_GCE_ENDPOINT.
 
 import { fail, ok } from '../../../node/base/errors.ts';
 import {
@@ -42,7 +43,8 @@ function createGceCloud(place: Place): Cloud {
       const listed = await listMachines(place, region, runId);
       if (!listed.ok) return fail(listed.refusal);
       const { machines, unseen } = listed.value;
-      // Machines of a run that are seen can be ended, whatever else there is; `terminate` says that there may be more.
+      // A partial list still lets the caller terminate the visible instances of a run. `terminate` reports that more
+      // may exist.
       const isOfUse = runId !== null && machines.some(({ instance }) => isAlive(instance));
       return unseen === null || isOfUse ? ok(machines.map(({ instance }) => instance)) : fail(unseen);
     },
@@ -57,17 +59,17 @@ function planOf({ project, network, subnetwork, serviceAccount }: Place, order: 
   const { count, runId, region, meshPort, address, wallMsMax, markets } = order;
   const rule = ruleName(runId, region, firewallSuffixOf(order));
   const notes = [
-    `${count} machines in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
-    `labels quilt-run, quilt-order and quilt-expires on each machine, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
+    `${count} instances in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
+    `labels quilt-run, quilt-order and quilt-expires on each instance, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
   ];
-  if (meshPort > 0) notes.push(`firewall rule ${rule}: TCP port ${openPortsOf(order).join(' and ')} of these machines from everywhere`);
-  else notes.push('no firewall rule: without a mesh port nodes only dial out');
-  if (address === 'reserved') notes.push(`${count} static addresses, given back at the end`);
-  if (markets.includes('spot')) notes.push('spot machines may be reclaimed with 30 seconds of notice');
+  if (meshPort > 0) notes.push(`firewall rule ${rule}: TCP port ${openPortsOf(order).join(' and ')} of these instances, open to anywhere`);
+  else notes.push('no firewall rule: without a mesh port, nodes only make outbound connections');
+  if (address === 'reserved') notes.push(`${count} static IP addresses, released at teardown`);
+  if (markets.includes('spot')) notes.push('spot instances may be preempted with 30 seconds of notice');
   return { batches: Array.from({ length: count }, () => 1), notes };
 }
 
-/** Machines that powered themselves off are deleted too: their disks cost, and their names are taken. */
+/** Also deletes stopped instances, because their disks are billed and their names stay in use. */
 async function terminate(
   place: Place,
   filter: InstanceFilter & { readonly runId: string },
@@ -84,7 +86,7 @@ async function terminate(
     chosen.map(({ instance, zone, name }) =>
       deleted(place.api, `instances/${name}`, {
         scopePath: `${place.projectPath}/zones/${zone}`,
-        doing: `end ${name} in ${zone}`,
+        doing: `delete ${name} in ${zone}`,
         untilWallMs,
         watch: () => watch.deleted(instance.id),
       }),
@@ -95,21 +97,21 @@ async function terminate(
   const left = machines.filter(({ instance }) => !ended.includes(instance.id));
   if (unseen !== null) return { ended, refusals: [...refusals, unseen] };
   if (left.length === 0) return { ended, refusals: [...refusals, ...(await giveBack(place, region, runId))] };
-  // Its addresses can be given back only when it is gone, so the caller has to come again.
+  // Addresses can be released only after the instance is deleted, so the caller must retry.
   const isLeaving = refusals.length === 0 && left.every(({ instance }) => instance.state === 'stopping');
   return { ended, refusals: isLeaving ? left.map(leaving) : refusals };
 }
 
 const leaving = ({ zone, name }: ListedMachine): Refusal => ({
   code: 'QUILT_GCE_LEAVING',
-  message: `gce: ${name} in ${zone} is still on its way out`,
+  message: `gce: ${name} in ${zone} is still being deleted`,
   cause: 'vendor',
-  hint: 'wait a minute, then quilt-swarm reap gives back what was made around it',
+  hint: 'wait a minute, then run quilt-swarm reap to release its address and firewall rule',
 });
 
 export const cloudType: CloudType = {
   name: 'gce',
-  summary: 'Google Compute Engine: spot or on demand, deleted by Google itself when their time is over',
+  summary: 'Google Compute Engine: spot or on-demand instances, which Google deletes when their time limit expires',
   selfEnd: 'max-run-duration',
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand', 'spot'],
@@ -117,7 +119,7 @@ export const cloudType: CloudType = {
   hasNotice: true,
   bootsWithReservedAddress: true,
   architectureOf,
-  // The whole machine is the node's.
+  // The node has the whole instance.
   joinFlags: () => [],
   leastRights: renderRole,
   accountVariables: ['QUILT_GCE_PROJECT', 'GOOGLE_CLOUD_PROJECT'],

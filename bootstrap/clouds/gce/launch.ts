@@ -1,8 +1,10 @@
-// Launches an order: machines that are there already count, each of the others is asked for by itself, all on their way
-// together. A machine is tried on each market, type and zone of the order in turn (market first, then type, then zone:
-// spot of the second type comes before on-demand of the first); what has no capacity or quota for one machine is not
-// asked again for another. Any other refusal ends the order, because the next machine would get it too. An abort stops
-// asking; what was asked for by then is in the outcome.
+// Executes a launch request on GCE. Existing instances count toward it, and each missing one is inserted with a
+// separate call, all concurrently.
+//
+// Each instance falls back through zones, then types, then markets (so spot of the second type comes before on-demand
+// of the first). A candidate without capacity or quota is skipped for the other instances. Any other error stops the
+// launch, because every instance would get it. An abort stops further calls, and the outcome includes the instances
+// requested until then.
 
 import type { Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
 import type { Finished, Operation } from './compute-api.ts';
@@ -12,19 +14,19 @@ import { imageSize, listMachines, type Place } from './place.ts';
 import { EXISTS, isOfRepairs } from './refusals.ts';
 import { openMeshPort, releaseAddress, reserveAddress } from './surroundings.ts';
 
-/** What the machines of one order learn from each other. */
+/** State that all instances of a request share. */
 interface OrderState {
   readonly order: LaunchOrder;
   readonly signal: AbortSignal;
   readonly zones: readonly string[];
   readonly imageGb: number;
   readonly watch: MachineWatch;
-  /** Types whose usual word for repairs of the host Google has refused. */
+  /** Machine types for which GCE rejected the default onHostMaintenance policy. */
   readonly turned: Set<string>;
-  /** Candidates that Google has none of, by `keyOf`. */
+  /** Candidates without capacity or quota, by `keyOf`. */
   readonly exhausted: Set<string>;
   readonly refusals: Refusal[];
-  /** A refusal that every machine would get. */
+  /** Set after an error that every instance would get. */
   isHopeless: boolean;
 }
 
@@ -32,7 +34,7 @@ export async function launchOrder(place: Place, order: LaunchOrder, zones: reado
   const known = await listMachines(place, order.region, order.runId);
   if (!known.ok) return { instances: [], refusals: [known.refusal] };
   const { machines, unseen } = known.value;
-  // A machine of this order may be there already.
+  // The list is incomplete, so an instance of this request may already exist.
   if (unseen !== null) return { instances: [], refusals: [unseen] };
   const image = await imageSize(place, order);
   if (!image.ok) return { instances: [], refusals: [image.refusal] };
@@ -91,7 +93,7 @@ async function tryAll(place: Place, state: OrderState, index: number, address: s
     const { refusal } = outcome;
     if (!['capacity', 'quota', 'not-found'].includes(refusal.cause)) return hopeless(state, refusal);
     if (!exhausted.has(keyOf(candidate))) state.refusals.push(refusal);
-    // A quota is the region's: the type's other zones share it.
+    // Quotas are regional, so the type is exhausted in the other zones too.
     const zones = refusal.cause === 'quota' ? state.zones : [candidate.zone];
     for (const zone of zones) exhausted.add(keyOf({ ...candidate, zone }));
   }
@@ -106,7 +108,7 @@ function hopeless(state: OrderState, refusal: Refusal): null {
 
 const keyOf = ({ zone, machineType, market }: Candidate): string => `${zone} ${machineType} ${market}`;
 
-/** Where the order names no zones the machines are spread over all of them. */
+/** If the request names no zones, the instances are spread across all of them. */
 export function candidatesOf(order: LaunchOrder, zones: readonly string[], index: number): readonly Candidate[] {
   const first = order.zones.length > 0 ? 0 : index % Math.max(1, zones.length);
   const turned = [...zones.slice(first), ...zones.slice(0, first)];
@@ -115,7 +117,7 @@ export function candidatesOf(order: LaunchOrder, zones: readonly string[], index
   );
 }
 
-/** Null: while it waited for its turn another machine found out that it need not ask. */
+/** Null if the call was skipped because another instance ruled it out while it was queued. */
 type Asked = { readonly instance: Instance } | { readonly refusal: Refusal } | null;
 
 async function askFor(place: Place, state: OrderState, index: number, candidate: Candidate, address: string | null): Promise<Asked> {
@@ -135,7 +137,7 @@ async function askFor(place: Place, state: OrderState, index: number, candidate:
   const id = `${zone}/${name}`;
   const wait = { scopePath: `${projectPath}/zones/${zone}`, doing, signal, watch: () => state.watch.created(id) };
   const done: Finished = asked.ok ? await api.finish(asked.value, wait) : asked;
-  // Google accepted the request, so the instance may exist. It counts, so that it can join and is deleted at the end.
+  // GCE accepted the request, so the instance may exist. It is counted, so that it can join and is deleted at teardown.
   if (done.isUnknown) return { instance: asOrdered(order, name, candidate) };
   const seen = state.watch.lastSeen(id);
   if (done.ok && seen?.state === 'running') return { instance: seen };
@@ -150,7 +152,7 @@ async function askFor(place: Place, state: OrderState, index: number, candidate:
   const instance = there.ok ? instanceFrom(there.value) : null;
   if (instance !== null && instance.runId === order.runId && instance.orderId === order.orderId && isAlive(instance)) return { instance };
   if (!done.ok) return { refusal: done.refusal };
-  // It was made, and is gone or cannot be seen: reclaimed at once, or the look failed.
+  // The instance was created but is not visible: it was preempted immediately, or the lookup failed.
   return there.ok || there.refusal.cause === 'not-found'
     ? { refusal: vanished(name, zone) }
     : { instance: asOrdered(order, name, candidate) };
@@ -174,16 +176,16 @@ const asOrdered = (
   privateAddress: null,
 });
 
-/** Spot machines have one word for repairs of the host. Another market may have the type. */
+/** Spot instances support only one onHostMaintenance policy. Another market may offer the type. */
 const noSpot = (refusal: Refusal): Refusal => ({
   ...refusal,
   cause: 'not-found',
-  hint: 'Google has no spot machines of this type: write @spot+ for others where there are none, or leave @spot away',
+  hint: 'Google has no spot instances of this type: use @spot+ to fall back to on-demand, or omit @spot',
 });
 
 const vanished = (name: string, zone: string): Refusal => ({
   code: 'QUILT_GCE_VANISHED',
-  message: `gce: ${name} in ${zone} was launched and has ended already`,
+  message: `gce: ${name} in ${zone} was launched but has already terminated`,
   cause: 'capacity',
-  hint: 'a spot machine was reclaimed at once, or this order had its machines before: launch with another run id',
+  hint: 'a spot instance was preempted immediately, or this request was launched before: launch with a new run ID',
 });

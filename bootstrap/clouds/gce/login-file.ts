@@ -1,8 +1,10 @@
-// Google's login files, exchanged for access tokens by Google's own library: the key of a service account, the login of
-// `gcloud auth application-default login` with or without an account that it acts as, and workload or workforce identity
-// (CI, other clouds). Traps of the library: its GoogleAuth looks for a project by itself, in the end at the metadata
-// server, and prints warnings about files, so only the client of each type is used; `Impersonated` warns always, so that
-// one exchange is made here; and it ignores the `token_uri` that files name. No message may show what is in a file.
+// Exchanges Google credential files for access tokens with google-auth-library: service account keys, `gcloud auth
+// application-default login` with or without impersonation, and workload or workforce identity federation. No message
+// may reveal the contents of a file.
+//
+// Three library quirks are avoided. GoogleAuth searches for a project, eventually at the metadata server, and prints
+// warnings, so the per-type clients are used directly. `Impersonated` always warns, so that exchange is implemented
+// here. The library ignores a file's `token_uri`, so it is applied here.
 
 import { createPrivateKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -10,15 +12,15 @@ import type { AuthClient } from 'google-auth-library';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 
 const SCOPE = 'https://www.googleapis.com/auth/compute';
-/** Of a login that acts as an account: asking for that account's token is no call of Compute Engine. */
+/** Scope of the source credentials for impersonation, because generating a token is not a Compute Engine call. */
 const SOURCE_SCOPE = 'https://www.googleapis.com/auth/cloud-platform';
 const CALL_MS_MAX = 20_000;
-/** With the library's own repetitions. */
+/** Includes the library's retries. */
 const EXCHANGE_MS_MAX = 60_000;
-/** Google admits an hour for any account. */
+/** One hour is allowed for every service account. */
 const LIFETIME = '3600s';
 
-/** Fields without which a file of this type is of no use. */
+/** Required fields by credential type. */
 const FIELDS: Readonly<Record<string, readonly string[]>> = {
   service_account: ['client_email', 'private_key'],
   authorized_user: ['client_id', 'client_secret', 'refresh_token'],
@@ -26,7 +28,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   external_account_authorized_user: ['client_id', 'client_secret', 'refresh_token', 'token_url'],
   impersonated_service_account: ['service_account_impersonation_url', 'source_credentials'],
 };
-/** What secrets are sent to. */
+/** Fields with URLs that receive secrets. */
 const ADDRESSES = ['token_uri', 'token_url', 'service_account_impersonation_url'];
 
 type LoginFile = Readonly<Record<string, unknown>>;
@@ -34,17 +36,17 @@ type Library = typeof import('google-auth-library');
 
 export interface AccessToken {
   readonly token: string;
-  /** Wall clock; null when nobody said. */
+  /** Expiry as Unix time in ms, or null if unknown. */
   readonly untilMs: number | null;
 }
 
 export interface Login {
-  /** Null when the file names none. */
+  /** Null if the file names no project. */
   readonly project: string | null;
   exchange(): Promise<Result<AccessToken>>;
 }
 
-/** Code of the problem that there was no answer, or none that says anything of the login: worth another try. */
+/** Problem code for a missing response, or one that does not concern the credentials. A retry may succeed. */
 export const UNREACHABLE = 'QUILT_GCE_UNREACHABLE';
 export const isPassingStatus = (status: number): boolean => status === 429 || status >= 500;
 
@@ -52,47 +54,50 @@ const wrong = (message: string, hint: string) => fail({ code: 'QUILT_GCE_CREDENT
 const isMap = (value: unknown): value is LoginFile => typeof value === 'object' && value !== null && !Array.isArray(value);
 const textIn = (file: LoginFile, name: string): string | null => (typeof file[name] === 'string' ? file[name] : null);
 
-/** Problems: QUILT_GCE_CREDENTIALS, QUILT_GCE_LIBRARY; of an exchange also QUILT_GCE_UNREACHABLE. Nothing is asked before the first exchange. */
+/**
+ * Reads the file without making a request. Fails with QUILT_GCE_CREDENTIALS or QUILT_GCE_LIBRARY; an exchange can also
+ * fail with QUILT_GCE_UNREACHABLE.
+ */
 export async function openLoginFile(path: string): Promise<Result<Login>> {
   let file: unknown;
   try {
     file = JSON.parse(readFileSync(path, 'utf8'));
   } catch (error) {
-    // The message of a parser may quote what it read, and that is a key.
-    const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'is not there' : 'cannot be read as JSON';
-    return wrong(`Google's login file ${path} ${why}`, LOG_IN);
+    // Omit the parser's message, because it may quote the private key.
+    const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : 'cannot be read as JSON';
+    return wrong(`the Google credentials file ${path} ${why}`, LOG_IN);
   }
   const complaint = complaintOf(file);
-  if (complaint !== null || !isMap(file)) return wrong(`${path} is no login file of Google: ${complaint}`, LOG_IN);
+  if (complaint !== null || !isMap(file)) return wrong(`${path} is not a Google credentials file: ${complaint}`, LOG_IN);
   const project = textIn(file, 'project_id') ?? textIn(file, 'quota_project_id') ?? projectOfAccount(file);
   try {
     const library = await import('google-auth-library');
     return ok({ project, exchange: () => exchanged(library, file, path) });
   } catch (error) {
-    const message = `gce: Google's library does not load: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_GCE_LIBRARY', message, hint: 'npm ci installs what the program is made of' });
+    const message = `gce: cannot load google-auth-library: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_GCE_LIBRARY', message, hint: 'install the dependencies with npm ci' });
   }
 }
 
 const LOG_IN = 'run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS to a new file';
 
-/** Of the service account that the login acts as. */
+/** Returns the project of the impersonated service account. */
 const projectOfAccount = (file: LoginFile): string | null =>
   /@([a-z0-9-]+)\.iam\.gserviceaccount\.com:/.exec(textIn(file, 'service_account_impersonation_url') ?? '')?.[1] ?? null;
 
 function complaintOf(file: unknown): string | null {
   const type = isMap(file) ? textIn(file, 'type') : null;
   const fields = FIELDS[type ?? ''];
-  if (!isMap(file) || fields === undefined) return `its type is none of ${Object.keys(FIELDS).join(', ')}`;
+  if (!isMap(file) || fields === undefined) return `its type is not one of ${Object.keys(FIELDS).join(', ')}`;
   const missing = fields.find((name) => file[name] === undefined || file[name] === '');
   if (missing !== undefined) return `it has no ${missing}`;
   const open = ADDRESSES.find((name) => file[name] !== undefined && !isSafe(textIn(file, name) ?? ''));
   if (open !== undefined) return `its ${open} is not https`;
-  if (type === 'service_account' && !isKey(textIn(file, 'private_key') ?? '')) return 'its private_key is broken';
+  if (type === 'service_account' && !isKey(textIn(file, 'private_key') ?? '')) return 'its private_key is invalid';
   return type === 'impersonated_service_account' ? complaintOf(file.source_credentials) : null;
 }
 
-/** What is sent in the clear stays on this computer. */
+/** Allows plaintext only to loopback addresses. */
 function isSafe(address: string): boolean {
   const url = URL.parse(address);
   return url?.protocol === 'https:' || /^(127\.\d+\.\d+\.\d+|localhost|\[::1\])$/.test(url?.hostname ?? '');
@@ -117,24 +122,24 @@ async function exchanged(library: Library, file: LoginFile, path: string): Promi
   } catch (error) {
     const { message, status } = error as Error & { readonly status?: number };
     const isPassing = status === undefined ? SILENCE.test(message) : isPassingStatus(status);
-    const said = `no token for ${path}: ${message.slice(0, 500)}`;
+    const said = `cannot get a token for ${path}: ${message.slice(0, 500)}`;
     return isPassing ? fail({ code: UNREACHABLE, message: said, hint: NETWORK }) : wrong(said, hintFor(file.type, message));
   }
 }
 
-/** As Google's library and fetch word it. */
+/** Matches the network errors of google-auth-library and fetch, and the timeout above. */
 const SILENCE = /^request to|^fetch failed|^no answer|time(d )?out|aborted/;
-const NETWORK = 'look at the network of this machine';
+const NETWORK = "check this computer's network connection";
 
 async function tokenOf(library: Library, file: LoginFile, scope: string): Promise<AccessToken> {
   if (file.type === 'impersonated_service_account') return actingAs(library, file, scope);
   const client = clientOf(library, file, scope);
   const { token } = await client.getAccessToken();
-  if (typeof token !== 'string' || token === '') throw new Error('the answer has no token');
+  if (typeof token !== 'string' || token === '') throw new Error('the response has no token');
   return { token, untilMs: client.credentials.expiry_date ?? null };
 }
 
-/** A new client each time: what it would remember is remembered by the caller, who may be told to forget it. */
+/** Creates a new client each time, because the caller caches the token and must be able to discard it. */
 function clientOf(library: Library, file: LoginFile, scope: string): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {
   const { JWT, UserRefreshClient, ExternalAccountAuthorizedUserClient, AwsClient, PluggableAuthClient, IdentityPoolClient } = library;
   const transporterOptions = { timeout: CALL_MS_MAX, redirect: 'error' as const };
@@ -157,7 +162,7 @@ function clientOf(library: Library, file: LoginFile, scope: string): AuthClient 
   return new IdentityPoolClient(options as unknown as Options<typeof IdentityPoolClient>);
 }
 
-/** All that these two clients ask for is a token. */
+/** Redirects the client's requests to the file's `token_uri`. These two clients request nothing but tokens. */
 function askingAt<T extends AuthClient>(client: T, file: LoginFile): T {
   const address = textIn(file, 'token_uri');
   if (address !== null)
@@ -186,12 +191,10 @@ async function actingAs(library: Library, file: LoginFile, scope: string): Promi
   return { token: accessToken, untilMs: expireTime === undefined ? null : Date.parse(expireTime) };
 }
 
-/** RFC 6749, 5.2: `invalid_grant` is a login that has ended, a key that is gone, or a clock that is wrong. */
+/** `invalid_grant` means an expired login, a deleted key or a wrong clock (RFC 6749, 5.2). */
 function hintFor(type: unknown, message: string): string {
   if (/iam\.serviceAccounts\.getAccessToken/.test(message))
-    return 'give yourself the role Service Account Token Creator on the service account that you act as';
+    return 'grant yourself the Service Account Token Creator role on the service account that you impersonate';
   if (!/invalid_grant|invalid_rapt/.test(message)) return LOG_IN;
-  return type === 'service_account'
-    ? "compare this machine's clock with the time of day; then make a new key for the service account"
-    : LOG_IN;
+  return type === 'service_account' ? "check this computer's clock; if it is correct, create a new key for the service account" : LOG_IN;
 }

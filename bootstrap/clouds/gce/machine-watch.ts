@@ -1,22 +1,22 @@
-// Follows many instances with one list. Polling the operation of each of 700 instances would use up the project's rate quota
-// in seconds, so all waiters share one `instances.aggregatedList` every few seconds. An operation is polled only when the
-// list does not explain what became of its instance.
+// Tracks many instances with one list call. Polling the operations of 700 instances would exhaust the project's rate
+// quota in seconds, so all waiters share one `instances.aggregatedList` every few seconds. An operation is polled only
+// if the list does not show what happened to its instance.
 
 import type { Instance, Refusal } from '../../cloud.ts';
 import type { Answer, Progress } from './compute-api.ts';
 import { type ListedMachine, listMachines, type Place } from './place.ts';
 
 export interface MachineWatch {
-  /** Each waits for the next list. `id` is the id of an Instance. */
+  /** Both methods wait for the next list. `id` is an `Instance.id`. */
   created(id: string): Promise<Progress>;
   deleted(id: string): Promise<Progress>;
-  /** Returns the instance as the latest list that had it showed it. */
+  /** Returns the instance as it last appeared in a list. */
   lastSeen(id: string): Instance | undefined;
 }
 
 interface Snapshot {
   readonly machines: ReadonlyMap<string, ListedMachine>;
-  /** Set if a zone did not answer: an instance that is missing may then still exist. */
+  /** Set if a zone did not respond, in which case a missing instance may still exist. */
   readonly unseen: Refusal | null;
 }
 

@@ -1,14 +1,15 @@
-// A machine of a run as Google's API writes it: names, labels, request ids, the body of instances.insert, and an
-// instance as it is listed; pure. Names and request ids follow from the order alone, so the same order asks for the
-// same machine. Google ends each by itself after maxRunDuration; power off only stops one, and its disk goes on
-// costing, so a stopped machine counts as one that is ending, until it is deleted. No service account is given unless
-// the operator names one: there is no credential on a machine.
+// Pure mappings between launch requests and GCE instances: names, labels, request IDs, the body of instances.insert,
+// and listed instances. Names and request IDs are derived from the launch request, which makes a launch idempotent.
+//
+// GCE deletes each instance after maxRunDuration. Powering off only stops it and its disk is still billed, so a stopped
+// instance counts as 'stopping' until it is deleted. Instances have no service account, and so no credentials, unless
+// the operator names one.
 
 import { createHash } from 'node:crypto';
 import { firewallSuffixOf, type Instance, type InstanceState, type LaunchOrder, MARKS, type Market } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 
-/** What is read of Google's answer; everything may be missing. */
+/** The fields that are read from an instance resource. Any of them may be missing. */
 export interface GoogleInstance {
   readonly name?: string;
   readonly zone?: string;
@@ -28,22 +29,22 @@ export interface Candidate {
   readonly market: Market;
 }
 
-/** The operator's, of all machines. */
+/** Operator settings that apply to all instances. */
 export interface MachineSettings {
-  /** Null: that of the subnetwork. */
+  /** Null selects the network of the subnetwork. */
   readonly network: string | null;
   readonly subnetwork: string | null;
-  /** Email address; null = none. */
+  /** Email address, or null for no service account. */
   readonly serviceAccount: string | null;
 }
 
 /**
- * What an account may do is said by its roles, which is Google's own advice; scopes are from before there were roles
- * (cloud.google.com, "Service accounts", access scopes).
+ * Grants the broad scope and leaves access control to IAM roles, as Google recommends. Access scopes are a legacy
+ * mechanism ("Service accounts", cloud.google.com).
  */
 const MACHINE_SCOPES = ['https://www.googleapis.com/auth/cloud-platform'];
 
-/** Google's own images with cloud-init are Ubuntu's; its Debian has none. */
+/** Ubuntu, because Google's Debian images lack cloud-init. */
 export const DEFAULT_IMAGE = 'projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64';
 const DEFAULT_IMAGE_ARM = 'projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-arm64';
 
@@ -54,55 +55,55 @@ export const imageOf = (image: string | null, machineType: string): string =>
   image ?? (architectureOf(machineType) === 'arm64' ? DEFAULT_IMAGE_ARM : DEFAULT_IMAGE);
 
 /**
- * The API's default, pd-standard, is refused by C3 and all that is newer; from the fourth generation on there is
- * Hyperdisk only (cloud.google.com, "Machine series", disk types). Everything older takes pd-balanced.
+ * C3 and newer reject the API's default, pd-standard, and the fourth generation and later support only Hyperdisk
+ * ("Machine series", cloud.google.com). All earlier series accept pd-balanced.
  */
 export const diskTypeOf = (machineType: string): string => (/^[a-z]+[4-9][a-z]*-/.test(machineType) ? 'hyperdisk-balanced' : 'pd-balanced');
-/** For the system, the program and its evidence; a disk that is smaller than its image is refused. */
+/** Space for the operating system, the program and its artifacts. GCE rejects a disk that is smaller than its image. */
 const DISK_GB_MIN = 20;
 
-/** The boot disk that is ordered for each instance. `imageGb`: 0 for the default image. */
+/** Returns the size of each instance's boot disk. `imageGb` is 0 for the default image. */
 export const diskGbOf = ({ dataGB }: LaunchOrder, imageGb: number): number => bootDiskGB(dataGB, Math.max(DISK_GB_MIN, imageGb));
 
 /**
- * GPUs, TPUs, bare metal and families for HPC cannot move to another host, and are refused with MIGRATE. Of the families
- * for storage the large ones cannot, and the small ones must (cloud.google.com, "About host events"), by sizes that
- * Google changes: where this is wrong, its refusal says so, and the other word is right. Spot machines never move.
+ * GPU, TPU, bare-metal and HPC types cannot live-migrate and reject MIGRATE, as do spot instances. Among
+ * storage-optimized types, large ones cannot migrate and small ones must, at sizes that Google changes ("About host
+ * events", cloud.google.com). If this guess is wrong, the launch retries with the other policy.
  */
 const staysOnHost = (machineType: string): boolean => /^(a\d|g\d|ct|h\d)|-metal$/.test(machineType);
 const NAME_CHARS_MAX = 63;
 
 const digestOf = (...parts: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 
-/** RFC 1035 label; readable unless the order's names are long. */
+/** Returns an RFC 1035 label. Long IDs are replaced by a hash. */
 export function machineName({ runId, orderId }: Pick<LaunchOrder, 'runId' | 'orderId'>, index: number): string {
   const name = `quilt-${runId}-${orderId}-${index}`;
   return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, orderId).slice(0, 24)}-${index}`;
 }
 
-/** Firewall rule and network tag: a run has its own in each region, so that a region's end gives back what is its own. */
+/** Returns the name of the firewall rule and network tag. A run has one per region, so that each region is torn down independently. */
 export const ruleName = (runId: string, region: string, suffix = ''): string => {
   const name = `quilt-${runId}-${region}${suffix}`;
   return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, region).slice(0, 24)}${suffix}`;
 };
 
-/** UUID (RFC 9562, version 8: made by our own rule) that is the same for the same words. */
+/** Returns a deterministic UUID for the inputs (RFC 9562, version 8). */
 export function requestIdOf(...words: readonly string[]): string {
   const hex = digestOf(...words);
   const variant = ((Number.parseInt(hex[16] ?? '0', 16) & 3) | 8).toString(16);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** A name alone is the region's subnetwork of that name, so that one setting serves a launch in several regions. */
+/** Resolves a bare name within the region, so that one setting works for a launch in several regions. */
 export const pathOfSubnetwork = (subnetwork: string, region: string): string =>
   subnetwork.includes('/') ? subnetwork : `regions/${region}/subnetworks/${subnetwork}`;
 
 export interface MachineNeeds {
-  /** A reserved one; null = any. */
+  /** A reserved address, or null for an ephemeral one. */
   readonly address: string | null;
-  /** 0 = smaller than all disks here. */
+  /** 0 for the default image, which fits every disk. */
   readonly imageGb: number;
-  /** Google has refused the usual word for what happens when the host is repaired. */
+  /** True if GCE rejected the default onHostMaintenance policy, so the other one is used. */
   readonly isTurned: boolean;
 }
 
@@ -142,7 +143,7 @@ export function insertBody(
     scheduling: {
       provisioningModel: market === 'spot' ? 'SPOT' : 'STANDARD',
       onHostMaintenance: market === 'spot' || staysOnHost(machineType) !== isTurned ? 'TERMINATE' : 'MIGRATE',
-      // A machine that came back would not be the node that left.
+      // A restarted instance would not be the same node.
       automaticRestart: false,
       instanceTerminationAction: 'DELETE',
       maxRunDuration: { seconds: String(Math.ceil(order.wallMsMax / 1000)) },
@@ -172,10 +173,10 @@ const lastPart = (url: string | undefined): string => (url ?? '').split('/').at(
 /** Zones are named after their region: us-central1-a, us-central1-ai1a. */
 export const regionOfZone = (zone: string): string => zone.replace(/-[a-z0-9]+$/, '');
 
-/** For GPUs and TPUs, and far from the others of its region (cloud.google.com, "AI zones"). */
+/** AI zones are for GPUs and TPUs, and are far from the other zones of their region ("AI zones", cloud.google.com). */
 export const isAiZone = (zone: string): boolean => /-ai\d[a-z0-9]*$/.test(zone);
 
-/** Null when it does not carry all of our marks. */
+/** Returns null if the instance lacks the run or request label. */
 export function instanceFrom(listed: GoogleInstance): Instance | null {
   const { [MARKS.run]: runId, [MARKS.order]: orderId, [MARKS.expires]: expires } = listed.labels ?? {};
   const zone = lastPart(listed.zone);
@@ -191,7 +192,7 @@ export function instanceFrom(listed: GoogleInstance): Instance | null {
     machineType: lastPart(listed.machineType),
     expiresWallMs: expires !== undefined && Number.isSafeInteger(expiresWallMs) ? expiresWallMs : null,
     market: listed.scheduling?.provisioningModel === 'SPOT' ? 'spot' : 'on-demand',
-    // A word that is new to us is not taken for a machine that is gone.
+    // An unknown status must not be mistaken for a deleted instance.
     state: STATES[listed.status ?? ''] ?? 'running',
     publicAddress: networkInterface?.accessConfigs?.[0]?.natIP ?? null,
     privateAddress: networkInterface?.networkIP ?? null,

@@ -1,16 +1,16 @@
-// The rights that this cloud needs at Google, by the method of the API that asks for them, and the custom role that
-// grants them and nothing else. A test compares the table to the methods that the client really calls. Google has no
-// condition on labels for most of these, so the role is best given in a project of its own. Source: "Compute Engine
-// roles and permissions" of Google's documentation, the permissions of each method.
+// The IAM permissions that the GCE provider needs, by API method, and the custom role that grants exactly those. A test
+// compares the table with the methods actually called. Most of these permissions cannot be restricted by label, so the
+// role is best granted in a dedicated project. Source: "Compute Engine roles and permissions" in Google's
+// documentation.
 
 export interface MethodRights {
-  /** As Google's discovery document names it. */
+  /** The method's name in Google's discovery document. */
   readonly method: string;
   readonly permissions: readonly string[];
   readonly why: string;
 }
 
-/** In a role of the project it is good for every account there. */
+/** In a project-level role, this applies to every service account of the project. */
 const ACT_AS = 'iam.serviceAccounts.actAs';
 
 export const methodRights: readonly MethodRights[] = [
@@ -29,46 +29,50 @@ export const methodRights: readonly MethodRights[] = [
       'compute.instances.setServiceAccount',
       ACT_AS,
     ],
-    why: 'makes a machine with its disk, marks, address, and the service account that the operator names',
+    why: 'creates an instance with its disk, labels, address and the configured service account',
   },
-  { method: 'Instances.Get', permissions: ['compute.instances.get'], why: 'finds a machine whose answer was lost' },
-  { method: 'Instances.AggregatedList', permissions: ['compute.instances.list'], why: 'finds what a run has' },
-  { method: 'Instances.Delete', permissions: ['compute.instances.delete'], why: 'ends machines' },
+  { method: 'Instances.Get', permissions: ['compute.instances.get'], why: 'finds an instance after a lost response' },
+  { method: 'Instances.AggregatedList', permissions: ['compute.instances.list'], why: 'lists the instances of a run' },
+  { method: 'Instances.Delete', permissions: ['compute.instances.delete'], why: 'deletes instances' },
   {
     method: 'Firewalls.Insert',
     permissions: ['compute.firewalls.create', 'compute.networks.updatePolicy'],
-    why: 'opens the one port of the mesh',
+    why: 'opens the mesh port',
   },
   { method: 'Firewalls.Get', permissions: ['compute.firewalls.get'], why: 'finds the rule of a run' },
-  { method: 'Firewalls.List', permissions: ['compute.firewalls.list'], why: 'finds rules that launches left behind' },
-  { method: 'Firewalls.Delete', permissions: ['compute.firewalls.delete', 'compute.networks.updatePolicy'], why: 'gives the rule back' },
-  { method: 'Addresses.Insert', permissions: ['compute.addresses.create'], why: 'an address of its own for each machine, when ordered' },
-  { method: 'Addresses.Get', permissions: ['compute.addresses.get'], why: 'reads it' },
+  { method: 'Firewalls.List', permissions: ['compute.firewalls.list'], why: 'finds leaked firewall rules' },
+  {
+    method: 'Firewalls.Delete',
+    permissions: ['compute.firewalls.delete', 'compute.networks.updatePolicy'],
+    why: 'deletes the firewall rule',
+  },
+  { method: 'Addresses.Insert', permissions: ['compute.addresses.create'], why: 'reserves a static IP address per instance, if requested' },
+  { method: 'Addresses.Get', permissions: ['compute.addresses.get'], why: 'reads a reserved address' },
   { method: 'Addresses.List', permissions: ['compute.addresses.list'], why: 'finds the addresses of a run' },
-  { method: 'Addresses.Delete', permissions: ['compute.addresses.delete'], why: 'gives an address back' },
-  { method: 'ZoneOperations.Get', permissions: ['compute.zoneOperations.get'], why: 'waits until it is done' },
-  { method: 'RegionOperations.Get', permissions: ['compute.regionOperations.get'], why: 'waits until it is done' },
-  { method: 'GlobalOperations.Get', permissions: ['compute.globalOperations.get'], why: 'waits until it is done' },
+  { method: 'Addresses.Delete', permissions: ['compute.addresses.delete'], why: 'releases an address' },
+  { method: 'ZoneOperations.Get', permissions: ['compute.zoneOperations.get'], why: 'waits for a zonal operation' },
+  { method: 'RegionOperations.Get', permissions: ['compute.regionOperations.get'], why: 'waits for a regional operation' },
+  { method: 'GlobalOperations.Get', permissions: ['compute.globalOperations.get'], why: 'waits for a global operation' },
   { method: 'Regions.Get', permissions: ['compute.regions.get'], why: 'checks the region and its quotas' },
-  { method: 'MachineTypes.Get', permissions: ['compute.machineTypes.get'], why: 'checks the machine types of an order' },
+  { method: 'MachineTypes.Get', permissions: ['compute.machineTypes.get'], why: 'validates the requested machine types' },
   { method: 'Networks.Get', permissions: ['compute.networks.get'], why: 'checks the network' },
-  { method: 'Subnetworks.Get', permissions: ['compute.subnetworks.get'], why: 'finds the network of a subnetwork that is named alone' },
-  { method: 'Projects.Get', permissions: ['compute.projects.get'], why: 'checks the quota of all regions together' },
+  { method: 'Subnetworks.Get', permissions: ['compute.subnetworks.get'], why: 'finds the network if only a subnetwork is configured' },
+  { method: 'Projects.Get', permissions: ['compute.projects.get'], why: 'checks the project-wide quota' },
   { method: 'Images.GetFromFamily', permissions: ['compute.images.getFromFamily'], why: 'checks the image' },
   { method: 'Images.Get', permissions: ['compute.images.get'], why: 'checks an image that the operator names' },
 ];
 
 const ACT_AS_NOTE = [
-  '# Only for QUILT_GCE_SERVICE_ACCOUNT. Leave it out without; with, the role Service Account User on that account alone',
-  '# is narrower than this line, which is good for every account of the project.',
+  '# Needed only with QUILT_GCE_SERVICE_ACCOUNT. Granting the Service Account User role on that one account instead',
+  '# is narrower than this line, which applies to every service account of the project.',
 ];
 
-/** For `gcloud iam roles create quiltSwarm --project PROJECT --file FILE`. */
+/** Returns the role as YAML for `gcloud iam roles create quiltSwarm --project PROJECT --file FILE`. */
 export function renderRole(): string {
   const permissions = [...new Set(methodRights.flatMap((row) => row.permissions))].sort();
   return [
     'title: quilt-swarm launcher',
-    'description: the least that quilt-swarm needs to rent and end machines',
+    'description: minimum permissions that quilt-swarm needs to launch and delete instances',
     'stage: GA',
     'includedPermissions:',
     ...permissions.flatMap((permission) => [...(permission === ACT_AS ? ACT_AS_NOTE : []), `- ${permission}`]),

@@ -1,5 +1,5 @@
-// Where this program works at Google: project, network, endpoint, from the environment, and machines of a run as they
-// are listed. Aggregated lists cover all zones in one call; what carries no marks of ours is not seen.
+// Reads the GCE project, network and endpoint from the environment, and lists the instances of a run. An aggregated
+// list covers all zones in one call. Instances without quilt-swarm's labels are ignored.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { type CloudComponents, type Instance, type LaunchOrder, MARKS, type Refusal } from '../../cloud.ts';
@@ -10,9 +10,9 @@ import { createTokenSource } from './token.ts';
 export interface Place extends MachineSettings {
   readonly api: ComputeApi;
   readonly project: string;
-  /** projects/P, the start of every path. */
+  /** projects/P, the prefix of every path. */
   readonly projectPath: string;
-  /** Another one where the network is shared (Shared VPC): its firewall rules are there. */
+  /** Differs from `projectPath` with a Shared VPC, whose firewall rules are in the host project. */
   readonly networkProjectPath: string;
 }
 
@@ -20,13 +20,13 @@ export interface ListedMachine {
   readonly instance: Instance;
   readonly zone: string;
   readonly name: string;
-  /** Powered off: it costs its disk until it is deleted. */
+  /** Powered off. Its disk is billed until the instance is deleted. */
   readonly isStopped: boolean;
 }
 
 export interface Listing {
   readonly machines: readonly ListedMachine[];
-  /** There may be more of them: a zone of the region did not answer. Null = these are all. */
+  /** Set if a zone of the region did not respond, so more instances may exist. Null if the list is complete. */
   readonly unseen: Refusal | null;
 }
 
@@ -36,25 +36,25 @@ const ACCOUNT = /^[^@\s]+@[^@\s]+$/;
 
 const wrongSetting = (message: string, hint: string) => fail({ code: 'QUILT_GCE_SETTINGS', message, hint });
 
-/** Problems: QUILT_GCE_CREDENTIALS, QUILT_GCE_SETTINGS. */
+/** Fails with QUILT_GCE_CREDENTIALS or QUILT_GCE_SETTINGS. */
 export async function openPlace(components: CloudComponents): Promise<Result<Place>> {
-  // Empty is not set: that is how CI jobs pass what they do not have.
+  // An empty value counts as unset, because CI jobs pass undefined settings that way.
   const environment = (name: string): string | undefined => components.environment(name) || undefined;
   const endpoint = environment('QUILT_GCE_ENDPOINT') ?? ENDPOINT;
   if (!/^https?:$/.test(URL.parse(endpoint)?.protocol ?? ''))
-    return wrongSetting(`QUILT_GCE_ENDPOINT is no URL: '${endpoint}'`, `unset it for ${ENDPOINT}`);
+    return wrongSetting(`QUILT_GCE_ENDPOINT is not a valid URL: '${endpoint}'`, `unset it to use ${ENDPOINT}`);
   const tokens = await createTokenSource(components);
   if (!tokens.ok) return tokens;
   const project = environment('QUILT_GCE_PROJECT') ?? environment('GOOGLE_CLOUD_PROJECT') ?? tokens.value.project ?? '';
-  if (!PROJECT.test(project)) return wrongSetting(`no project id: '${project}'`, 'set QUILT_GCE_PROJECT to the id of the project');
+  if (!PROJECT.test(project)) return wrongSetting(`missing or invalid project ID: '${project}'`, 'set QUILT_GCE_PROJECT to the project ID');
   const serviceAccount = environment('QUILT_GCE_SERVICE_ACCOUNT') ?? '';
   if (serviceAccount !== '' && !ACCOUNT.test(serviceAccount))
     return wrongSetting(
-      `QUILT_GCE_SERVICE_ACCOUNT is no address: '${serviceAccount}'`,
+      `QUILT_GCE_SERVICE_ACCOUNT is not an email address: '${serviceAccount}'`,
       `for example load@${project}.iam.gserviceaccount.com`,
     );
   const subnetwork = environment('QUILT_GCE_SUBNETWORK') ?? null;
-  // As gcloud takes it: a name alone is a network of this project.
+  // As in gcloud, a bare name is a network of this project.
   const named = environment('QUILT_GCE_NETWORK') ?? (subnetwork === null ? 'default' : null);
   const network = named === null || named.includes('/') ? named : `global/networks/${named}`;
   const projectPath = `projects/${project}`;
@@ -88,7 +88,7 @@ export async function listMachines(
   const pages = await api.pages<AggregatedPage>({
     path: `${projectPath}/aggregated/instances`,
     query: { filter, returnPartialSuccess: 'true' },
-    doing: `list machines in ${region}`,
+    doing: `list instances in ${region}`,
     ...limits,
   });
   if (!pages.ok) return pages;
@@ -104,7 +104,7 @@ export async function listMachines(
 
 const SILENT = 'UNREACHABLE';
 
-/** Zones of this region that did not answer, or the region itself when nothing says which. */
+/** Returns the unreachable zones of this region, or the region itself if the response names none. */
 function silentIn({ unreachables = [], items = {}, warning }: AggregatedPage, region: string): readonly string[] {
   const named = [...unreachables, ...Object.keys(items).filter((scope) => items[scope]?.warning?.code === SILENT)];
   if (named.length === 0) return warning?.code === SILENT ? [region] : [];
@@ -113,32 +113,32 @@ function silentIn({ unreachables = [], items = {}, warning }: AggregatedPage, re
 
 const notSeen = (silent: readonly string[]): Refusal => ({
   code: 'QUILT_GCE_UNSEEN',
-  message: `gce: ${silent.join(', ')} did not answer: what is there is not known`,
+  message: `gce: ${silent.join(', ')} did not respond, so the instance list is incomplete`,
   cause: 'unreachable',
-  hint: 'try again in some minutes; the status page of Google Cloud may say more',
+  hint: 'try again in a few minutes, and check the Google Cloud status page',
 });
 
-/** Of what settings name: it is in its own project, in another (shared VPC), or a URL. */
+/** Resolves a configured resource, which may be relative to this project, in another project (Shared VPC), or a URL. */
 const pathIn = ({ projectPath }: Place, named: string): string => /projects\/.*$/.exec(named)?.[0] ?? `${projectPath}/${named}`;
 
-const NETWORK_UNSEEN = 'name its network in QUILT_GCE_NETWORK, or give yourself the right compute.subnetworks.get';
+const NETWORK_UNSEEN = 'set its network in QUILT_GCE_NETWORK, or grant yourself the compute.subnetworks.get permission';
 
-/** The network of the machines of a region, looked at: by its own name, or by their subnetwork's. */
+/** Looks up the network of a region's instances, either by its name or through their subnetwork. */
 export async function findNetwork(place: Place, region: string): Promise<Answer<string>> {
   const { api, network, subnetwork } = place;
   if (network !== null) {
-    const there = await api.call<unknown>({ path: pathIn(place, network), doing: `look at the network ${network}` });
+    const there = await api.call<unknown>({ path: pathIn(place, network), doing: `get network ${network}` });
     return there.ok ? { ok: true, value: network } : there;
   }
   const path = pathIn(place, pathOfSubnetwork(subnetwork ?? '', region));
-  const there = await api.call<{ readonly network?: string }>({ path, doing: `look for the network of the subnetwork ${subnetwork}` });
+  const there = await api.call<{ readonly network?: string }>({ path, doing: `find the network of subnetwork ${subnetwork}` });
   if (!there.ok) return there.refusal.cause === 'permission' ? { ok: false, refusal: { ...there.refusal, hint: NETWORK_UNSEEN } } : there;
   return { ok: true, value: /projects\/.*$/.exec(there.value.network ?? '')?.[0] ?? '' };
 }
 
-/** 0 for the default image, which is smaller than the disks here. */
+/** Returns the image size in GB, or 0 for the default image, which fits every disk. */
 export async function imageSize({ api }: Place, { image }: LaunchOrder): Promise<Answer<number>> {
   if (image === null) return { ok: true, value: 0 };
-  const found = await api.call<{ readonly diskSizeGb?: string }>({ path: image, doing: `look at the image ${image}` });
+  const found = await api.call<{ readonly diskSizeGb?: string }>({ path: image, doing: `get image ${image}` });
   return found.ok ? { ok: true, value: Number(found.value.diskSizeGb ?? 0) } : found;
 }

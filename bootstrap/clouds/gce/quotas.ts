@@ -1,6 +1,7 @@
-// Checks an order against the allocation quotas of its region before anything is created (cloud.google.com/compute/resource-usage).
-// An order may name several machine types and markets, which count against different quotas. It is refused only if it cannot
-// fit in any combination of them, and a quota that the region does not list is taken to be large enough.
+// Checks a launch request against the allocation quotas of its region before anything is created
+// (cloud.google.com/compute/resource-usage). A request may name several machine types and markets, which count against
+// different quotas. It is rejected only if no combination of them fits. A quota that the region does not list is
+// assumed to be sufficient.
 
 import type { LaunchOrder, Market, Refusal } from '../../cloud.ts';
 import { diskGbOf, diskTypeOf } from './machine.ts';
@@ -14,7 +15,7 @@ export interface SizedOrder {
   readonly imageGb: number;
 }
 
-/** The quotas from which one instance can take one resource, each with the smallest amount that it takes. */
+/** The alternative quotas for one resource of an instance, each with the minimum amount that the instance uses. */
 type Demand = ReadonlyMap<string, number>;
 
 const DISK_METRICS: Readonly<Record<string, string>> = { 'pd-balanced': 'SSD_TOTAL_GB', 'hyperdisk-balanced': 'HDB_TOTAL_GB' };
@@ -39,7 +40,7 @@ function demandsOf({ order, vcpus, imageGb }: SizedOrder, quotas: Quotas): Deman
   ];
 }
 
-/** `earlier` holds the other orders of the launch in this region that were checked before this one. */
+/** `earlier` holds the launch's other requests in this region that were checked before this one. */
 export function quotaRefusals(sized: SizedOrder, earlier: readonly SizedOrder[], quotas: Quotas): Refusal[] {
   const { count, region } = sized.order;
   // Google reports a quota without a limit as -1.
@@ -57,7 +58,7 @@ export function quotaRefusals(sized: SizedOrder, earlier: readonly SizedOrder[],
     const fitting = options.reduce((sum, [metric, amount]) => sum + Math.floor(freeOf(metric) / amount), 0);
     if (fitting >= count) return [];
     const needs = options.map(([metric, amount]) => `${amount * count} of the quota ${metric} (${freeOf(metric)} available)`).join(' or ');
-    const beside = earlier.length === 0 ? '' : ' beside the other instances of this launch';
+    const beside = earlier.length === 0 ? '' : ' in addition to the other instances of this launch';
     return [
       {
         code: 'QUILT_GCE_QUOTA',

@@ -1,15 +1,14 @@
-// What Google's refusals mean for a launch: another zone or type (capacity, quota), waiting (throttled), or an end.
-// Google says the same thing in three places: the HTTP status, `reason` in an error's body, and `code` in an
-// operation's error (cloud.google.com/compute/docs/troubleshooting). The words are matched, and the prose only where
-// Google has no word of its own.
+// Classifies GCE errors for a launch: fall back to another zone or type (capacity, quota), retry (throttled), or fail.
+// GCE reports an error in three places: the HTTP status, `reason` in the error body, and `code` in an operation's error
+// (cloud.google.com/compute/docs/troubleshooting). The message text is matched only where there is no specific code.
 
 import type { Problem } from '../../../node/base/errors.ts';
 import type { Refusal, RefusalCause } from '../../cloud.ts';
 
 export interface VendorError {
-  /** HTTP status; null for an error of an operation, or of the network. */
+  /** HTTP status, or null for an operation or network error. */
   readonly status: number | null;
-  /** `reason` or `code`; empty when there is none. */
+  /** The `reason` or `code`, or empty if there is none. */
   readonly word: string;
   readonly message: string;
 }
@@ -27,7 +26,7 @@ const WORDS: ReadonlyArray<readonly [RegExp, RefusalCause]> = [
   [/^forbidden$|^accessNotConfigured$|^insufficientPermissions$|^PERMISSIONS_ERROR$/i, 'permission'],
 ];
 
-/** An insert says so with 400 and `invalid`; few families are in every zone of a region. */
+/** An insert reports this as 400 `invalid`. Few machine families exist in every zone of a region. */
 const NOT_IN_ZONE = /does not exist in zone/;
 
 export function causeOf({ status, word, message }: VendorError): RefusalCause {
@@ -43,23 +42,24 @@ export function causeOf({ status, word, message }: VendorError): RefusalCause {
 }
 
 const HINTS: Readonly<Record<RefusalCause, string>> = {
-  capacity: 'name more zones or machine types in --on, or try later',
-  quota: 'ask Google for more (console: IAM and admin, quotas), or for fewer machines; quilt-swarm doctor --cloud gce shows them',
+  capacity: 'list more zones or machine types in --on, or try again later',
+  quota:
+    'request a higher quota (console: IAM & Admin, Quotas), or launch fewer instances; quilt-swarm doctor --cloud gce shows the quotas',
   throttled: 'wait a minute and launch again',
-  credentials: 'log in again, or take a new key file; the clock of this machine must be right',
+  credentials: "log in again or use a new key file, and check this computer's clock",
   permission:
-    'give the service account the role Compute Instance Admin and Compute Security Admin in this project, and switch on the Compute Engine API',
-  'not-found': 'compare region, zone, type, image and project with the console',
-  invalid: 'read what Google says above',
-  unreachable: 'look at the network of this machine, and at QUILT_GCE_ENDPOINT',
-  vendor: 'look at the status page of Google Cloud, and try again',
+    'grant the service account the Compute Instance Admin and Compute Security Admin roles in this project, and enable the Compute Engine API',
+  'not-found': 'check the region, zone, type, image and project in the console',
+  invalid: "see Google's error message above",
+  unreachable: "check this computer's network connection and QUILT_GCE_ENDPOINT",
+  vendor: 'check the Google Cloud status page, and try again',
 };
 
-/** Something of this name is there: whether it is what was asked for, a look tells. */
+/** A resource with this name exists. The caller must fetch it to see whether it is the requested one. */
 export const EXISTS = 'QUILT_GCE_EXISTS';
 const isExisting = ({ word }: VendorError): boolean => /^alreadyExists$|^RESOURCE_ALREADY_EXISTS$/.test(word);
 
-/** `doing` = what was asked for, as the operator would name it. */
+/** `action` describes the failed call to the operator. */
 export function refusalOf(doing: string, error: VendorError): Refusal {
   const cause = causeOf(error);
   const said = [error.word, error.message].filter((each) => each !== '').join(': ');
@@ -67,10 +67,10 @@ export function refusalOf(doing: string, error: VendorError): Refusal {
   return { code, message: `gce: ${doing}: ${said.slice(0, 500)}`, hint: HINTS[cause], cause };
 }
 
-/** Of `onHostMaintenance`: which word is right depends on type and size. */
+/** Whether the error concerns `onHostMaintenance`, whose valid value depends on the machine type and size. */
 export const isOfRepairs = ({ message }: Refusal): boolean => /onHostMaintenance|live migration/i.test(message);
 
-/** No token could be had: the login says why, and what to do. */
+/** Converts a failure to get a token, keeping its message and hint. */
 export const refusedLogin = (doing: string, [problem]: readonly Problem[]): Refusal => ({
   ...refusalOf(doing, { status: 401, word: '', message: problem?.message ?? '' }),
   ...(problem?.hint === undefined ? {} : { hint: problem.hint }),

@@ -1,7 +1,6 @@
-// What is made around the machines of a run in a region: the firewall rules that admit their open ports, and the
-// addresses that are reserved for them. Both have names that follow from the order, so making them again makes nothing,
-// and carry the run's marks as their description (rules have no labels, and addresses get theirs only later), so that
-// `giveBack` takes away what is the run's and nothing else.
+// Creates and deletes a run's firewall rules and static IP addresses in a region. Their names are derived from the
+// launch request, so creation is idempotent. The run's tags are stored in their descriptions (rules have no labels, and
+// addresses get labels only later), so teardown deletes only the run's own resources.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import {
@@ -18,7 +17,7 @@ import type { Answer, Finished, FinishInit, Operation } from './compute-api.ts';
 import { machineName, requestIdOf, ruleName } from './machine.ts';
 import { findNetwork, type Place } from './place.ts';
 
-/** Nothing is made for port 0: then nodes only dial out. */
+/** Creates no rule for port 0, where nodes only make outbound connections. */
 export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Refusal | null> {
   const { api, networkProjectPath } = place;
   const { runId, region, meshPort } = order;
@@ -27,7 +26,7 @@ export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Re
   if (found?.ok === false) return found.refusal;
   const network = found?.value ?? place.network;
   const name = ruleName(runId, region, firewallSuffixOf(order));
-  const doing = `make the firewall rule ${name}`;
+  const doing = `create firewall rule ${name}`;
   const body = {
     name,
     description: marksText(order),
@@ -37,8 +36,8 @@ export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Re
     targetTags: [name],
     allowed: [{ IPProtocol: 'tcp', ports: openPortsOf(order).map(String) }],
   };
-  // Without a request id: Google would answer with the operation of a rule that has been taken away since. The name
-  // makes it safe to repeat.
+  // No request ID is sent, because GCE would return the operation of a rule that has since been deleted. The name makes
+  // the call idempotent.
   const made = await api.call<Operation>({ method: 'POST', path: `${networkProjectPath}/global/firewalls`, body, doing });
   const done = made.ok ? await api.finish(made.value, { scopePath: `${networkProjectPath}/global`, doing }) : made;
   if (done.ok) return null;
@@ -46,11 +45,11 @@ export async function openMeshPort(place: Place, order: LaunchOrder): Promise<Re
   return there.ok && isOf(runId, there.value) ? null : done.refusal;
 }
 
-/** The address itself. */
+/** Returns the reserved IP address. */
 export async function reserveAddress({ api, projectPath }: Place, order: LaunchOrder, index: number): Promise<Answer<string>> {
   const { runId, region } = order;
   const name = machineName(order, index);
-  const doing = `reserve the address ${name} in ${region}`;
+  const doing = `reserve address ${name} in ${region}`;
   const path = `${projectPath}/regions/${region}/addresses`;
   const query = { requestId: requestIdOf('address', runId, order.orderId, String(index), region) };
   const body = { name, description: marksText(order), addressType: 'EXTERNAL' };
@@ -64,11 +63,11 @@ export async function reserveAddress({ api, projectPath }: Place, order: LaunchO
 }
 
 export async function releaseAddress({ api, projectPath }: Place, region: string, name: string): Promise<Refusal | null> {
-  const doing = `give back the address ${name} in ${region}`;
+  const doing = `release address ${name} in ${region}`;
   return deleted(api, `addresses/${name}`, { scopePath: `${projectPath}/regions/${region}`, doing });
 }
 
-/** Everything of the run in this region that is no machine. */
+/** Deletes the run's addresses and firewall rules in this region. */
 export async function giveBack(place: Place, region: string, runId: string): Promise<readonly Refusal[]> {
   const addresses = await markedIn(place, `regions/${region}/addresses`);
   if (!addresses.ok) return [addresses.refusal];
@@ -80,15 +79,15 @@ export async function giveBack(place: Place, region: string, runId: string): Pro
 
 const ruleNamesOf = (runId: string, region: string): string[] => FIREWALL_SUFFIXES.map((suffix) => ruleName(runId, region, suffix));
 
-/** A rule of that name without the run's marks is left alone. */
+/** A rule with that name but without the run's tags is not touched. */
 async function deleteRule({ api, networkProjectPath }: Place, runId: string, name: string): Promise<Refusal | null> {
-  const doing = `take away the firewall rule ${name}`;
+  const doing = `delete firewall rule ${name}`;
   const rule = await api.call<Marked>({ path: `${networkProjectPath}/global/firewalls/${name}`, doing });
   if (!rule.ok) return rule.refusal.cause === 'not-found' ? null : rule.refusal;
   return isOf(runId, rule.value) ? deleted(api, `firewalls/${name}`, { scopePath: `${networkProjectPath}/global`, doing }) : null;
 }
 
-/** Of all runs. A firewall rule is the project's; its name says for which region it was made. */
+/** Lists the resources of all runs. Firewall rules are global, so their region is taken from their name. */
 export async function listSurroundings(place: Place, region: string): Promise<Result<readonly Surrounding[]>> {
   const addresses = await markedIn(place, `regions/${region}/addresses`);
   const rules = await markedIn(place, 'global/firewalls');
@@ -133,7 +132,7 @@ export async function deleted(api: Place['api'], what: string, init: FinishInit)
 
 const foreign = (name: string): Refusal => ({
   code: 'QUILT_GCE_TAKEN',
-  message: `gce: ${name} is there, and is not this run's`,
+  message: `gce: ${name} already exists and does not belong to this run`,
   cause: 'invalid',
-  hint: 'look at it in the console; another run id makes another name',
+  hint: 'inspect it in the console, or use another run ID to get a different name',
 });
