@@ -51,7 +51,7 @@ const isGoing = async (folder: string): Promise<boolean> => (await localTarget(f
 
 async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (flags.schema) {
-    const { describeAnalysis } = await import('../../tools/console/schemas/analysis.ts');
+    const { describeAnalysis } = await import('../report/schemas/analysis.ts');
     return out(JSON.stringify(describeAnalysis(), null, 2));
   }
   const chosen = folder ?? latestRun();

@@ -3,33 +3,13 @@
 // time: a node's loss from its last word until its load is taken over, an election from silence to the new coordinator.
 // Bands are made here from notes alone, so boards, reports and pages show the same ones.
 
-export type NoteKind =
-  | 'phase'
-  | 'join'
-  | 'leave'
-  | 'election'
-  | 'loss'
-  | 'move'
-  /** The operator scaled or paused the load. */
-  | 'scale'
-  | 'fault'
-  | 'threshold'
-  /** What went wrong and belongs nowhere else. */
-  | 'trouble';
+import type { Infer } from './schemas/builders.ts';
+import type { noteKindSchema, spanMarkSchema } from './schemas/notes.ts';
+
+export type NoteKind = Infer<typeof noteKindSchema>;
 
 /** What a note says of something that lasts. */
-export interface SpanMark {
-  readonly kind: NoteKind;
-  /** Which of its kind. `ALL_KEYS` ends, or begins in place of, every one of its kind. */
-  readonly key: string;
-  /**
-   * goes-on: it began earlier, and still lasts; begins it where nothing did. whole: from `agoMs` before the note to the
-   * note.
-   */
-  readonly is: 'begin' | 'goes-on' | 'end' | 'whole';
-  /** It was so long before the note; negative = it will be. */
-  readonly agoMs?: number;
-}
+export type SpanMark = Infer<typeof spanMarkSchema>;
 
 export interface Note {
   readonly level: 'info' | 'warning' | 'error';

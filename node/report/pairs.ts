@@ -2,17 +2,11 @@
 // among the worst ten of its workers, in whatever order they come, so nobody keeps more than ten. They travel as rows among
 // a window's series, and are taken out before anything keeps a series for each: aggregate, outputs.
 
+import type { Infer } from './schemas/builders.ts';
+import type { webrtcPairSchema } from './schemas/summary-sections.ts';
 import type { Series } from './stats-types.ts';
 
-export interface PairSummary {
-  /** The subscriber's. */
-  readonly group: string;
-  readonly publisher: string;
-  readonly subscriber: string;
-  readonly media: 'audio' | 'video';
-  /** MOS or video score of its worst interval. */
-  readonly score: number;
-}
+export type PairSummary = Infer<typeof webrtcPairSchema>;
 
 const PAIRS_MAX = 10;
 const PAIR_METRIC = 'webrtc_worst_pair';

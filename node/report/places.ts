@@ -7,6 +7,8 @@ import type { NodeId } from '../core/messages.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { recordedNames } from './call-names.ts';
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from './histogram.ts';
+import type { Infer } from './schemas/builders.ts';
+import type { placeLatencySchema } from './schemas/metrics.ts';
 import type { GroupLoad, Series, Tags, TypeMetrics, Window } from './stats-types.ts';
 import type { Threshold } from './threshold-syntax.ts';
 
@@ -78,14 +80,7 @@ export function placeMetrics(types: readonly TypeMetrics[]): string[] {
 }
 
 /** A latency of the nodes with one value of a label, over the run so far. */
-export interface PlaceLatency {
-  readonly label: PlaceLabel;
-  readonly value: string;
-  readonly metric: string;
-  readonly count: number;
-  readonly p50Ms: number;
-  readonly p95Ms: number;
-}
+export type PlaceLatency = Infer<typeof placeLatencySchema>;
 
 /** For boards, while the run goes on. Labels that all nodes share say nothing and are left out. */
 export function placeLatencies(places: Places, metrics: readonly string[]): PlaceLatency[] {

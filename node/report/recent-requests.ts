@@ -6,6 +6,7 @@
 import { mergeEncoded, reset, valueAtPercentile } from './histogram.ts';
 import { addSums, createTally, mergeTally, type RequestRules, type RequestTally, requestCount, requestName } from './request-tally.ts';
 import type { Series } from './stats-types.ts';
+import type { BoardView } from './summary-types.ts';
 
 /** A request takes up to 10 kB a second that is kept. */
 const ROWS_MAX = 100;
@@ -13,15 +14,7 @@ const ROWS_MAX = 100;
 const SLOTS = 16;
 const SHOWN = 20;
 
-export interface BoardRequest {
-  readonly name: string;
-  /** The endpoint type whose requests these are. */
-  readonly type: string;
-  readonly ratePerS: number;
-  readonly failedPerS: number;
-  /** Null = none was answered. */
-  readonly p95Ms: number | null;
-}
+export type BoardRequest = NonNullable<BoardView['requests']>[number];
 
 interface Slot {
   second: number;

@@ -6,6 +6,8 @@
 
 import type { Aggregate, GaugeReading } from './aggregate.ts';
 import { METRIC } from './builtin-metrics.ts';
+import type { Infer } from './schemas/builders.ts';
+import type { spendingSchema } from './schemas/metrics.ts';
 import { seriesKey } from './series.ts';
 import type { Series } from './stats-types.ts';
 
@@ -19,19 +21,7 @@ export interface MachinePrice {
 }
 
 /** Both figures are sums over all nodes that ever told theirs. */
-export interface Spending {
-  readonly usd: number;
-  /** At the present pace, traffic included; of the nodes heard of lately. */
-  readonly usdPerHour: number;
-  readonly limitUsd: number | null;
-  /** Nodes whose machine has a price. */
-  readonly machines: number;
-  /**
-   * What it will have come to when the last machine is off, if the pace stays and the plan is carried out. Left out
-   * when that is over.
-   */
-  readonly usdAtEnd?: number;
-}
+export type Spending = Infer<typeof spendingSchema>;
 
 /** AWS and Google bill by the second, and never less than this. */
 export const BILLED_S_MIN = 60;

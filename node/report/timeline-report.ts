@@ -3,6 +3,8 @@
 
 import type { Aggregate } from './aggregate.ts';
 import { forEachCount, type Histogram, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import type { Infer } from './schemas/builders.ts';
+import type { heatMapSchema } from './schemas/timeline.ts';
 import { hostColumns } from './summary-hosts.ts';
 import type { TimelineReport } from './summary-types.ts';
 import type { Point, PointCell } from './timeline.ts';
@@ -95,16 +97,7 @@ export const HEAT_BOUNDS_MS = [
   1, 2, 3, 5, 8, 12, 20, 30, 50, 80, 120, 200, 300, 500, 800, 1200, 2000, 3000, 5000, 8000, 12_000, 20_000, 30_000,
 ];
 
-export interface HeatColumns {
-  readonly metric: string;
-  readonly group: string;
-  readonly boundsMs: readonly number[];
-  /**
-   * One row for each point of the timeline: the first band that has a count, and the counts from there to the last that
-   * has one. Empty = no sample. Most answers lie in a few bands, so this is a third of all of them.
-   */
-  readonly rows: readonly (readonly number[])[];
-}
+export type HeatColumns = Infer<typeof heatMapSchema>;
 
 /**
  * Latencies as counts by band over time, group by group, for these trends in milliseconds. Over all groups they add up.

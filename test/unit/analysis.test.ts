@@ -11,11 +11,11 @@ import { reproductionOf } from '../../node/commands/parts/reproduction.ts';
 import { keepStarted } from '../../node/commands/parts/started.ts';
 import { analyze } from '../../node/report/analysis/analyze.ts';
 import { csvLines, hlogLines } from '../../node/report/analysis/formats.ts';
+import { analysisSchema, describeAnalysis } from '../../node/report/schemas/analysis.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
 import { createSessions } from '../../node/worker/sessions.ts';
-import { analysisSchema, describeAnalysis } from '../../tools/console/schemas/analysis.ts';
 import { sampleFacts } from '../support/sample-run.ts';
 import { makeWindow } from '../support/windows.ts';
 

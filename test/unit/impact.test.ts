@@ -10,11 +10,11 @@ import type { Play } from '../../node/goblin/types.ts';
 import { junitText } from '../../node/outputs/junit.ts';
 import { markdownText } from '../../node/outputs/markdown.ts';
 import { attributed } from '../../node/report/impact/reasons.ts';
+import { summarySchema } from '../../node/report/schemas/summary.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { openRunFolder } from '../../node/runtime/run-folder.ts';
 import { createSessions, type SessionState, type Sessions } from '../../node/worker/sessions.ts';
-import { summary as summarySchema } from '../../tools/console/schemas/summary.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
 import {
   factsOf,

@@ -1,7 +1,10 @@
-// The figures of a summary that a gate reckons with. A baseline lives in a repository, where it is merged and edited by
-// hand; with a figure that is missing or text no comparison is true, and so none would fail. All else is not looked at.
+// Validates the fields of a stored summary that a comparison uses. Baselines are merged and edited by hand, and a missing
+// or non-numeric value would make every comparison pass. This check is deliberately more lenient than `summarySchema`: it
+// ignores all other fields, so that summaries of other releases remain readable.
 
 import { z } from 'zod';
+import type { Infer } from '../../report/schemas/builders.ts';
+import type { Summary } from '../../report/summary-types.ts';
 
 const number = z.number();
 const text = z.string();
@@ -46,7 +49,10 @@ const summary = z.object({
   requests: z.object({ rows: z.array(request) }).optional(),
 });
 
-/** The first field that is wrong, and how; null = none is. */
+/** Compiles only while every `Summary` satisfies the lenient schema. */
+true satisfies Summary extends Infer<typeof summary> ? true : false;
+
+/** Describes the first invalid field, or returns null if the summary is valid. */
 export function damageOf(read: unknown): string | null {
   const issue = summary.safeParse(read).error?.issues[0];
   return issue === undefined ? null : `${issue.path.join('.')}: ${issue.message}`;

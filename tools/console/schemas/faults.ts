@@ -1,7 +1,7 @@
 // Faults while the run lasts, and the types that can be ordered. What they did to people is part of the summary.
 
 import { z } from 'zod';
-import { count, flag, maybe, ms, named, text, texts } from './parts.ts';
+import { count, flag, ms, named, nullable, text, texts } from '../../../node/report/schemas/builders.ts';
 
 const HOST_STATES = ['cued', 'applied', 'healed', 'refused', 'stuck', 'unconfirmed'] as const;
 
@@ -14,15 +14,15 @@ export const faultRow = named(
     type: text('its fault type'),
     text: text('what it does, in words'),
     isByHand: flag('somebody ordered it'),
-    round: maybe(count('of a search, from 1')),
+    round: nullable(count('of a search, from 1')),
     when: text('as the scenario has it, in words'),
     where: text('which hosts it asks for, in words'),
-    atMs: maybe(ms('when it was due, from T0; null = not yet')),
+    atMs: nullable(ms('when it was due, from T0; null = not yet')),
     forMs: ms('its length; 0 = it happens once'),
     state: z
       .enum(['waiting', 'skipped', 'done', ...HOST_STATES])
       .describe('that of its most urgent host; skipped: no host was told to; done: it happened once'),
-    isSteady: maybe(flag('the steady state came back afterwards; null = not known')),
+    isSteady: nullable(flag('the steady state came back afterwards; null = not known')),
     why: text('it was skipped, or the steady state did not come back; else empty'),
     hosts: z
       .array(

@@ -2,11 +2,12 @@
 
 import { z } from 'zod';
 import { DURATION_MS_MAX } from '../../../node/base/duration.ts';
+import { count, flag, ms, named, nullable, numbers, numeric, text, texts, wallMs } from '../../../node/report/schemas/builders.ts';
+import { exitCodeSchema } from '../../../node/report/schemas/summary.ts';
 import { FILE_BYTES_MAX, NODES_MAX } from '../bounds.ts';
 import { agreedUsd, costView, machinesPlan, machinesRequest } from './machines.ts';
-import { count, figure, figures, flag, maybe, ms, named, request, text, texts, wallMs } from './parts.ts';
 import { problemView } from './problems.ts';
-import { exitCode } from './summary.ts';
+import { request } from './request.ts';
 
 /** Of a scenario's text, in characters. */
 export const SCENARIO_LENGTH_MAX = 256 * 1024;
@@ -106,10 +107,12 @@ export const addedView = named(
   'AddedView',
   'What was added to the folder. Nothing was written over.',
   z.strictObject({
-    path: maybe(text('of the scenario; null = it is none, but a table')),
+    path: nullable(text('of the scenario; null = it is none, but a table')),
     files: texts('all that were written, or were there already just so'),
     notes: texts('what was left out, guessed or must still be filled in; may hold hostile text'),
-    command: maybe(text('the command that makes the same of that file in a terminal, where flags that notes speak of belong; null = none')),
+    command: nullable(
+      text('the command that makes the same of that file in a terminal, where flags that notes speak of belong; null = none'),
+    ),
   }),
   {
     path: 'visit.yaml',
@@ -140,15 +143,15 @@ const planGroup = z.strictObject({
   name: text('of the endpoint group'),
   type: text('endpoint type'),
   peak: count('most endpoints at one time'),
-  cores: figure('processor cores that they need'),
+  cores: numeric('processor cores that they need'),
 });
 
 const planNode = z.strictObject({
   name: text('of the node'),
   shards: count('that it would own'),
   peak: count('most endpoints at one time'),
-  cores: figure('processor cores that they need'),
-  capacityCores: figure('that it has'),
+  cores: numeric('processor cores that they need'),
+  capacityCores: numeric('that it has'),
 });
 
 export const planView = named(
@@ -173,20 +176,20 @@ export const planView = named(
       shardCount: count('shards'),
       total: z
         .strictObject({
-          endpoints: maybe(figure('at once, at the highest point of the shapes; null = all groups have a rate')),
-          rate: maybe(figure('arrivals a second, likewise; null = no group has a rate')),
+          endpoints: nullable(numeric('at once, at the highest point of the shapes; null = all groups have a rate')),
+          rate: nullable(numeric('arrivals a second, likewise; null = no group has a rate')),
           forMs: ms('length of the load'),
         })
         .describe('the load as a whole: what `total` of a request changes'),
       groups: z.array(planGroup),
-      curve: z.strictObject({ stepMs: ms('between two points'), total: figures('active endpoints') }).describe('the load over time'),
+      curve: z.strictObject({ stepMs: ms('between two points'), total: numbers('active endpoints') }).describe('the load over time'),
       nodesDefault: count('number of local nodes that quilt-swarm run starts for this plan without --nodes'),
       nodes: z.array(planNode).describe('who would carry what'),
       thresholds: texts('as they are written'),
       faults: texts('the timetable, a sentence for each fault; left out where there is none').optional(),
       targets: texts('hosts and ports that the load may go to'),
       unplaceable: texts('why some of the load has no place; empty = it fits'),
-      machines: maybe(machinesPlan).describe('null where nothing is rented'),
+      machines: nullable(machinesPlan).describe('null where nothing is rented'),
     }),
   ]),
 );
@@ -199,10 +202,10 @@ export const runRow = named(
   z.strictObject({
     id: text('name of its folder'),
     scenario: text('its name'),
-    startedWallMs: maybe(wallMs('T0, or where there was none (yet), when it was started; null = not known')),
+    startedWallMs: nullable(wallMs('T0, or where there was none (yet), when it was started; null = not known')),
     durationMs: ms('of the load; 0 = not known yet'),
     verdict: z.enum(['pass', 'fail', 'tainted', 'running', 'unknown']).describe('unknown: there is no report, and nobody is at work on it'),
-    exitCode: maybe(exitCode),
+    exitCode: nullable(exitCodeSchema),
     reason: text('the first reason of the verdict; empty = none'),
     isKept: flag('it is known how it was started, so that it can be started again'),
   }),
@@ -225,8 +228,8 @@ export const startedRun = named(
   'The run that this console started last: what a script asks until isRunning is false.',
   z.strictObject({
     isRunning: flag('its process lives'),
-    run: maybe(runRow),
-    complaint: maybe(text('what it said when it ended without a report, for operators; null = it did not')),
+    run: nullable(runRow),
+    complaint: nullable(text('what it said when it ended without a report, for operators; null = it did not')),
   }),
 );
 
@@ -238,7 +241,7 @@ export const againView = named(
     request: startRequest.describe("as Catapult's form has it"),
     more: texts('words of the command that the form has no field for; starting again keeps them'),
     isChanged: flag("the scenario's file is another than that run had, or gone"),
-    cost: maybe(costView).describe('null where nothing is rented, or cannot be reckoned now'),
+    cost: nullable(costView).describe('null where nothing is rented, or cannot be reckoned now'),
     problems: z.array(problemView).describe('why it would be refused now'),
   }),
 );

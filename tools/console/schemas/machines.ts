@@ -1,9 +1,10 @@
 // Machines that a launch rents, and what they cost: as Catapult asks and is answered.
 
 import { z } from 'zod';
+import { count, flag, ms, named, nullable, numeric, text, texts } from '../../../node/report/schemas/builders.ts';
 import { PLACEMENTS_MAX } from '../bounds.ts';
-import { count, figure, flag, maybe, ms, named, request, text, texts } from './parts.ts';
 import { problemView } from './problems.ts';
+import { request } from './request.ts';
 
 const WORD_LENGTH_MAX = 200;
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$/;
@@ -50,7 +51,7 @@ export const cloudList = named(
         regions: z
           .array(z.strictObject({ region: text('its name'), machineTypes: texts('those that have prices') }))
           .describe('those that have prices; others are taken too, and cost what nobody here knows'),
-        problem: maybe(problemView).describe('why nothing can be rented there now: no credentials; null = nothing is in the way'),
+        problem: nullable(problemView).describe('why nothing can be rented there now: no credentials; null = nothing is in the way'),
       }),
     ),
   ),
@@ -67,16 +68,16 @@ export const costView = named(
         z.strictObject({
           cloud: text('its name'),
           machines: count('how many'),
-          machinesUsd: figure('for the machines and their disks'),
-          addressesUsd: figure('for public addresses'),
-          trafficUsd: figure('for traffic'),
-          totalUsd: figure('together'),
+          machinesUsd: numeric('for the machines and their disks'),
+          addressesUsd: numeric('for public addresses'),
+          trafficUsd: numeric('for traffic'),
+          totalUsd: numeric('together'),
         }),
       ),
     ),
-    totalUsd: figure('of all vendors, US dollars'),
-    worstUsd: maybe(figure('the same when every machine stays as long as it can; null = something has no price')),
-    usdPerHour: figure('US dollars an hour'),
+    totalUsd: numeric('of all vendors, US dollars'),
+    worstUsd: nullable(numeric('the same when every machine stays as long as it can; null = something has no price')),
+    usdPerHour: numeric('US dollars an hour'),
     runMs: ms('how long each machine is expected to be paid for'),
     missing: texts('what has no price, and comes on top'),
     notes: texts('what else is to be known'),
@@ -89,7 +90,7 @@ export const machinesPlan = named(
   'What would be rented.',
   z.strictObject({
     on: texts('the machines as words of --on: those that were named, or those of the mix'),
-    cost: maybe(costView).describe('null where the words cannot be read'),
+    cost: nullable(costView).describe('null where the words cannot be read'),
     problems: z.array(problemView).describe('why a launch would be refused'),
   }),
 );

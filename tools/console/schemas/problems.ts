@@ -2,15 +2,15 @@
 // status says what kind of refusal it is, `code` which one, `hint` what to do next.
 
 import { z } from 'zod';
-import { maybe, named, text } from './parts.ts';
+import { named, nullable, text } from '../../../node/report/schemas/builders.ts';
 
 const problemFields = {
   code: text('stable, for programs: QUILT_…'),
   message: text('what is wrong, for people'),
-  hint: maybe(text('what to do next; null = nothing that is known')),
+  hint: nullable(text('what to do next; null = nothing that is known')),
   line: z.int().min(1).nullable().describe('line in the scenario, from 1; null = the problem has no place in a text'),
   column: z.int().min(1).nullable().describe('column in that line, from 1'),
-  key: maybe(text('dotted path of the field at fault, in the scenario or in the request (body.factor)')),
+  key: nullable(text('dotted path of the field at fault, in the scenario or in the request (body.factor)')),
 };
 
 export const problemView = named('Problem', 'One thing that is wrong with a scenario.', z.strictObject(problemFields));

@@ -1,8 +1,9 @@
 // Who looks and what they may do: login, session, orders to the swarm.
 
 import { z } from 'zod';
+import { flag, named, nullable, text } from '../../../node/report/schemas/builders.ts';
 import { FACTOR_MAX } from '../bounds.ts';
-import { flag, maybe, named, request, text } from './parts.ts';
+import { request } from './request.ts';
 
 export const loginRequest = request(
   'LoginRequest',
@@ -31,7 +32,7 @@ export const sessionView = named(
     mode: z
       .enum(['watch', 'catapult'])
       .describe('watch: a running swarm, with a ticket or inside a run. catapult: no swarm yet; scenarios can be planned and started here'),
-    swarmId: maybe(text('null = not known')),
+    swarmId: nullable(text('null = not known')),
     canSteer: flag("the console holds the operator's key, and this session may use it"),
     canStart: flag('this session may edit and start scenarios on this machine'),
     canShare: flag('this session may make links that only read'),

@@ -3,6 +3,8 @@
 
 import { z } from 'zod';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import { named } from '../../../node/report/schemas/builders.ts';
+import { summarySchema } from '../../../node/report/schemas/summary.ts';
 import { FILE_BYTES_MAX } from '../bounds.ts';
 import {
   addedView,
@@ -19,9 +21,7 @@ import {
   startRequest,
 } from '../schemas/folder.ts';
 import { runBySecond } from '../schemas/live.ts';
-import { named } from '../schemas/parts.ts';
 import { done, isDone, watchRequest } from '../schemas/session.ts';
-import { summary } from '../schemas/summary.ts';
 import type { Catapult } from './catapult.ts';
 import { lastStarted } from './last-started.ts';
 import { type ApiContext, type RouteRow, route } from './route.ts';
@@ -171,7 +171,7 @@ export const folderRoutes: readonly RouteRow[] = [
     refused: [404, 409],
     summary: 'the report of one, as its folder has it',
     params: runId,
-    answers: summary,
+    answers: summarySchema,
     handle: ({ params: { id } }, context) => inFolder(context, (catapult) => catapult.summary(id)),
   }),
   route({

@@ -3,11 +3,17 @@
 // them. `info.version` is the version of the API, not of the program.
 
 import { z } from 'zod';
+import { responseSchemas } from '../../../node/report/schemas/builders.ts';
+import {
+  allowAdditionalProperties,
+  compactNullables,
+  type Json,
+  removeSafeIntegerLimits,
+} from '../../../node/report/schemas/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
-import { type Json, leaveOpen, shorten, withoutNoise } from '../schemas/json-schema.ts';
 import { liveMessage } from '../schemas/live.ts';
-import { answerSchemas, requestSchemas } from '../schemas/parts.ts';
 import { REFUSED, type RefusedStatus, refusal } from '../schemas/problems.ts';
+import { requestSchemas } from '../schemas/request.ts';
 import type { RouteRow } from './route.ts';
 import { COOKIE } from './visitor.ts';
 
@@ -21,22 +27,22 @@ Version 1 only grows: routes, fields of answers, codes of problems and fields th
 
 const uri = (id: string): string => `#/components/schemas/${id}`;
 
-function componentsOf(registry: typeof answerSchemas, io: 'input' | 'output'): Record<string, Json> {
+function componentsOf(registry: typeof responseSchemas, io: 'input' | 'output'): Record<string, Json> {
   const { schemas } = z.toJSONSchema(registry, {
     io,
     uri,
     override({ jsonSchema }) {
-      withoutNoise(jsonSchema as Json);
-      if (io === 'output') leaveOpen(jsonSchema as Json);
+      removeSafeIntegerLimits(jsonSchema as Json);
+      if (io === 'output') allowAdditionalProperties(jsonSchema as Json);
     },
   });
   return Object.fromEntries(
-    Object.entries(schemas).map(([id, { $schema: _dialect, $id: _own, ...schema }]) => [id, shorten(schema) as Json] as const),
+    Object.entries(schemas).map(([id, { $schema: _dialect, $id: _own, ...schema }]) => [id, compactNullables(schema) as Json] as const),
   );
 }
 
 const referTo = (schema: z.ZodType): Json => {
-  const id = answerSchemas.get(schema)?.id ?? requestSchemas.get(schema)?.id;
+  const id = responseSchemas.get(schema)?.id ?? requestSchemas.get(schema)?.id;
   if (id === undefined) throw new Error('a schema of the API has no name: named() or request() gives one');
   return { $ref: uri(id) };
 };
@@ -46,7 +52,7 @@ function parametersOf(schema: z.ZodType | undefined, place: 'path' | 'query'): J
   if (schema === undefined) return [];
   const { properties = {}, required = [] } = z.toJSONSchema(schema, {
     io: 'input',
-    override: ({ jsonSchema }) => withoutNoise(jsonSchema as Json),
+    override: ({ jsonSchema }) => removeSafeIntegerLimits(jsonSchema as Json),
   });
   return Object.entries(properties).map(([name, field]) => {
     const { description, ...rest } = field as Json;
@@ -121,7 +127,7 @@ export function describeApi(rows: readonly RouteRow[], programVersion: string): 
     security: [{ token: [] }, { session: [] }],
     paths,
     components: {
-      schemas: { ...componentsOf(answerSchemas, 'output'), ...componentsOf(requestSchemas, 'input') },
+      schemas: { ...componentsOf(responseSchemas, 'output'), ...componentsOf(requestSchemas, 'input') },
       securitySchemes: {
         token: { type: 'http', scheme: 'bearer', description: 'for scripts: quilt-swarm console --token, --operator-token' },
         session: { type: 'apiKey', in: 'cookie', name: COOKIE, description: 'for browsers: POST /api/v1/login' },

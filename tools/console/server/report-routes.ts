@@ -4,8 +4,8 @@ import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { reportHtmlOf } from '../../../node/commands/parts/report-html.ts';
+import { named } from '../../../node/report/schemas/builders.ts';
 import { runId } from '../schemas/folder.ts';
-import { named } from '../schemas/parts.ts';
 import { inFolder } from './folder-routes.ts';
 import { type RouteRow, route } from './route.ts';
 

@@ -6,9 +6,9 @@
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
 import type { Problem, Result } from '../../../node/base/errors.ts';
+import type { Infer } from '../../../node/report/schemas/builders.ts';
 import { findingsOf } from '../../../scenarios/shape-problems.ts';
 import type { Done, OrderRequest, SessionView } from '../protocol.ts';
-import type { Told } from '../schemas/parts.ts';
 import type { RefusedStatus } from '../schemas/problems.ts';
 import type { Catapult } from './catapult.ts';
 import type { FeedSource } from './live-feed.ts';
@@ -41,7 +41,7 @@ export interface ApiContext {
 }
 
 type Input = z.ZodType | undefined;
-type Parsed<S extends Input> = S extends z.ZodType ? Told<S> : undefined;
+type Parsed<S extends Input> = S extends z.ZodType ? Infer<S> : undefined;
 
 export interface Asked<P extends Input, Q extends Input, B extends Input> {
   readonly params: Parsed<P>;
@@ -75,7 +75,7 @@ export interface RouteInit<P extends Input, Q extends Input, B extends Input, A 
   readonly query?: Q;
   readonly body?: B;
   readonly answers: A;
-  readonly handle: (asked: Asked<P, Q, B>, context: ApiContext) => Result<Told<A>> | Promise<Result<Told<A>>>;
+  readonly handle: (asked: Asked<P, Q, B>, context: ApiContext) => Result<Infer<A>> | Promise<Result<Infer<A>>>;
 }
 
 interface Raw {

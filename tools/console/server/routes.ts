@@ -5,15 +5,14 @@
 import { z } from 'zod';
 import { fail, ok } from '../../../node/base/errors.ts';
 import { words } from '../../../node/base/shell-words.ts';
+import { named } from '../../../node/report/schemas/builders.ts';
 import { loadFaultTypes } from '../../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry.ts';
 import { editorSchema } from '../../../scenarios/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
 import { faultTypeList } from '../schemas/faults.ts';
-import { logTail, runBySecond, stateView } from '../schemas/live.ts';
-import { named } from '../schemas/parts.ts';
+import { logTail, report, runBySecond, stateView } from '../schemas/live.ts';
 import { done, isDone, loginRequest, nothing, orderRequest, sessionView, shareView } from '../schemas/session.ts';
-import { report } from '../schemas/summary.ts';
 import { typeRowOf } from './fault-rows.ts';
 import { folderRoutes } from './folder-routes.ts';
 import { launchRoutes } from './launch-routes.ts';

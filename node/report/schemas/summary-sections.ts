@@ -1,0 +1,183 @@
+// Schemas of the tabular sections of summary.json: errors, nodes, locations, integrity, files, artifacts, WebRTC and requests.
+
+import { z } from 'zod';
+import { ERROR_STAGES } from '../../base/error-fields.ts';
+import { count, flag, labels, ms, named, nullable, numeric, rows, text } from './builders.ts';
+import { metricUnitSchema, metricValuesSchema } from './metrics.ts';
+
+export const errorsSummarySchema = named(
+  'ErrorsSummary',
+  'The errors of a run. Texts may originate from the target and are untrusted.',
+  z.strictObject({
+    targetTotal: count('Errors attributed to the target.'),
+    generatorTotal: count('Errors attributed to the load generator.'),
+    causes: rows('Errors by cause, most frequent first.', {
+      side: z.enum(['target', 'generator']).describe('The side that the error is attributed to.'),
+      group: text('Group name.'),
+      cause: text('Error cause.'),
+      count: count('Number of occurrences.'),
+      example: text('Message of one occurrence.'),
+      fields: z
+        .strictObject({
+          stage: z.enum(ERROR_STAGES).describe('The step that the client was waiting for.').optional(),
+          address: text('HOST or HOST:PORT of the peer.').optional(),
+          request: text('Request name.').optional(),
+          code: text('Error code of the system or the TLS library.').optional(),
+          tlsError: text('Error message of the TLS library.').optional(),
+        })
+        .describe('Structured details of the example.')
+        .optional(),
+    }),
+  }),
+);
+
+export const nodeSummarySchema = named(
+  'NodeSummary',
+  'Statistics of a node over the whole run.',
+  z.strictObject({
+    node: text('Node ID (libp2p peer ID).'),
+    name: text('Display name: a label or the last characters of the ID.'),
+    role: z.enum(['load', 'witness']).describe('witness: the node generates no load.'),
+    isScout: z.literal(true).optional().describe('Set for a scout. Its role is witness, although it does not vote.'),
+    state: z.enum(['finished', 'lost', 'left']).describe('Final state.'),
+    isCoordinator: flag('Whether the node was the coordinator at the end.'),
+    isVoter: z.literal(true).optional().describe('Set if the node was in the committee at the end. Absent in runs of earlier releases.'),
+    labels: labels('Labels given with --label.'),
+    cores: numeric('CPU cores available to the node.'),
+    windows: count('One-second windows that the node reported.'),
+    windowsTainted: count('Tainted windows among them.'),
+    started: nullable(count('Endpoint sessions that the node started. Null if unknown.')),
+    cpuCoresMean: numeric('Mean CPU usage, in cores.'),
+    cpuCoresMax: numeric('Peak CPU usage, in cores.'),
+    memoryMbMax: numeric('Peak memory usage, in MB.'),
+    loopDelayMsMax: ms('Longest event loop delay.'),
+    latenessMsP99Max: ms('Highest 99th percentile of the delay in starting scheduled work.'),
+    socketDrops: count("Packets dropped by the node's sockets."),
+  }),
+);
+
+export const placeSummarySchema = named(
+  'PlaceSummary',
+  'Results of the nodes of one provider or region.',
+  z.strictObject({
+    label: z.enum(['vendor', 'region']).describe('The node label that the row is grouped by.'),
+    value: text('Value of the label.'),
+    nodes: count('Load nodes with this label value.'),
+    nodesLost: count('Lost nodes among them.'),
+    started: count('Endpoint sessions that started.'),
+    finished: count('Sessions that ended as planned.'),
+    failed: count('Sessions that failed.'),
+    errorsTarget: count('Errors attributed to the target.'),
+    errorsGenerator: count('Errors attributed to the load generator.'),
+    windows: count('One-second windows that the nodes reported.'),
+    windowsTainted: count('Tainted windows among them.'),
+    metrics: z.array(z.strictObject({ metric: text('Metric name.'), unit: metricUnitSchema, values: metricValuesSchema })),
+  }),
+);
+
+export const integritySummarySchema = named(
+  'IntegritySummary',
+  'Completeness and reliability of the measurements.',
+  z.strictObject({
+    windows: count('One-second windows that were merged, over all nodes.'),
+    duplicates: count('Windows that were received again and ignored.'),
+    windowsTainted: count('Windows whose measurements are unreliable.'),
+    taintedShare: numeric('Tainted fraction of the windows with load, from 0 to 1.'),
+    taintedReasons: z.record(z.string(), z.number()).describe('Number of tainted windows by reason.'),
+    gaps: rows('Windows that were never received.', {
+      node: text('Node ID.'),
+      name: text('Display name of the node.'),
+      from: count('First missing window.'),
+      to: nullable(count('Last missing window. Null if unknown.')),
+      seconds: nullable(numeric('Length of the gap. Null if unknown.')),
+      isPart: z.literal(true).optional().describe('Set if only a part of the window is missing, because a worker or node process died.'),
+    }),
+    discardedWindows: count('Windows of load that ran under superseded claims. They are excluded from all results.'),
+    discardedStarted: count('Endpoint sessions that started under superseded claims.'),
+    overflow: z
+      .strictObject({
+        series: count('Series over the limit.'),
+        errors: count('Error causes over the limit.'),
+        outOfRange: count('Samples outside the histogram range.'),
+        timeline: count('Timeline points over the limit.'),
+      })
+      .describe('Data that was counted but not stored separately.'),
+    startSkewMsP99: nullable(ms('99th percentile of the start time differences between nodes. Null if not measured.')),
+  }),
+);
+
+export const fileSummarySchema = named(
+  'FileSummary',
+  'A file or folder that the run wrote.',
+  z.strictObject({
+    what: text('Description of the contents.'),
+    path: text('Path relative to the run folder, or the absolute path of the run folder itself.'),
+  }),
+);
+
+export const artifactsSummarySchema = named(
+  'ArtifactsSummary',
+  'Contents of the artifact store when the report was written. Absent if the run had no artifact store.',
+  z.strictObject({
+    store: text('Address of the store, as given by the operator.'),
+    files: count('Number of files.'),
+    bytes: count('Compressed size in the store.'),
+    gaps: rows('Missing artifacts.', {
+      node: text('Node ID.'),
+      name: text('Display name of the node.'),
+      kind: text('Kind of artifact.'),
+      what: text('The missing item.'),
+      detail: text('Further details.'),
+    }),
+    gapsLeftOut: count('Number of gaps omitted from `gaps`.'),
+    problem: nullable(text('The reason why the store could not be read. Null if it was read.')),
+  }),
+);
+
+export const webrtcPairSchema = z.strictObject({
+  group: text('Group of the subscriber.'),
+  publisher: text('Name that the target uses for the publisher.'),
+  subscriber: text('The subscribing endpoint.'),
+  media: z.enum(['audio', 'video']).describe('Media type of the stream.'),
+  score: numeric('MOS or video score of the worst interval.'),
+});
+
+export const webrtcSummarySchema = z
+  .strictObject({
+    worstPairs: z.array(webrtcPairSchema).describe('Up to ten publisher-subscriber pairs, worst first.'),
+    besideBrowsers: rows('Metrics that both browser groups and webrtc groups measured.', {
+      metric: text('Metric name.'),
+      unit: metricUnitSchema,
+      browsers: numeric('Median (trends) or fraction (rates) over all groups of type browser.'),
+      light: numeric('The same statistic over all groups of type webrtc, the protocol-level participants.'),
+      differenceMax: numeric('Tolerated difference.'),
+      isAlike: flag('Whether the difference is within the tolerance.'),
+    }),
+  })
+  .describe('WebRTC results. Absent if no endpoint received media over WebRTC.');
+
+const requestSummarySchema = z.strictObject({
+  name: text('Request name from the scenario.'),
+  type: text('Endpoint type. Empty in the "N others" row.'),
+  group: nullable(text('Group name. Null for the total over all groups.')),
+  count: count('Number of requests.'),
+  ratePerS: numeric('Requests per second.'),
+  failed: count('Number of failed requests.'),
+  judged: count('Requests with a known outcome, if fewer than `count`: retries count once, and some kinds report no outcome.').optional(),
+  p50: nullable(ms('Median latency, measured from the scheduled start. Null if no response was received.')),
+  p95: nullable(ms('95th percentile of the latency.')),
+  p99: nullable(ms('99th percentile of the latency.')),
+  max: nullable(ms('Maximum latency.')),
+});
+
+export const requestsSummarySchema = z
+  .strictObject({
+    rows: z
+      .array(requestSummarySchema)
+      .describe(
+        'Each request over all groups, then requests that several groups made, by group. Both parts are sorted by failures, then by count, and end with an "N others" row if they exceed the row limit.',
+      ),
+    leftOut: count('Requests that appear only in the "N others" row.'),
+    total: requestSummarySchema.optional().describe('Total over all requests. Absent in runs of earlier releases.'),
+  })
+  .describe('Statistics by request. Absent if no endpoint made requests, and in runs of earlier releases.');
