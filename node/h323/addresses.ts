@@ -1,11 +1,11 @@
-// Addresses, aliases and identifiers between the stack's words and the values of H.225.0. What a peer names that we
-// cannot use (IPX, a party number, port 0) comes out as nothing.
+// Converts addresses, aliases and identifiers between the stack's types and H.225.0 values. Values that the stack
+// cannot use (IPX, party numbers, port 0) are dropped.
 
 import { formatIpv6, parseIpv4, parseIpv6 } from '../media/ip-text.ts';
 import type { AliasAddress, EndpointType, TransportAddress, VendorIdentifier } from '../wire/h323/h225-common.ts';
 
 export interface Address {
-  /** IP literal, no brackets. */
+  /** IP literal without brackets. */
   readonly host: string;
   readonly port: number;
 }
@@ -15,7 +15,7 @@ export interface Alias {
   readonly text: string;
 }
 
-/** Of a peer's. They are said again to gatekeepers and other peers, and must fit a message. */
+/** Maximum number of a peer's aliases to keep. They are passed on to gatekeepers and other peers, and must fit in one message. */
 const ALIASES_MAX = 16;
 
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
@@ -30,7 +30,7 @@ function bytesOf(words: readonly number[]): Uint8Array {
   return bytes;
 }
 
-/** Four bytes, or sixteen. */
+/** Returns 4 bytes for IPv4 and 16 for IPv6. */
 export const ipBytesOf = (host: string): Uint8Array => bytesOf(host.includes(':') ? parseIpv6(host) : [parseIpv4(host)]);
 
 export function ipTextOf(ip: Uint8Array): string {
@@ -44,7 +44,7 @@ export function toTransport({ host, port }: Address): TransportAddress {
   return ip.length === 4 ? { ipAddress: { ip, port } } : { ip6Address: { ip, port } };
 }
 
-/** Null also for a wildcard, which the kernel would take for this machine. */
+/** Also returns null for a wildcard address, which the kernel would treat as this machine. */
 export function fromTransport(value: TransportAddress | undefined): Address | null {
   const place = value?.ipAddress ?? value?.ip6Address;
   if (place === undefined || place.port === 0 || place.ip.every((byte) => byte === 0)) return null;
@@ -59,7 +59,10 @@ const aliasKinds = {
 } as const;
 const kinds = Object.keys(aliasKinds) as readonly Alias['kind'][];
 
-/** By its form: keys of a telephone, h323:..., a@b, else a name. Null: empty, or too long for H.225.0. */
+/**
+ * Infers the alias type from its form: dialed digits, h323:..., a@b, or else a name. Returns null if it is empty or too
+ * long for H.225.0.
+ */
 export function parseAlias(text: string): Alias | null {
   const kind = kinds.find((each) => aliasKinds[each].form.test(text));
   return kind === undefined ? null : { kind, text };
@@ -81,7 +84,7 @@ export function fromAliases(values: readonly AliasAddress[] = []): Alias[] {
 export const createGuid = (random: () => number): Uint8Array =>
   bytesOf([random() * 2 ** 32, random() * 2 ** 32, random() * 2 ** 32, random() * 2 ** 32]);
 
-/** We have no code of T.35, and take nobody's: peers choose their work-arounds by it. */
+/** The product has no T.35 code and does not borrow one, because peers choose their workarounds by it. */
 export const vendorOf = (product: string): VendorIdentifier => ({
   vendor: { t35CountryCode: 255, t35Extension: 0, manufacturerCode: 0 },
   productId: new TextEncoder().encode(product).subarray(0, 256),

@@ -1,6 +1,6 @@
-// What outgoing and incoming calls share: their state as Q.931 numbers it, one deadline, what the gatekeeper allows, and
-// the one way to end. Events and messages gather while a call works, and go when it is done: so a listener may do
-// anything, and answers share a packet. It knows no socket; its leg does.
+// Base class of outgoing and incoming H.323 calls: the Q.931 state, one deadline, gatekeeper admission, and a single
+// path for ending the call. Events and messages are collected during processing and flushed afterwards, so listeners
+// may call back safely and responses share a packet. The call's leg owns the sockets.
 
 import { CUT } from '../base/network-cause.ts';
 import type { Channel, Control, LocalMedia } from './control/types.ts';
@@ -14,11 +14,11 @@ import type { CallEvent, CallListener, H323Call, H323Failure } from './types.ts'
 /** Q.931, 4.5.7. */
 const callStates = { over: 0, initiated: 1, proceeding: 3, delivered: 4, received: 7, incoming: 9, active: 10 } as const;
 
-/** Causes of Q.850. */
+/** Q.850 cause values. */
 const STATUS_ASKED = 30;
 const UNKNOWN_MESSAGE = 97;
 
-const HUNG_UP = targetFailure('cancelled', 'we have hung up');
+const HUNG_UP = targetFailure('cancelled', 'hung up locally');
 const WAS_CUT = targetFailure(CUT.cause, CUT.example);
 
 export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, AdmissionListener {
@@ -30,15 +30,15 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
   protected leg: Leg | null = null;
   protected media: LocalMedia | null = null;
   protected listener: CallListener | null = null;
-  /** Without content. */
+  /** Call rate, excluding content. */
   protected bitsPerSecond: number;
   #admission: Admission | null = null;
   #isContentAllowed = false;
-  /** Since when content waits for the gatekeeper. */
+  /** When bandwidth for content was requested from the gatekeeper. */
   #contentAskedMs: number | null = null;
   #deadlineMs = Infinity;
   #events: CallEvent[] = [];
-  /** Kept back until the call is connected. */
+  /** The `opened` event, held back until the call is connected. */
   #opened: CallEvent | null = null;
   #isTouched = false;
 
@@ -124,7 +124,7 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
   settle(): void {
     const { core, calls } = this.home;
     const nowMs = core.nowMs();
-    // The listener hears of a channel before the peer is told to send on it.
+    // Events go first, so that the listener learns of a channel before the peer is told to send on it.
     do {
       for (const event of this.#events) this.listener?.(event, nowMs);
       this.#events.length = 0;
@@ -134,7 +134,7 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
     core.wheel.wait(this, Math.min(this.#deadlineMs, this.leg?.dueMs() ?? Infinity));
     if (this.state !== 'over') return;
     calls.delete(this);
-    // The wheel may hold the call until its last deadline, and with it all that these hold.
+    // The timer wheel may retain the call until its last deadline, so references are released here.
     this.listener = null;
     this.media = null;
   }
@@ -142,7 +142,7 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
   onWake(nowMs: number): void {
     this.touch();
     if (nowMs >= this.#deadlineMs) {
-      const detail = this.state === 'initiated' ? 'no answer to the Setup (T303)' : 'nobody has taken the call (T301)';
+      const detail = this.state === 'initiated' ? 'no response to Setup (T303)' : 'the call was not answered (T301)';
       this.end('local', targetFailure('timeout', detail), releases.timeout);
     } else if (this.leg !== null && nowMs >= this.leg.dueMs()) this.leg.expire();
   }
@@ -154,7 +154,7 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
     else if (kind === 'unknown') this.#sendStatus(UNKNOWN_MESSAGE);
     else if (kind === 'information' && keypad !== undefined) this.tell({ kind: 'input', digits: keypad });
     else if (kind === 'status' && signal.callState === callStates.over)
-      this.end('protocol', targetFailure('protocol', 'Status: the peer knows no such call'), null);
+      this.end('protocol', targetFailure('protocol', 'Status: the call is unknown to the peer'), null);
   }
 
   onAdmitted(grant: Grant): void {
@@ -170,7 +170,7 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
   }
 
   onBandwidth(bitsPerSecond: number): void {
-    // The load stays what the scenario says.
+    // A reduction is only counted. The load stays as the scenario specifies.
     if (bitsPerSecond < this.bitsPerSecond) this.home.core.count('bandwidth-reduced');
     const askedMs = this.#contentAskedMs;
     if (askedMs === null) return;
@@ -215,7 +215,7 @@ export abstract class Call implements H323Call, StackCall, Sleeper, LegOwner, Ad
     this.#deadlineMs = Infinity;
   }
 
-  /** For what will send something. */
+  /** Returns the H.245 session and schedules a flush of whatever the caller sends on it. */
   #control(): Control | null {
     this.touch();
     return this.leg?.control ?? null;

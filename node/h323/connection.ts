@@ -1,5 +1,6 @@
-// One TCP connection that carries TPKT packets, of call signalling or of H.245. It bounds what a peer can cost: the time
-// to connect and to finish a packet, packets a second, bytes that wait. It ends once, and tells why unless we ended it.
+// One TCP connection that carries TPKT packets, for call signaling or H.245. It limits the time to connect and to
+// complete a packet, the packet rate, and the queued bytes. It ends once, and reports the reason unless it was closed
+// locally.
 
 import type { TraceDirection } from '../base/trace.ts';
 import { encodeTpkt, TpktFramer } from '../wire/h323/tpkt.ts';
@@ -13,14 +14,17 @@ export interface ConnectionOwner {
   /** The connection carries H.245 instead of Q.931. */
   readonly carriesH245?: true;
   onOpen?(): void;
-  /** `payload` is valid during the call only. */
+  /** `payload` is valid only during the callback. */
   onPacket(payload: Uint8Array, connection: Connection): void;
   onLost(failure: H323Failure, connection: Connection): void;
 }
 
-/** A whole call takes some twenty. */
+/** A complete call takes about twenty packets. */
 const PACKETS_A_SECOND_MAX = 500;
-/** For the peer to read our last words, which a reset could take from it. Who closes first also keeps the TIME_WAIT. */
+/**
+ * Gives the peer time to read the last messages, which a reset could discard. The side that closes first also keeps the
+ * TIME_WAIT state.
+ */
 const LINGER_MS = 1000;
 
 export class Connection implements PipeReader, Sleeper {
@@ -28,16 +32,16 @@ export class Connection implements PipeReader, Sleeper {
   tick = 0;
   readonly #core: Core;
   readonly #framer = new TpktFramer(this);
-  /** Null: the peer has connected. */
+  /** Remote address, or null for an accepted connection. */
   readonly #to: Address | null;
   #pipe: Pipe | null = null;
   #owner: ConnectionOwner | null;
-  /** A stranger's has not said yet which call it brings. */
+  /** 'stranger' is an accepted connection that has not identified its call yet. */
   #state: 'connecting' | 'stranger' | 'open' | 'lingering' | 'closed';
   #secondEndMs = 0;
   #packetCount = 0;
 
-  /** The one way out of the stack by TCP, so nothing passes by `admit`. */
+  /** Every outgoing TCP connection of the stack is made here, so none bypasses `admit`. */
   static dial(core: Core, to: Address, owner: ConnectionOwner): Connection | H323Failure {
     try {
       core.init.admit?.(to.host, to.port);
@@ -49,7 +53,7 @@ export class Connection implements PipeReader, Sleeper {
     return connection;
   }
 
-  /** It is lost unless somebody adopts it in time. */
+  /** Wraps an accepted connection. It is dropped unless it is adopted in time. */
   static accept(core: Core, pipe: Pipe, owner: ConnectionOwner): Connection {
     const connection = new Connection(core, null, owner);
     connection.#pipe = pipe;
@@ -79,16 +83,16 @@ export class Connection implements PipeReader, Sleeper {
     this.dueMs = Infinity;
   }
 
-  /** In one write. */
+  /** Sends the payloads in one write. */
   send(payloads: readonly Uint8Array[]): void {
     if (this.#pipe === null || !this.isOpen || payloads.length === 0) return;
     for (const payload of payloads) this.#trace('sent', payload);
     const bytes = encodeTpkt(payloads);
     if (this.#pipe.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#pipe.write(bytes);
-    else this.#refuse('connection-stuck', 'stuck', 'more waits to be sent than the peer reads');
+    else this.#refuse('connection-stuck', 'stuck', 'the send queue is full because the peer is not reading');
   }
 
-  /** As soon as the peer closes or answers. */
+  /** Closes once the peer closes or sends anything, or after the linger time. */
   close(): void {
     if (!this.isOpen) return this.destroy();
     this.#owner = null;
@@ -99,7 +103,7 @@ export class Connection implements PipeReader, Sleeper {
   destroy(): void {
     this.#state = 'closed';
     this.#pipe?.destroy();
-    // The wheel may hold this object for seconds yet, but then nothing else.
+    // The timer wheel may retain this object for seconds, so references are released here.
     this.#pipe = null;
     this.#owner = null;
     this.dueMs = Infinity;
@@ -124,14 +128,14 @@ export class Connection implements PipeReader, Sleeper {
   onPacket(payload: Uint8Array): void {
     if (this.#owner === null) return;
     this.#trace('received', payload);
-    // The time for the rest of a packet runs anew.
+    // Restarts the timeout for completing a packet.
     if (this.isOpen) this.dueMs = Infinity;
     const nowMs = this.#core.nowMs();
     if (nowMs >= this.#secondEndMs) {
       this.#secondEndMs = nowMs + 1000;
       this.#packetCount = 0;
     }
-    if (++this.#packetCount > PACKETS_A_SECOND_MAX) this.#refuse('flood', 'flood', `more than ${PACKETS_A_SECOND_MAX} packets a second`);
+    if (++this.#packetCount > PACKETS_A_SECOND_MAX) this.#refuse('flood', 'flood', `more than ${PACKETS_A_SECOND_MAX} packets per second`);
     else this.#owner.onPacket(payload, this);
   }
 
@@ -139,14 +143,12 @@ export class Connection implements PipeReader, Sleeper {
     if (this.#owner === null) return this.destroy();
     const address = this.#to === null ? null : addressText(this.#to);
     this.#lose(
-      code === null
-        ? targetFailure('reset', `${address ?? 'the peer'} has closed the connection`)
-        : socketFailure(code, address, 'the peer'),
+      code === null ? targetFailure('reset', `${address ?? 'the peer'} closed the connection`) : socketFailure(code, address, 'the peer'),
     );
   }
 
   onWake(): void {
-    if (this.isOpen) this.#refuse('malformed', 'timeout', 'the rest of a packet has not come');
+    if (this.isOpen) this.#refuse('malformed', 'timeout', 'timed out waiting for the rest of a packet');
     else this.onEnd('ETIMEDOUT');
   }
 

@@ -1,6 +1,6 @@
-// The way of a call's H.245 PDUs (H.323, 8.2): tunnelled in call signalling while both sides say so, else on a
-// connection of their own. Who is told an address connects; who needs H.245 and was told none listens. What the PDUs
-// mean is left to control/.
+// Transports a call's H.245 PDUs (H.323, 8.2). They are tunneled in call signaling while both sides agree, and
+// otherwise use a separate connection. The side that receives an H.245 address connects; a side that needs H.245 and
+// has no address listens. The PDUs are interpreted in control/.
 
 import { ipBytesOf } from './addresses.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
@@ -11,15 +11,15 @@ import type { Address, H323Failure, Pipe, TcpListener } from './types.ts';
 
 export interface PathOwner {
   localHost(): string;
-  /** Something may be possible now that was not. */
+  /** The transport's state changed, so pending work may be able to proceed. */
   onPathChange(): void;
   onPdu(bytes: Uint8Array): void;
   onPathLost(failure: H323Failure, wasOpen: boolean): void;
 }
 
-/** Of the PDUs in one message, which must fit a packet of 64 KiB with all else that it has. */
+/** Maximum size of the PDUs in one message, which must fit in a 64 KiB packet with its other fields. */
 const TUNNELLED_BYTES_MAX = 32_768;
-/** One message can ask for our capabilities 30,000 times. */
+/** A single message can request the capability set 30,000 times. */
 const WAITING_PDUS_MAX = 1024;
 
 const isBelow = (one: Address, other: Address): boolean =>
@@ -31,11 +31,11 @@ export class ControlPath implements ConnectionOwner {
   readonly carriesH245 = true;
   readonly #core: Core;
   readonly #owner: PathOwner;
-  /** Once the peer has used it, only startH245 ends it: gatekeepers send messages of their own that lack the flag. */
+  /** Once the peer has used the tunnel, only startH245 ends it, because gatekeepers insert messages that lack the tunneling flag. */
   #tunnel: 'offered' | 'used' | 'off';
   #own: 'none' | 'binding' | 'bound' | 'named' | 'asked' | 'dialling' | 'open' | 'closed' = 'none';
   #isAskedFor = false;
-  /** The gateways of Cisco cannot read several PDUs in one message. */
+  /** Cisco gateways cannot read several PDUs in one message. */
   #isOneByOne = false;
   #peerAddress: Address | null = null;
   #listener: TcpListener | null = null;
@@ -56,7 +56,7 @@ export class ControlPath implements ConnectionOwner {
     return this.isTunnelling || this.#own === 'open';
   }
 
-  /** Neither there nor given up. */
+  /** Neither usable yet nor abandoned. */
   get isAwaited(): boolean {
     return !this.isUsable && this.#own !== 'closed';
   }
@@ -65,7 +65,7 @@ export class ControlPath implements ConnectionOwner {
     return this.isTunnelling ? this.#tunnel === 'used' : this.#isAskedFor || this.#peerAddress !== null;
   }
 
-  /** Messages wait meanwhile: one of them is to name the port. */
+  /** Signaling messages wait while the port is being bound, because one of them must carry it. */
   get isBinding(): boolean {
     return this.#own === 'binding';
   }
@@ -88,12 +88,12 @@ export class ControlPath implements ConnectionOwner {
       this.#isAskedFor = true;
     }
     if (signal.h245Address == null) return;
-    // Both have asked at once: the lower address gives way (8.2.3).
+    // If both sides sent startH245 simultaneously, the lower address yields (8.2.3).
     const ours = isAsking && this.#own === 'asked' ? this.#address() : null;
     if (ours === null || isBelow(ours, signal.h245Address)) this.#peerAddress = signal.h245Address;
   }
 
-  /** Takes the next step towards a way, unless there is one. */
+  /** Takes the next step toward a separate connection, unless a transport exists. */
   establish(): void {
     if (this.isTunnelling || this.#connection !== null || this.#own === 'closed') return;
     if (this.#peerAddress !== null) this.#dial(this.#peerAddress);
@@ -106,7 +106,7 @@ export class ControlPath implements ConnectionOwner {
     else if (this.isTunnelling || this.#own !== 'closed') this.#pdus.push(pdu);
   }
 
-  /** Sends what waits, or adds it to the messages that are about to go; so too our address. */
+  /** Sends the queued PDUs or adds them to the outgoing `signals`, along with the local H.245 address. */
   flush(signals: Signal[]): void {
     if (this.#listener !== null) this.#nameAddress(signals);
     if (this.#pdus.length === 0 || !this.isUsable) return;
@@ -114,7 +114,7 @@ export class ControlPath implements ConnectionOwner {
     else this.#connection?.send(this.#pdus.splice(0));
   }
 
-  /** The tunnel stays for last words. */
+  /** The tunnel remains usable for the final PDUs. */
   close(isSilent: boolean): void {
     this.#become('closed');
     if (isSilent) return this.#connection?.destroy();
@@ -151,7 +151,7 @@ export class ControlPath implements ConnectionOwner {
     else this.onLost(dialled);
   }
 
-  /** Nothing on an H.245 connection says whose it is, so each call has a port. */
+  /** An H.245 connection does not identify its call, so each call listens on a separate port. */
   async #listen(): Promise<void> {
     this.#own = 'binding';
     try {
@@ -165,7 +165,7 @@ export class ControlPath implements ConnectionOwner {
     }
   }
 
-  /** From any target, not only the peer in signalling: a gatekeeper may route that and leave H.245 to the two ends. */
+  /** Accepts from any allowed target, not only the signaling peer, because a gatekeeper may route signaling and leave H.245 direct. */
   #accept(pipe: Pipe, from: Address): Connection | null {
     if (this.#listener === null) return null;
     try {
@@ -194,7 +194,7 @@ export class ControlPath implements ConnectionOwner {
 
   #fillTunnel(signals: Signal[]): void {
     let carrier = signals.at(-1);
-    // Asterisk does not look for PDUs there.
+    // Asterisk ignores PDUs in Alerting.
     if (carrier?.kind === 'alerting') carrier = undefined;
     while (this.#pdus.length > 0) {
       let bytes = 0;
@@ -204,7 +204,7 @@ export class ControlPath implements ConnectionOwner {
       });
       const pdus = this.#pdus.splice(0, beyond < 0 ? Infinity : beyond);
       if (carrier === undefined) signals.push({ kind: 'facility', h245: pdus });
-      // In h245Control they would call fast connect off (8.2.4).
+      // In h245Control, the PDUs would cancel Fast Connect (8.2.4).
       else if (carrier.kind === 'setup' && carrier.fastStart !== undefined) carrier.parallelH245 = pdus;
       else carrier.h245 = pdus;
       carrier = undefined;

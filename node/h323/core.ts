@@ -1,4 +1,4 @@
-// What the parts of a stack share and know of each other, so that none imports the one that made it.
+// Interfaces shared by the parts of the H.323 stack, so that no part imports the one that created it.
 
 import type { Wheel, WheelItem } from '../base/deadlines.ts';
 import type { EndpointType } from '../wire/h323/h225-common.ts';
@@ -10,10 +10,10 @@ export interface Sleeper extends WheelItem {
 }
 
 export interface StackCall {
-  /** Tells and sends what has gathered. */
+  /** Emits the queued events and sends the queued messages. */
   settle(): void;
   cut(): void;
-  /** Ends it without a word to peer or listener. */
+  /** Ends the call without notifying the peer or the listener. */
   abandon(): void;
 }
 
@@ -28,11 +28,11 @@ export interface Core {
   callCount: number;
   nowMs(): number;
   count(kind: string): void;
-  /** Once the work at hand is done. */
+  /** Schedules `settle` for the end of the current processing. */
   settleSoon(call: StackCall): void;
 }
 
-/** A terminal, as its calls see it. */
+/** The view of a terminal that its calls get. */
 export interface Home {
   readonly core: Core;
   readonly init: TerminalInit;
@@ -45,13 +45,13 @@ export interface Home {
 export interface CallIdentity {
   readonly direction: 'out' | 'in';
   readonly callReference: number;
-  /** Anew when it is forwarded. */
+  /** Regenerated when the call is forwarded. */
   callId: Uint8Array;
-  /** An MC may name another. */
+  /** An MC may assign a different one. */
   conferenceId: Uint8Array;
 }
 
-/** Whom a call is for. */
+/** The destination of a call. */
 export interface Destination {
   readonly aliases: readonly Alias[];
   readonly address: Address | null;

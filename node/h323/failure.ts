@@ -1,10 +1,10 @@
-// From a ReleaseComplete, or from what went wrong below it, to what the report says, and from our reasons to the wire.
-// The reason of H.225.0 says more than the cause of Q.850 and goes first; a peer may give either, both or none.
+// Maps ReleaseComplete messages and transport errors to error causes, and local reasons to ReleaseComplete fields. The
+// H.225.0 reason is more specific than the Q.850 cause and takes precedence. A peer may send either, both or neither.
 
 import { networkCause } from '../base/network-cause.ts';
 import type { H323Failure, Refusal } from './types.ts';
 
-/** What our ReleaseComplete says. */
+/** Fields of an outgoing ReleaseComplete. */
 export interface Release {
   readonly cause: number;
   readonly reason?: string;
@@ -40,7 +40,7 @@ const words = new Map<string | number | undefined, string>(
   Object.entries(meanings).flatMap(([word, keys]) => keys.map((key) => [key, word] as const)),
 );
 
-/** Those that gateways and bridges give. */
+/** The causes that gateways and bridges commonly send. */
 const Q850_NAMES: Readonly<Record<number, string>> = {
   1: 'unallocated number',
   3: 'no route to destination',
@@ -70,14 +70,14 @@ export const targetFailure = (cause: string, detail: string): H323Failure => ({ 
 
 export function releaseFailure({ reason, cause }: Partial<Release>): H323Failure {
   const detail = `ReleaseComplete${reason === undefined ? '' : `, ${reason}`}${cause === undefined ? '' : `, ${causeText(cause)}`}`;
-  // Asterisk gives the reason noBandwidth for congestion of any kind.
+  // Asterisk sends the reason noBandwidth for any kind of congestion.
   const byReason = reason === 'noBandwidth' && cause === releases.overload.cause ? undefined : words.get(reason);
   return targetFailure(byReason ?? words.get(cause) ?? 'rejected', detail);
 }
 
 /** `code` is the system's error code. `address` is the peer's; where it is null, `name` describes the socket. */
 export function socketFailure(code: string, address: string | null, name: string): H323Failure {
-  // We ask for no port by number: none is left.
+  // No specific port is requested, so EADDRINUSE means that none is free.
   return {
     ...networkCause({ code: code === 'EADDRINUSE' ? 'EADDRNOTAVAIL' : code }),
     detail: `${address ?? name}: ${code}`,

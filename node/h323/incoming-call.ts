@@ -1,6 +1,6 @@
-// A call to us until it is connected (H.323, 8.1): CallProceeding, admission, then what the terminal's owner decides.
-// Fast connect is answered in Connect, or in Alerting where H.245 is early: the session must not begin before that
-// answer, or the caller would take it for a refusal.
+// Handles an incoming call until it is connected (H.323, 8.1): CallProceeding, admission, and then the decision of the
+// terminal's owner. Fast Connect is answered in Connect, or in Alerting with early H.245. The H.245 session must not
+// start before that answer, or the caller would take it as a refusal.
 
 import { assert } from '../base/assert.ts';
 import { hexOf } from './addresses.ts';
@@ -18,7 +18,7 @@ export class AnsweringCall extends Call implements IncomingCall {
   readonly from: readonly Alias[];
   readonly to: readonly Alias[];
   readonly localHost: string;
-  /** Null: they are answered. */
+  /** The Fast Connect proposals. Null once they have been answered. */
   #offers: readonly Uint8Array[] | null;
 
   static take(home: Home, connection: Connection, setup: ReadSignal, arrival: Arrival): void {
@@ -72,13 +72,13 @@ export class AnsweringCall extends Call implements IncomingCall {
   }
 
   reject(why: Refusal): void {
-    this.end('local', targetFailure(why, 'we have refused the call'), releases[why]);
+    this.end('local', targetFailure(why, 'the call was rejected locally'), releases[why]);
   }
 
   #reply(leg: Leg, signal: Signal): void {
     const offers = this.#offers;
     if (offers !== null && (signal.kind === 'connect' || leg.isEarly)) {
-      assert(this.media !== null, 'a call is accepted before it rings or is answered');
+      assert(this.media !== null, 'accept() must be called before ring() or answer()');
       this.#offers = null;
       const control = leg.beginControl(this.media);
       const accepted = offers.length > 0 && this.home.init.procedures.isFastConnect ? control.answerFast(offers) : [];

@@ -1,6 +1,6 @@
-// A call's dealings with one peer: the signalling connection, the way of H.245 and the session on it. A call that is
-// forwarded gets a new leg. It decides when the session starts, or starts again because the peer has not read it, and
-// sends all that a turn has brought in one write. What messages mean for the call is left to call.ts.
+// A call's exchange with one peer: the signaling connection, the H.245 transport and the session on it. A forwarded
+// call gets a new leg. The leg decides when the session starts, restarts it if the peer ignored it, and sends all
+// pending messages in one write. call.ts interprets the messages.
 
 import { Connection, type ConnectionOwner } from './connection.ts';
 import { createControl } from './control/session.ts';
@@ -14,22 +14,22 @@ import type { Address, H323Failure } from './types.ts';
 
 export interface LegOwner {
   readonly identity: CallIdentity;
-  /** There may be something to send. */
+  /** Schedules a flush, because there may be something to send. */
   touch(): void;
   onOpen?(): void;
   onSignal(signal: ReadSignal): void;
   tell(event: ControlEvent): void;
-  /** `release` null: nothing more is sent. */
+  /** If `release` is null, nothing more is sent. */
   end(by: string, failure: H323Failure, release: Release | null): void;
 }
 
-/** The end of H.245 may overtake the ReleaseComplete that says why. */
+/** The end of the H.245 session may arrive before the ReleaseComplete that gives the reason. */
 const RELEASE_WAIT_MS = 500;
-/** PDUs that may come before we answer any: capabilities, determination and a few indications. */
+/** Maximum number of PDUs buffered before the session starts: capabilities, determination and a few indications. */
 const EARLY_PDUS_MAX = 16;
 
 export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
-  /** Null before the call knows its media, and once the session is over. */
+  /** Null until the call has its media, and after the session ends. */
   control: Control | null = null;
   readonly #home: Home;
   readonly #owner: LegOwner;
@@ -40,9 +40,9 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
   #isStarted = false;
   #isHeard = false;
   #hasKeys = false;
-  /** Our first PDUs went in the Setup, where Asterisk and peers before version 4 may not look, and have no answer yet. */
+  /** The first PDUs were sent in the Setup and have no response yet. Asterisk and peers before version 4 may ignore them there. */
   #isInSetup = false;
-  /** A peer may leave H.245 alone while it rings, so nothing of it is overdue before this. */
+  /** No H.245 timeout fires before this time, because a peer may ignore H.245 while ringing. */
   #patientUntilMs = Infinity;
   #ending: { readonly by: string; readonly failure: H323Failure; readonly atMs: number } | null = null;
 
@@ -52,7 +52,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     this.#path = new ControlPath(home.core, this, home.init.procedures.isTunnelling);
   }
 
-  /** Either side wants H.245 before Connect. */
+  /** Whether either side wants H.245 before Connect. */
   get isEarly(): boolean {
     return this.#home.init.procedures.isEarlyH245 || this.#hasKeys || this.#path.isWantedByPeer;
   }
@@ -79,7 +79,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     this.#patientUntilMs = this.nowMs() + this.#home.core.timers.controlMs;
   }
 
-  /** H.245 begins for them: who asks for a PIN in early media does not connect without. */
+  /** Sending digits starts H.245, because a peer that prompts for a PIN in early media does not connect without one. */
   sendInput(digits: string): void {
     this.#hasKeys = true;
     this.control?.sendInput(digits);
@@ -106,10 +106,10 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
   expire(): void {
     if (this.#ending !== null) this.#owner.end(this.#ending.by, this.#ending.failure, releases.normal);
     else if (!this.#path.isAwaited) this.control?.expire();
-    else this.onPathLost(targetFailure('h245-timeout', 'the peer has neither tunnelled H.245 nor made a connection for it'), false);
+    else this.onPathLost(targetFailure('h245-timeout', 'the peer neither tunneled H.245 nor opened a connection for it'), false);
   }
 
-  /** `release` null: without a word. */
+  /** If `release` is null, closes without notifying the peer. */
   close(release: Release | null): void {
     if (release === null || this.#connection?.isOpen !== true || this.#signals[0]?.kind === 'setup') {
       this.control = null;
@@ -117,7 +117,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
       this.#connection?.destroy();
       return;
     }
-    // Keys that were pressed last would not be read in a ReleaseComplete.
+    // Flushes first, because the peer would ignore final DTMF digits inside a ReleaseComplete.
     this.#write();
     this.#endControl();
     this.#path.close(false);
@@ -139,7 +139,7 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     if (signal.callReference !== this.#owner.identity.callReference) return this.count('stray');
     if (signal.fault !== undefined) this.count('malformed');
     this.#owner.touch();
-    // Fast connect first: the PDUs of the same message build on it.
+    // Fast Connect is handled first, because PDUs in the same message depend on it.
     this.#owner.onSignal(signal);
     if (this.#connection?.isOpen !== true) return;
     this.#path.take(signal);
@@ -169,14 +169,19 @@ export class Leg implements ConnectionOwner, PathOwner, ControlOwner {
     this.#maybeStart();
     if (this.#isStarted) this.control?.receive(bytes);
     else if (this.#earlyPdus.length < EARLY_PDUS_MAX) this.#earlyPdus.push(new Uint8Array(bytes));
-    else this.#owner.end('protocol', targetFailure('flood', `more than ${EARLY_PDUS_MAX} PDUs of H.245 before ours`), releases.protocol);
+    else
+      this.#owner.end(
+        'protocol',
+        targetFailure('flood', `more than ${EARLY_PDUS_MAX} H.245 PDUs before the session started`),
+        releases.protocol,
+      );
   }
 
   onPathLost(failure: H323Failure, wasOpen: boolean): void {
     if (wasOpen) return this.#awaitRelease('transport', failure);
     const isFastAlone = failure.cause === 'h245-timeout' && (this.control?.channels().length ?? 0) > 0;
     if (!isFastAlone) return this.#owner.end(failure.cause, failure, releases.unavailable);
-    // Simple endpoints (Annex F) have no H.245, and fast connect has done its work.
+    // Simple endpoints (Annex F) have no H.245, and Fast Connect has already opened the channels.
     this.count('no-h245');
     this.#path.close(true);
   }

@@ -1,5 +1,6 @@
-// A call of ours until it is connected (H.323, 8.1): admission, Setup, the callee's answers with its word on fast
-// connect, and being sent elsewhere. Whether the Setup goes to the callee or to its gatekeeper is the gatekeeper's choice.
+// Handles an outgoing call until it is connected (H.323, 8.1): admission, Setup, the callee's responses including Fast
+// Connect, and forwarding. The gatekeeper decides whether the Setup goes directly to the callee or is routed through
+// it.
 
 import { createGuid } from './addresses.ts';
 import { Call } from './call.ts';
@@ -10,7 +11,7 @@ import type { Grant } from './ras/types.ts';
 import type { Detour, ReadSignal } from './signal.ts';
 import type { CallInit } from './types.ts';
 
-/** Peers that forward to each other end here. */
+/** Breaks forwarding loops. */
 const DETOURS_MAX = 5;
 
 export class OutgoingCall extends Call {
@@ -54,7 +55,7 @@ export class OutgoingCall extends Call {
     const { aliases, address } = this.#to;
     if (this.home.ras !== null) this.askAdmission(this.home.ras, this.#to);
     else if (address !== null) this.#setUp({ address, peerAliases: aliases, bitsPerSecond: this.bitsPerSecond, endpointId: null });
-    else this.end('local', targetFailure('not-found', 'no address, and no gatekeeper to ask for one'), null);
+    else this.end('local', targetFailure('not-found', 'no address to call, and no gatekeeper to resolve the alias'), null);
   }
 
   #setUp({ address, peerAliases, bitsPerSecond, endpointId, tokens }: Grant): void {
@@ -65,7 +66,7 @@ export class OutgoingCall extends Call {
     const offers = this.home.init.procedures.isFastConnect ? control.offerFast() : [];
     this.#isFastOffered = offers.length > 0;
     if (!this.#isFastOffered) control.openChannels();
-    // A routing gatekeeper is told the address that was dialled, not its own.
+    // A routing gatekeeper receives the dialed address, not its own.
     const to = { aliases: peerAliases, address: endpointId === null ? address : this.#to.address };
     const hasPictures = this.media.video !== null || this.media.content !== null;
     const invitation = { to, bitsPerSecond, endpointId, tokens, hasPictures, isJoining: this.#isJoining };
@@ -80,7 +81,7 @@ export class OutgoingCall extends Call {
     this.tell({ kind: state === 'delivered' ? 'alerting' : 'proceeding' });
   }
 
-  /** The first message that speaks of it decides, and a Connect that does not refuses it (8.1.7). */
+  /** The first message that mentions Fast Connect decides. A Connect without it is a refusal (8.1.7). */
   #takeFast({ kind, fastStart = [], isFastRefused }: ReadSignal): void {
     if (fastStart.length === 0 && isFastRefused !== true && kind !== 'connect') return;
     this.#isFastOffered = false;
@@ -95,9 +96,9 @@ export class OutgoingCall extends Call {
     this.leavePeer(releases.forwarded);
     if (this.state === 'over') return;
     this.state = 'initiated';
-    // Under the old one, a gatekeeper may take it for the call that it is clearing.
+    // With the old ID, a gatekeeper could confuse the new call with the one it is clearing.
     this.identity.callId = createGuid(this.home.core.init.random);
-    // Without a gatekeeper, a name alone can only mean one at the same host.
+    // Without a gatekeeper, an alias with no address can only refer to the same host.
     const known = this.home.ras === null ? this.#to.address : null;
     this.#to = { aliases: aliases.length > 0 ? aliases : this.#to.aliases, address: address ?? known };
     if (conferenceId !== undefined) {

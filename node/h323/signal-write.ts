@@ -1,5 +1,5 @@
-// Our messages of call signalling as bytes: which elements and fields each has (H.225.0, 7.3), signed where the
-// terminal has a password. Every call has a connection of its own, and says so.
+// Encodes outgoing call signaling messages (H.225.0, 7.3), signed if the terminal has a password. Every call has a
+// dedicated connection, and its messages declare that.
 
 import { unreachable } from '../base/assert.ts';
 import { type H323MessageBody, H323UserInformation, type Setup } from '../wire/h323/h225.ts';
@@ -25,7 +25,7 @@ function numberOf(aliases: readonly Alias[]): PartyNumber | undefined {
   return alias && { digits: alias.text };
 }
 
-/** Without TPKT. */
+/** Encodes a message without the TPKT header. */
 export function writeSignal(signal: Signal, identity: CallIdentity, sender: Sender): Uint8Array {
   const { kind, cause } = signal;
   const h323UuPdu = { h323MessageBody: bodyOf(signal, identity, sender), h245Tunnelling: signal.isTunnelling, h245Control: signal.h245 };
@@ -41,7 +41,7 @@ export function writeSignal(signal: Signal, identity: CallIdentity, sender: Send
   };
   if (signal.kind === 'setup') {
     const { bitsPerSecond, hasPictures, to } = signal.invitation;
-    // A gateway takes anything but speech for a data call, which no telephone answers.
+    // A gateway treats any bearer other than speech as a data call, which phones do not answer.
     const transfer = hasPictures ? TRANSFER.unrestrictedDigital : TRANSFER.speech;
     const channelCount = hasPictures ? Math.max(1, Math.ceil(bitsPerSecond / CHANNEL_BITS_PER_SECOND)) : 1;
     message.bearerCapability = { transfer, channelCount, layer1: LAYER_1.h221 };
@@ -57,7 +57,7 @@ function bodyOf(signal: Signal, identity: CallIdentity, sender: Sender): H323Mes
   if (signal.kind === 'setup') return { setup: setupOf(signal, identity, sender) };
   const { kind, reason } = signal;
   const cryptoTokens = sender.ras?.signer?.tokens();
-  // Peers of every version read H.245 beside an empty body, but that has no place for a signature.
+  // Peers of every version read H.245 next to an empty body, but an empty body cannot carry a signature.
   if (kind === 'facility' && reason === undefined && cryptoTokens === undefined) return { empty: null };
   const protocolIdentifier = H225_PROTOCOL;
   const callIdentifier = { guid: identity.callId };
@@ -91,7 +91,7 @@ function bodyOf(signal: Signal, identity: CallIdentity, sender: Sender): H323Mes
     case 'callProceeding':
     case 'alerting':
     case 'connect': {
-      // The other two have these fields of Connect but the conference.
+      // CallProceeding and Alerting have the same fields as Connect, except for the conference ID.
       const answer: H323MessageBody['connect'] = {
         protocolIdentifier,
         callIdentifier,

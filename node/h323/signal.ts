@@ -1,6 +1,6 @@
-// A message of call signalling in the call's own words, and how one is read. H.225.0 spreads the same things over Q.931
-// elements and thirteen kinds of body; here each has one name. The Q.931 type says what a message is, so one whose
-// user-user element cannot be read still counts: a ReleaseComplete releases all the same.
+// A flat representation of call signaling messages, and their decoder. H.225.0 spreads the same data over Q.931
+// elements and thirteen body types; here each field has one name. The Q.931 type identifies a message even if its
+// user-user element cannot be decoded, so such a ReleaseComplete still releases the call.
 
 import { type Facility, type H323MessageBody, H323UserInformation, type Setup } from '../wire/h323/h225.ts';
 import { decodeQ931, Q931_TYPE, type Q931Message } from '../wire/h323/q931.ts';
@@ -12,32 +12,32 @@ import type { Address, Alias } from './types.ts';
 
 /** The unit of a bearer capability's rate. */
 export const CHANNEL_BITS_PER_SECOND = 64_000;
-/** By T.35. */
+/** T.35 vendor code. */
 const CISCO = { country: 181, manufacturer: 18 };
 
 interface SignalFields {
   fastStart?: readonly Uint8Array[];
   isFastRefused?: boolean;
-  /** Absent: the message leaves it open. */
+  /** Absent if the message does not decide it. */
   isTunnelling?: boolean;
   h245?: readonly Uint8Array[];
   parallelH245?: readonly Uint8Array[];
   h245Address?: Address | null;
-  /** Of Facility and ReleaseComplete, by its name in the ASN.1. */
+  /** The Facility or ReleaseComplete reason, by its ASN.1 name. */
   reason?: string;
   /** Q.850. */
   cause?: number;
   callState?: number;
 }
 
-/** One that we send. */
+/** An outgoing message. */
 export type Signal = SignalFields &
   (
     | { readonly kind: 'setup'; readonly invitation: Invitation }
     | { readonly kind: 'callProceeding' | 'alerting' | 'connect' | 'facility' | 'status' | 'releaseComplete' }
   );
 
-/** What our Setup says. */
+/** Parameters of an outgoing Setup. */
 export interface Invitation {
   readonly to: Destination;
   readonly bitsPerSecond: number;
@@ -54,11 +54,11 @@ export interface ReadSignal extends SignalFields {
   isFromCisco?: boolean;
   arrival?: Arrival;
   detour?: Detour;
-  /** Why its user-user element could not be read. */
+  /** Why the user-user element could not be decoded. */
   fault?: string;
 }
 
-/** What a peer's Setup says. */
+/** Parameters of an incoming Setup. */
 export interface Arrival {
   readonly from: Destination;
   readonly to: readonly Alias[];
@@ -67,15 +67,15 @@ export interface Arrival {
   readonly bitsPerSecond: number;
 }
 
-/** Where a Facility sends the caller. */
+/** The destination to which a Facility forwards the caller. */
 export interface Detour extends Destination {
-  /** The one to join there. */
+  /** The conference to join at the destination. */
   readonly conferenceId: Uint8Array | undefined;
 }
 
 const kinds = new Map<number, ReadSignal['kind']>(Object.entries(Q931_TYPE).map(([kind, type]) => [type, kind as ReadSignal['kind']]));
 
-/** Or why it is no Q.931. Nothing in it is a view of `payload`. */
+/** Decodes a message, or returns the reason it is not valid Q.931. The result does not reference `payload`. */
 export function readSignal(payload: Uint8Array): ReadSignal | string {
   const message = decodeQ931(payload);
   if (!message.ok) return message.failure.detail;
@@ -88,7 +88,8 @@ export function readSignal(payload: Uint8Array): ReadSignal | string {
   const pdu = information.value.h323UuPdu;
   signal.h245 = pdu.h245Control;
   readBody(pdu.h323MessageBody, message.value, signal);
-  // A gatekeeper that speaks before the callee cannot know what that will do, and does not always say so (H.323, 8.2.1).
+  // A gatekeeper that responds before the callee cannot know whether the callee will tunnel, and does not always mark
+  // its response as provisional (H.323, 8.2.1).
   const isPeersWord = kind === 'setup' || kind === 'alerting' || kind === 'progress' || signal.h245Address !== null;
   if (kind === 'connect' || (isPeersWord && pdu.provisionalRespToH245Tunnelling === undefined))
     signal.isTunnelling = pdu.h245Tunnelling === true;
@@ -115,14 +116,14 @@ function arrivalOf(setup: Setup, { bearerCapability, callingNumber, calledNumber
   return {
     from: { aliases: withNumber(fromAliases(setup.sourceAddress), callingNumber), address: fromTransport(setup.sourceCallSignalAddress) },
     to: withNumber(fromAliases(setup.destinationAddress), calledNumber),
-    // Version 1 knows a call by its conference.
+    // Version 1 identifies a call by its conference ID.
     callId: setup.callIdentifier?.guid ?? setup.conferenceID,
     conferenceId: setup.conferenceID,
     bitsPerSecond: (bearerCapability?.channelCount || 1) * CHANNEL_BITS_PER_SECOND,
   };
 }
 
-/** Gateways name numbers in Q.931 only. */
+/** Gateways put numbers only in the Q.931 elements. */
 function withNumber(aliases: Alias[], number: PartyNumber | undefined): Alias[] {
   const alias = number === undefined || aliases.some(({ text }) => text === number.digits) ? null : parseAlias(number.digits);
   return alias === null ? aliases : [...aliases, alias];

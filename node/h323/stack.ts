@@ -1,5 +1,4 @@
-// Makes a stack: what its terminals share. It decides the defaults of timers and bounds; the work is in the files that
-// it puts together.
+// Creates an H.323 stack, which holds the state shared by its terminals, and defines the default timers and limits.
 
 import { Wheel } from '../base/deadlines.ts';
 import { EndpointType } from '../wire/h323/h225-common.ts';
@@ -12,7 +11,7 @@ import type { H323Limits, H323Stack, H323StackInit, H323Timers } from './types.t
 
 const defaultTimers: H323Timers = {
   connectMs: 5000,
-  // H.225.0 asks for 4 s at least; a bridge under load that takes longer is slow, not gone.
+  // H.225.0 requires at least 4 s. A loaded bridge that takes longer is slow, not down.
   setupMs: 10_000,
   ringMs: 180_000,
   controlMs: 10_000,

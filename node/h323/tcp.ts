@@ -1,6 +1,6 @@
-// TCP as the stack sees it, and that on Node's sockets; tests have a twin in memory. Outgoing connections read into the
-// buffer that the process shares. They are bound to the stack's address only where the kernel would choose another: a
-// port that is bound before connecting is barred for every target until its TIME_WAIT is over.
+// Implements the stack's TCP interface on Node's sockets; tests use an in-memory version. Outgoing connections read
+// into a process-wide buffer. They bind to the stack's address only if the kernel would choose another, because a port
+// bound before connecting is unavailable for all targets until its TIME_WAIT ends.
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -9,9 +9,9 @@ import { addressesToward } from '../websocket/source-addresses.ts';
 import { isWildcard } from './addresses.ts';
 import type { Address, Pipe, PipeReader, Tcp, TcpListener } from './types.ts';
 
-/** A burst of callers waits here; the kernel has a bound of its own. */
+/** Absorbs a burst of callers. The kernel applies its own limit too. */
 const BACKLOG = 4096;
-/** Peers name hosts, so what is known of them has a bound. */
+/** Limits the route cache, because peers supply the hosts. */
 const ROUTES_MAX = 1024;
 
 export class NodeTcp implements Tcp {
@@ -29,14 +29,14 @@ export class NodeTcp implements Tcp {
     socket.on('connect', () => reader.onOpen());
     reading.listen(socket, (bytes) => reader.onBytes(bytes));
     watchEnd(socket, reader);
-    // Without it the end is not noticed.
+    // The end of the connection is not detected unless the socket is flowing.
     socket.resume();
     return new NodePipe(socket);
   }
 
   async listen(port: number, onPipe: (pipe: Pipe, from: Address) => PipeReader | null): Promise<TcpListener> {
     const server = createServer({ noDelay: true }, (socket) => {
-      // One that was reset while it waited has no addresses any more.
+      // A connection that was reset in the backlog has no address.
       const { remoteAddress, remotePort = 0 } = socket;
       const reader = remoteAddress === undefined ? null : onPipe(new NodePipe(socket), { host: plain(remoteAddress), port: remotePort });
       if (reader === null) return void socket.destroy();
@@ -44,7 +44,7 @@ export class NodeTcp implements Tcp {
       watchEnd(socket, reader);
     });
     await once(server.listen({ host: this.#host, port, backlog: BACKLOG }), 'listening');
-    // A connection that could not be accepted fails at its caller's; the listener goes on.
+    // A failed accept is visible to the connecting side. The listener continues.
     server.on('error', () => {});
     return { port: (server.address() as AddressInfo).port, close: () => void server.close() };
   }
@@ -54,7 +54,7 @@ export class NodeTcp implements Tcp {
     const isUsual = this.#isUsualToward.get(host);
     if (isUsual === undefined && this.#isUsualToward.size < ROUTES_MAX) {
       this.#isUsualToward.set(host, false);
-      // Where there is no route, connecting says so.
+      // If there is no route, the connection attempt reports it.
       addressesToward(host, port).then(
         ([usual]) => this.#isUsualToward.set(host, usual === this.#host),
         () => {},
@@ -64,7 +64,7 @@ export class NodeTcp implements Tcp {
   }
 }
 
-/** A listener on :: sees IPv4 in the form of IPv6, and a link-local address with its zone. */
+/** Normalizes an address. A listener on :: sees IPv4-mapped addresses, and link-local addresses with their zone. */
 const plain = (host: string): string => host.replace(/^::ffff:(?=\d+\.)|%.*/, '');
 
 function watchEnd(socket: Socket, reader: PipeReader): void {

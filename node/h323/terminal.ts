@@ -1,5 +1,6 @@
-// One participant: its calls, its registration, and a listening port of its own, by which gatekeepers tell it from the
-// others. A connection that comes in is a stranger until its Setup; whatever else it begins with closes it.
+// An H.323 terminal: one participant's calls, its registration, and a dedicated listening port by which gatekeepers
+// identify it. An incoming connection is unidentified until its Setup arrives, and is closed if it starts with anything
+// else.
 
 import { assert } from '../base/assert.ts';
 import type { EndpointType } from '../wire/h323/h225-common.ts';
@@ -13,7 +14,7 @@ import type { Ras, RasComponents } from './ras/types.ts';
 import { readSignal } from './signal.ts';
 import type { Address, CallInit, H323Call, Pipe, RegisterInit, Registration, TcpListener, Terminal, TerminalInit } from './types.ts';
 
-/** Fifteen bits; 0 means all calls. */
+/** Call references have 15 bits, and 0 means all calls. */
 const CALL_REFERENCE_MAX = 0x7fff;
 
 export class StackTerminal implements Terminal, Home, ConnectionOwner {
@@ -44,7 +45,7 @@ export class StackTerminal implements Terminal, Home, ConnectionOwner {
 
   register(init: RegisterInit): Registration {
     const { address } = this;
-    assert(address !== null && !isWildcard(address.host), 'a terminal that registers listens at one address');
+    assert(address !== null && !isWildcard(address.host), 'a terminal that registers must listen on a specific address');
     this.ras?.close();
     this.ras = new RasClient(this.#rasComponents, { role: this.init.role, aliases: this.init.aliases, address }, init);
     return this.ras;

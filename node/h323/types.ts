@@ -1,6 +1,6 @@
-// The face of the H.323 stack: what an endpoint type asks of it and what it is told. A stack is one group's signalling
-// in one worker (sockets, timers, bounds); a terminal is one participant; a call is one H.225.0 connection with its H.245
-// session. Everything is told through plain callbacks, never within a call of ours. Nothing throws for what a peer does.
+// Public interface of the H.323 stack. A stack holds one group's signaling in one worker (sockets, timers, limits), a
+// terminal is one participant, and a call is one H.225.0 connection with its H.245 session. Events are delivered
+// through callbacks, never synchronously from a method call. Peer behavior never causes an exception.
 
 import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
@@ -12,95 +12,95 @@ import type { Channel, ControlEvent, LocalMedia } from './control/types.ts';
 export type { Address, Alias };
 
 export interface H323Timers {
-  /** For a TCP connection, and for the rest of a packet that has begun. */
+  /** Timeout for a TCP connection, and for completing a partial packet. */
   readonly connectMs: number;
-  /** T303: from Setup to the first answer. */
+  /** T303: from Setup to the first response. */
   readonly setupMs: number;
-  /** T301: from the first answer to Connect. */
+  /** T301: from the first response to Connect. */
   readonly ringMs: number;
-  /** T101 to T109 of H.245: for the answer to any request. */
+  /** H.245 timers T101 to T109: the response to any request. */
   readonly controlMs: number;
-  /** For the answer to a RAS request, which is sent three times. */
+  /** Timeout for each of the three transmissions of a RAS request. */
   readonly rasMs: number;
 }
 
-/** Overflow is counted, and the newcomer refused. */
+/** Anything beyond a limit is rejected and counted. */
 export interface H323Limits {
   readonly calls: number;
-  /** Connections to one terminal that have sent no Setup yet. */
+  /** Connections per terminal that have not sent a Setup yet. */
   readonly strangers: number;
-  /** Bytes waiting in one connection before it counts as stuck. */
+  /** Queued bytes at which a connection counts as stuck. */
   readonly connectionQueueBytes: number;
 }
 
-/** TCP from and at the stack's address. */
+/** TCP connections from and to the stack's address. */
 export interface Tcp {
   connect(to: Address, reader: PipeReader): Pipe;
-  /** Port 0: any. A connection that gets no reader is closed. */
+  /** Port 0 picks any free port. A connection that gets no reader is closed. */
   listen(port: number, onPipe: (pipe: Pipe, from: Address) => PipeReader | null): Promise<TcpListener>;
 }
 
 export interface TcpListener {
   readonly port: number;
-  /** Its connections stay. */
+  /** Accepted connections stay open. */
   close(): void;
 }
 
 export interface Pipe {
   localHost(): string;
-  /** Written, and not taken by the kernel yet. */
+  /** Bytes written but not yet accepted by the kernel. */
   queuedBytes(): number;
   write(bytes: Uint8Array): void;
   destroy(): void;
 }
 
-/** Hears nothing within a call of its own. */
+/** Callbacks are never invoked synchronously from a method call. */
 export interface PipeReader {
-  /** Of an outgoing connection. */
+  /** Outgoing connections only. */
   onOpen(): void;
-  /** Valid during the call only. */
+  /** `bytes` is valid only during the callback. */
   onBytes(bytes: Uint8Array): void;
-  /** The system's error code; null: the peer has closed. */
+  /** `code` is the system error code, or null if the peer closed the connection. */
   onEnd(code: string | null): void;
 }
 
 export interface H323StackInit {
   readonly trace?: Trace | undefined;
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
-  /** For the time stamps of H.235. */
+  /** Wall clock for H.235 timestamps. */
   readonly wallMs: () => number;
-  /** 0 <= x < 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly network: UdpNetwork;
-  /** Absent: Node's sockets. */
+  /** Defaults to Node's sockets. */
   readonly tcp?: Tcp;
-  /** IP literal to bind to; a wildcard for terminals that do not register. */
+  /** IP literal to bind to. It may be a wildcard if the terminals do not register. */
   readonly host: string;
-  /** What peers are told in its place, behind a NAT. */
+  /** Address advertised to peers instead of `host`, behind a NAT. */
   readonly advertisedHost?: string;
   readonly product: string;
   readonly timers?: Partial<H323Timers>;
   readonly limits?: Partial<H323Limits>;
-  /** Asked before anything goes to an address, also one that a peer named; throws for where nobody invited us. */
+  /** Called before anything is sent to an address, including one supplied by a peer. Throws if it is not an allowed target. */
   readonly admit?: (host: string, port: number) => void;
-  /** What was malformed, for nobody, forged or sent again ('retransmission-sent'), as one word of a small set. */
+  /** Counts malformed, unmatched, forged and retransmitted ('retransmission-sent') messages. `kind` comes from a small fixed set. */
   readonly onCount: (kind: string, count: number) => void;
 }
 
-/** Made by `createH323Stack` of stack.ts. */
+/** Created by `createH323Stack` in stack.ts. */
 export interface H323Stack {
-  /** Rejects with the error of a socket. */
+  /** Rejects with a socket error. */
   createTerminal(init: TerminalInit): Promise<Terminal>;
   gauges(): { readonly terminals: number; readonly calls: number; readonly connections: number };
-  /** Nothing is sent or told any more. */
+  /** Stops all further messages and events. */
   close(): Promise<void>;
 }
 
-/** What we offer or accept; a peer that will not gets the next best. */
+/** The procedures to offer or accept. The stack falls back if a peer declines them. */
 export interface Procedures {
   readonly isFastConnect: boolean;
   readonly isTunnelling: boolean;
-  /** H.245 begins before Connect: in the Setup where it is tunnelled. */
+  /** Starts H.245 before Connect, in the Setup if tunneling. */
   readonly isEarlyH245: boolean;
 }
 
@@ -109,31 +109,31 @@ export interface TerminalInit {
   readonly aliases: readonly Alias[];
   readonly displayName: string;
   readonly procedures: Procedures;
-  /** Where calls come in; 0: any. One that registers needs it or `onCall`: without both it does not listen. */
+  /** Port for incoming calls, or 0 for any. The terminal listens only if this or `onCall` is set, and must listen in order to register. */
   readonly listenPort?: number;
-  /** Absent: calls are refused. */
+  /** If absent, calls are rejected. */
   readonly onCall?: (call: IncomingCall) => void;
 }
 
 export interface Terminal {
-  /** Null: it does not listen. */
+  /** Null if the terminal does not listen. */
   readonly address: Address | null;
-  /** From then on its calls ask for admission. */
+  /** Registers with a gatekeeper. Later calls request admission. */
   register(init: RegisterInit): Registration;
   call(init: CallInit): H323Call;
-  /** Its network was gone for a moment: calls end without a word, and it registers anew. */
+  /** Simulates a brief network outage: calls end without notifying the peer, and the terminal registers again. */
   cut(): void;
-  /** Drops calls and registration without a word to anybody. */
+  /** Drops all calls and the registration without notifying any peer. */
   close(): void;
 }
 
 export interface H323Failure {
   /**
-   * One word of a small set, that of `sip` where it has one: busy, declined, not-found, unavailable, timeout, cancelled,
-   * auth-rejected, rejected, protocol, overload, and those of base/network-cause.ts.
+   * Stable identifier, shared with `sip` where possible: busy, declined, not-found, unavailable, timeout, cancelled,
+   * auth-rejected, rejected, protocol, overload, or a cause from network-cause.ts.
    */
   readonly cause: string;
-  /** With the peer's own reason and Q.850 cause. */
+  /** Includes the peer's reason and Q.850 cause. */
   readonly detail: string;
   readonly fields?: ErrorFields;
   readonly side: 'target' | 'generator';
@@ -142,7 +142,7 @@ export interface H323Failure {
 export interface RegisterInit {
   readonly gatekeeper: Address;
   readonly gatekeeperId: string | null;
-  /** GRQ comes first. */
+  /** Sends a GRQ first. */
   readonly isDiscovering: boolean;
   readonly timeToLiveS: number;
   /** H.235.1. */
@@ -153,10 +153,10 @@ export interface RegisterInit {
 
 export type RegistrationEvent =
   | { readonly kind: 'registered'; readonly atMs: number; readonly responseMs: number }
-  /** Not registered (any more) until `refresh`. `isPassing`: another attempt may go well. */
+  /** The terminal is unregistered until `refresh`. `isTransient` means that a retry may succeed. */
   | ({ readonly kind: 'failed'; readonly isPassing: boolean; readonly atMs: number; readonly responseMs: number } & H323Failure)
   | { readonly kind: 'unregistered' }
-  /** The end of a RAS request other than RRQ. `responseMs` is null where it was refused or not answered. */
+  /** A RAS request other than RRQ completed. `responseMs` is null if it was rejected or timed out. */
   | { readonly kind: 'response'; readonly request: 'GRQ' | 'ARQ' | 'BRQ' | 'DRQ' | 'URQ'; readonly responseMs: number | null };
 
 export interface Registration {
@@ -167,10 +167,10 @@ export interface Registration {
 
 export interface CallInit {
   readonly to: readonly Alias[];
-  /** Null: where the gatekeeper says. */
+  /** Null lets the gatekeeper resolve the destination. */
   readonly address: Address | null;
   readonly media: LocalMedia;
-  /** The call's rate in one direction, without content; the gatekeeper is asked for twice that. */
+  /** Call rate in one direction, excluding content. The ARQ requests twice this. */
   readonly bitsPerSecond: number;
   readonly onEvent: CallListener;
 }
@@ -178,29 +178,29 @@ export interface CallInit {
 export type CallListener = (event: CallEvent, atMs: number) => void;
 
 /**
- * The last is 'failed' (it was never connected) or 'ended', and one of them always comes unless terminal or stack is
- * closed. 'channels' may come before 'connected' (early media); 'opened' never does.
+ * The last event is always 'failed' (never connected) or 'ended', unless the terminal or stack is closed. 'channels'
+ * may precede 'connected' (early media), but 'opened' never does.
  */
 export type CallEvent =
   | { readonly kind: 'proceeding' | 'alerting' | 'connected' }
   | ControlEvent
   | ({ readonly kind: 'failed' } & H323Failure)
-  /** `by`: local, remote, gatekeeper, transport, protocol, cut, or the cause of a failure of H.245. */
+  /** `by` is local, remote, gatekeeper, transport, protocol, cut, or the cause of an H.245 failure. */
   | { readonly kind: 'ended'; readonly by: string; readonly detail: string };
 
 export interface H323Call {
   readonly direction: 'out' | 'in';
-  /** Those that are open now. */
+  /** Returns the open logical channels. */
   channels(): readonly Channel[];
-  /** The peer holds us, by an empty capability set. */
+  /** Whether the peer has put the call on hold with an empty capability set. */
   isPaused(): boolean;
-  /** By userInputIndication. */
+  /** Sends DTMF digits as userInputIndication. */
   sendInput(digits: string): void;
-  /** H.239: takes the token and opens the channel, or gives both up; a 'response' follows. */
+  /** Acquires the H.239 token and opens the content channel, or releases both. A 'response' event follows. */
   setContent(isPresenting: boolean): void;
-  /** By an empty capability set (H.323, 8.4.6); a 'response' follows. */
+  /** Holds or resumes with an empty capability set (H.323, 8.4.6). A 'response' event follows. */
   setHeld(isHeld: boolean): void;
-  /** A 'response' follows. */
+  /** Sends a round-trip delay request. A 'response' event follows. */
   roundTrip(): void;
   /** Safe at any time. */
   hangUp(): void;
@@ -211,13 +211,13 @@ export type Refusal = 'busy' | 'not-found' | 'declined' | 'unavailable' | 'overl
 export interface IncomingCall extends H323Call {
   readonly from: readonly Alias[];
   readonly to: readonly Alias[];
-  /** The call's identifier, in hex. */
+  /** The call identifier, in hex. */
   readonly id: string;
-  /** Ours, as the caller reached it. */
+  /** The local address that the caller connected to. */
   readonly localHost: string;
-  /** Within `onCall`, unless it is rejected there. */
+  /** Must be called within `onCall`, unless the call is rejected there. */
   listen(onEvent: CallListener): void;
-  /** Before `ring` and `answer`, at once or later; H.245 waits for it. */
+  /** Must precede `ring` and `answer`, but may be called after `onCall` returns. H.245 waits for it. */
   accept(media: LocalMedia): void;
   ring(): void;
   answer(): void;

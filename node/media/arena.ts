@@ -1,5 +1,5 @@
-// Memory that the kernel reads and writes by address: one ArrayBuffer with views for bytes, words and big-endian
-// fields. Whoever builds structures in it writes 32-bit words by index (offset / 4); a pointer is two of them.
+// Memory that the kernel accesses by address: one ArrayBuffer with views for bytes, words and big-endian fields.
+// Structures are built by writing 32-bit words by index (offset / 4), and a pointer takes two words.
 
 import type { LinuxCalls } from './udp-linux-calls.ts';
 
@@ -7,11 +7,11 @@ export interface Arena {
   readonly bytes: Uint8Array;
   readonly words: Int32Array;
   readonly view: DataView;
-  /** Memory address of a byte of it. */
+  /** Returns the memory address of the byte at `offset`. */
   readonly addressOf: (offset: number) => number;
 }
 
-/** Zeroed, whole words. Lives as long as any of its views is referenced. */
+/** Allocates zeroed memory, rounded up to whole words. It stays alive while any of its views is referenced. */
 export function createArena(calls: LinuxCalls, byteLength: number): Arena {
   const buffer = new ArrayBuffer((byteLength + 7) & ~7);
   const base = calls.addressOf(buffer);

@@ -1,36 +1,36 @@
-// Where impaired packets wait for their time, all of one network together. A packet is three numbers in a row of a typed
-// array; what they mean its taker knows. Unlike wheel.ts it keeps the order of what is due together, and it hands over
-// socket by socket, so that what was delayed still leaves in batches. It takes no memory and no turns before its first
-// packet. What does not fit is lost, and that is the generator's doing (P8).
+// Delays the impaired packets of one network until they are due. A packet is three integers in a row of a typed array,
+// which only its sink interprets. Unlike wheel.ts, it preserves the order of packets that are due together, and
+// delivers them socket by socket so that they still leave in batches. It uses no memory or CPU before the first packet.
+// Packets that do not fit are dropped, which taints the run.
 
 import type { PacketNetwork } from './packet-batch.ts';
 import { PacketCells } from './packet-cells.ts';
 
-/** A time in an object that is used again: as an argument it would be a new one on the heap for each packet. */
+/** A time in a reusable object. Passed as an argument, it would be boxed on the heap for every packet. */
 export interface Due {
   readonly dueMs: number;
 }
 
 export interface Taker {
-  /** Takers of the same small number are served together. */
+  /** Sinks with the same small batch number are served together. */
   readonly batch: number;
   take(first: number, second: number, third: number, due: Due): void;
 }
 
-/** Five seconds of all that a core can send. */
+/** Five seconds of one core's maximum packet rate. */
 const PACKETS_MAX = 2 ** 20;
 const SLOTS_PER_MS = 4;
-/** 16 s: more than the longest delay, jitter and queue together. */
+/** 16 s, which exceeds the longest delay, jitter and queueing combined. */
 const SLOTS = 2 ** 16;
 const BATCHES = 32;
-/** So far ahead the next packet is looked for. */
+/** How far ahead to search for the next packet. */
 const HORIZON_SLOTS = 20 * SLOTS_PER_MS;
-/** Rows of one slot lie side by side in blocks of so many: fetching scattered ones would be most of the work. */
+/** The rows of one slot are stored in contiguous blocks of this size, because cache misses on scattered rows would dominate the cost. */
 const BLOCK_ROWS = 16;
 /** The first block is never used. */
 const NONE = 0;
 
-// A row of 32 bytes, as integers and as doubles.
+// Layout of a 32-byte row, as integers and as doubles.
 const NEXT = 0;
 const BATCH = 1;
 const WORDS = 2;
@@ -39,21 +39,21 @@ const DUE = 3;
 const DOUBLES = 4;
 
 export class DelayLine {
-  /** For takers whose packets are bytes. */
+  /** Storage for sinks that delay whole packets. */
   readonly cells = new PacketCells();
   readonly nowMs: () => number;
   readonly #network: Pick<PacketNetwork, 'joinTurns' | 'wake'>;
   readonly #takers: (Taker | null)[] = new Array(BLOCK_ROWS).fill(null);
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);
-  /** The first and the last row of each list: those of the slots, then those of the batches. */
+  /** The first and last row of each list: the slot lists, followed by the batch lists. */
   #ends = new Int32Array(0);
   readonly #due = { dueMs: Number.NaN };
-  /** Blocks, by their first rows: those without packets, and those whose packets are being handed over. */
+  /** Blocks, identified by their first row: the free ones, and those whose packets are being delivered. */
   readonly #free: number[] = [];
   readonly #emptying: number[] = [];
   #size = 0;
-  /** Slots, not wrapped: the last that was worked off, and the one for which a turn was asked. */
+  /** Unwrapped slot numbers: the last one processed, and the one for which a wake-up is scheduled. */
   #done = 0;
   #awaited = Number.POSITIVE_INFINITY;
   #hasOverflowed = false;
@@ -64,7 +64,7 @@ export class DelayLine {
     this.nowMs = nowMs;
   }
 
-  /** False: there is no room. The numbers are of 32 bits. */
+  /** Queues a packet given as three 32-bit integers. Returns false if the line is full. */
   maybeHold(taker: Taker, first: number, second: number, third: number, { dueMs }: Due): boolean {
     if (this.#size === PACKETS_MAX) {
       this.overflow();
@@ -89,12 +89,12 @@ export class DelayLine {
     return true;
   }
 
-  /** A packet was lost for want of room. */
+  /** Records that a packet was dropped for lack of space. */
   overflow(): void {
     this.#hasOverflowed = true;
   }
 
-  /** Why not to trust what was measured since the last call; null: no reason. */
+  /** Returns the reason that measurements since the last call are tainted, or null. */
   takeTaint(): string | null {
     const taint = this.#hasOverflowed ? 'more impaired media than a worker can delay' : null;
     this.#hasOverflowed = false;

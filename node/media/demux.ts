@@ -1,13 +1,14 @@
-// Whose packet is it? By local port, sender's address and SSRC (RFC 3550, 8.2; RFC 3264). Streams that share an address
-// are told apart by the SSRC that SDP told, by our own SSRC where the peer echoes, or by the first one nobody owns yet.
-// What was found is learned, so that the next packet is one look in a hash table. A stream that has a source keeps it
-// while that lives: a bridge that forwards several speakers sends them all to one address, and one of them is measured.
-// SDP says where to send to, and not where from (RFC 3264; RFC 4961 only recommends the same): a sender that nobody told
-// of belongs to the one stream of its port that still waits for its source. Where that is not clear it is a stranger.
+// Assigns incoming packets to streams by local port, source address and SSRC (RFC 3550, 8.2; RFC 3264). Streams that
+// share an address are distinguished by the SSRC signaled in SDP, by the local SSRC if the peer echoes, or by the first
+// unclaimed SSRC. Each match is cached, so later packets need one hash lookup.
+//
+// A stream keeps its source while that source is active: a bridge may forward several speakers to one address, and only
+// one is measured. SDP gives a destination but no source (RFC 4961 only recommends symmetry), so an unknown sender is
+// assigned to its port's only stream without a source, and rejected if that is ambiguous.
 
 import { FlowTable, NO_STREAM } from './flow-table.ts';
 
-/** What the demultiplexer knows of a stream. Owned by it, apart from the first group. */
+/** The demultiplexer's state for a stream. It owns all fields after `silentMs`. */
 export interface DemuxStream {
   readonly id: number;
   readonly port: number;
@@ -15,27 +16,27 @@ export interface DemuxStream {
   payloadTypes: readonly number[];
   /** One of SOURCE_SILENT_MS. */
   readonly silentMs: number;
-  /** NetAddress.index of where its RTP and RTCP come from. */
+  /** NetAddress.index of the RTP and RTCP sources. */
   address: number;
   rtcpAddress: number;
   toldSsrc: number | null;
-  /** The SSRC it has, or had at another address; null while none came. */
+  /** The current or most recent remote SSRC. Null until a packet arrives. */
   remoteSsrc: number | null;
-  /** Address that its flow was learned with (another one where only the told SSRC fits), UNBOUND while it has none. */
+  /** The address from which the flow was learned, or UNBOUND. It differs from `address` if only the signaled SSRC matched. */
   flowAddress: number;
-  /** Its source came from where nobody said: who comes from the told address takes its place. */
+  /** The source is an unsignaled address. A sender at the signaled address replaces it. */
   isGuessed: boolean;
-  /** Another SSRC that came after the source had gone silent; a second packet of it confirms it. */
+  /** An SSRC seen after the source went silent. Its second packet confirms it. */
   candidate: number | null;
 }
 
 export type Refusal = 'stranger' | 'ssrc' | 'payload-type';
 
 export const UNBOUND = -2;
-/** A source that says nothing for so long may be replaced: longer than the pause between two packets of its kind. */
+/** A source that is silent for this long may be replaced. Each value exceeds the normal packet interval of its kind. */
 export const SOURCE_SILENT_MS = { audio: 200, video: 500 } as const;
 const SSRCS = 0x1_0000_0000;
-/** Addresses are fewer than 2^18, and -1. */
+/** Address indexes are below 2^18, or -1. */
 const ADDRESSES = 0x10_0000;
 
 export class Demux {
@@ -45,20 +46,20 @@ export class Demux {
   readonly #byOwnSsrc = new Map<number, DemuxStream>();
   readonly #byToldSsrc = new Map<number, DemuxStream>();
   readonly #byRemoteSsrc = new Map<number, DemuxStream>();
-  /** By port: those that receive and have had no source yet. */
+  /** Receiving streams that have no source yet, by port. */
   readonly #waiting = new Map<number, Set<DemuxStream>>();
   readonly #lastArrivalMs: (stream: number) => number;
-  /** Why the last `learn` found nobody. */
+  /** Why the last `learn` found no stream. */
   refusal: Refusal = 'stranger';
-  /** The stream that the last `learn` found had another SSRC before. */
+  /** Whether the stream found by the last `learn` had a different SSRC before. */
   isChanged = false;
 
-  /** `lastArrivalMs`: of a stream's bound source. */
+  /** `lastArrivalMs` returns the last arrival time from a stream's bound source. */
   constructor(lastArrivalMs: (stream: number) => number) {
     this.#lastArrivalMs = lastArrivalMs;
   }
 
-  /** `isReceiving` false: its RTP is a stranger's, its RTCP is not. */
+  /** If `isReceiving` is false, only the stream's RTCP is matched. */
   add(stream: DemuxStream, isReceiving: boolean): void {
     const { port, address, rtcpAddress, ownSsrc, toldSsrc } = stream;
     if (isReceiving) {
@@ -82,11 +83,11 @@ export class Demux {
     this.#waiting.get(port)?.delete(stream);
   }
 
-  /** Id of the stream that a packet of no learned flow belongs to; NO_STREAM: see `refusal`. */
+  /** Returns the ID of the stream for a packet with no cached flow. On NO_STREAM, `dropReason` has the reason. */
   learn(port: number, address: number, ssrc: number, payloadType: number, atMs: number): number {
     this.isChanged = false;
     const told = this.#byToldSsrc.get(ssrcKey(port, ssrc));
-    // A peer behind address translation sends from where it did not say; an SSRC that it told proves it.
+    // A peer behind NAT sends from an unsignaled address, but its signaled SSRC identifies it.
     if (told !== undefined) return this.#bind(told, address, ssrc);
     const streams = this.#byAddress.get(addressKey(port, address));
     if (streams === undefined) return this.#guess(port, address, ssrc, payloadType);
@@ -105,7 +106,7 @@ export class Demux {
     return this.#refuse('ssrc');
   }
 
-  /** Nobody told of this sender. */
+  /** Handles a sender at an unsignaled address. */
   #guess(port: number, address: number, ssrc: number, payloadType: number): number {
     const waiting = this.#waiting.get(port);
     const [only] = waiting?.size === 1 ? waiting : [];
@@ -119,7 +120,7 @@ export class Demux {
     return this.#byOwnSsrc.get(ssrcKey(port, ssrc));
   }
 
-  /** Whose RTCP it is, by the sender's SSRC, or by its address where one stream alone has that. */
+  /** Finds the stream for an RTCP packet by the sender's SSRC, or by its address if only one stream has it. */
   ofReporter(port: number, address: number, ssrc: number): DemuxStream | undefined {
     const known = this.#byRemoteSsrc.get(ssrcKey(port, ssrc));
     if (known !== undefined) return known;

@@ -1,9 +1,9 @@
-// Digits that a stream still has to send: telephone-events (wire/dtmf.ts) with their clock times, one string of digits
-// behind the other. Sending them, and keeping audio back meanwhile, is the stream's matter.
+// Queues the DTMF digits that a stream has yet to send, as telephone-event packets (dtmf.ts) with their clock times.
+// The stream sends them and suppresses audio meanwhile.
 
 import { dtmfPackets } from '../wire/dtmf.ts';
 
-/** What telephones do: long enough for any detector (ITU-T Q.24 asks for 40 ms of each). */
+/** Typical phone timing, long enough for any detector (ITU-T Q.24 requires 40 ms for both tone and gap). */
 const DURATION_MS = 100;
 const GAP_MS = 60;
 const PTIME_MS = 20;
@@ -22,19 +22,19 @@ export interface DigitTiming {
   readonly gapMs?: number | undefined;
   readonly ptimeMs?: number | undefined;
   readonly clockRateHz: number;
-  /** RTP timestamp of a clock time. */
+  /** Converts a clock time to an RTP timestamp. */
   readonly timestampAt: (atMs: number) => number;
 }
 
 export class DigitQueue {
   #due: DuePacket[] = [];
   #freeMs = Number.NEGATIVE_INFINITY;
-  /** Audio has to be silent until then: the end of the last digit with its repeated packets. */
+  /** Audio must be suppressed until this time: the end of the last digit, including its repeated packets. */
   quietUntilMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Behind what waits already; returns the clock time at which the finger is free again. That is a pause after the last
-   * digit too: a peer that buffers would lose it by a hold or goodbye in the same moment.
+   * Appends digits and returns the clock time at which the queue is idle again. That includes a gap after the last
+   * digit, because a buffering peer would lose it to an immediate hold or hang-up.
    */
   add(digits: string, timing: DigitTiming): number {
     const { nowMs, durationMs = DURATION_MS, gapMs = GAP_MS, ptimeMs = PTIME_MS, clockRateHz, timestampAt } = timing;
@@ -47,13 +47,13 @@ export class DigitQueue {
     return this.#freeMs;
   }
 
-  /** Packets whose time has come, in order; they wait no more. */
+  /** Removes and returns the packets that are due, in order. */
   takeDue(nowMs: number): DuePacket[] {
     const rest = this.#due.findIndex(({ dueMs }) => dueMs > nowMs);
     return this.#due.splice(0, rest < 0 ? this.#due.length : rest);
   }
 
-  /** Infinity when nothing waits. */
+  /** Due time of the next packet, or Infinity. */
   get nextMs(): number {
     return this.#due[0]?.dueMs ?? Number.POSITIVE_INFINITY;
   }

@@ -1,19 +1,19 @@
-// Speech quality from what a receiver measured: the E-model of ITU-T G.107 (06/2015, narrowband), which gives a rating
-// R of 0 to 100 and from it a mean opinion score. Loss counts through the codec's Ie and Bpl (ITU-T G.113, Appendix I),
-// delay through Id; everything else has the Recommendation's default, so an undisturbed G.711 call has R = 93.2 and MOS
-// 4.41. Delay is the network's: coding and packet times are the terminals', not the target's. Jitter is heard only
-// through a playout buffer, so one is assumed (see `playoutOf`). It estimates; it does not listen.
+// Estimates speech quality from receiver statistics with the E-model of ITU-T G.107 (06/2015, narrowband), as a rating
+// R from 0 to 100 and a mean opinion score (MOS). Loss enters through the codec's Ie and Bpl (ITU-T G.113, Appendix I)
+// and delay through Id; all other parameters have their defaults, so a clean G.711 call has R = 93.2 and MOS 4.41. Only
+// network delay counts, because coding and packetization delay belong to the terminals. Jitter enters through an
+// assumed playout buffer (`playoutOf`), and no audio is analyzed.
 
 export interface QualityInput {
-  /** As in SDP, in any case. */
+  /** SDP codec name, case-insensitive. */
   readonly codec: string;
-  /** Packets that never came or came twice too late for use, 0 to 1. */
+  /** Fraction of packets that were lost or arrived too late to use, from 0 to 1. */
   readonly lossShare: number;
-  /** Mean length of losses in a row against that of random loss (G.107, 3.5); 1 = random, more = bursts. Absent: 1. */
+  /** Mean loss burst length relative to random loss (G.107, 3.5). 1, the default, is random, and higher is bursty. */
   readonly burstRatio?: number;
-  /** One way, network only, ms; half of the round trip where that is all that is known. */
+  /** One-way network delay in ms. Use half the round-trip time if nothing else is known. */
   readonly oneWayDelayMs: number;
-  /** RFC 3550, A.8, ms. */
+  /** Interarrival jitter in ms (RFC 3550, A.8). */
   readonly jitterMs: number;
 }
 
@@ -25,8 +25,8 @@ interface Impairment {
 }
 
 /**
- * G.711 with the concealment of its Appendix I: what receivers do today. Without any (Bpl 4.3), one packet in a hundred
- * costs 18 points, not 4.
+ * G.711 with the loss concealment of its Appendix I, which current receivers use. Without concealment (Bpl 4.3), 1%
+ * loss costs 18 points instead of 4.
  */
 const G711_CONCEALED: Impairment = { ie: 0, bpl: 25.1 };
 
@@ -34,8 +34,8 @@ const IMPAIRMENTS: ReadonlyMap<string, Impairment> = new Map([
   ['PCMU', G711_CONCEALED],
   ['PCMA', G711_CONCEALED],
   ['G729', { ie: 11, bpl: 19 }],
-  // No value is published on the narrowband scale. At 24 kbit/s and more Opus is transparent there and conceals at
-  // least as well as G.711 does.
+  // No narrowband value is published. At 24 kbit/s and above, Opus is transparent on that scale and conceals loss at
+  // least as well as G.711.
   ['OPUS', G711_CONCEALED],
 ]);
 
@@ -46,17 +46,14 @@ const IMPAIRMENTS: ReadonlyMap<string, Impairment> = new Map([
 const NO = -61.179214;
 const RO = 94.768822;
 const IS = 1.413568;
-/** Defaults of table 2, dB: receive loudness, talker echo loudness, weighted echo path loss. */
+/** Defaults of Table 2, in dB: receive loudness rating, talker echo loudness rating, weighted echo path loss. */
 const RLR = 2;
 const TELR = 65;
 const WEPL = 110;
-/** Delay that nobody notices, ms (mT); sensitivity sT = 1 is in the exponent 6. */
+/** Minimum perceivable delay in ms (mT). The sensitivity sT = 1 is included in the exponent 6. */
 const PERCEIVABLE_DELAY_MS = 100;
 
-/**
- * Id of G.107, 7.4, for a delay of `ms` one way with the default echo losses: talker echo + listener echo + too long
- * absolute delay.
- */
+/** Computes Id (G.107, 7.4) for a one-way delay with the default echo losses: talker echo + listener echo + absolute delay. */
 export function delayImpairment(ms: number): number {
   const terv = TELR - 40 * Math.log10((1 + ms / 10) / (1 + ms / 150)) + 6 * Math.exp(-0.3 * ms * ms);
   const talker = (-1.5 * (NO - RLR) - (80 + 2.5 * (terv - 14))) / 2;
@@ -78,13 +75,13 @@ export function lossImpairment({ ie, bpl }: Impairment, lossShare: number, burst
   return ppl === 0 ? ie : ie + ((95 - ie) * ppl) / (ppl / burstRatio + bpl);
 }
 
-/** More than this no terminal buffers: conversation ends before. */
+/** No terminal buffers more than this, because conversation would break down first. */
 const PLAYOUT_MS_MAX = 200;
 
 /**
- * The adaptive playout buffer that is assumed: four mean deviations of the delay deep (Ramjee and others, 1994), and
- * RFC 3550's jitter, a mean of differences, is sqrt 2 of them. It delays by its depth. Beyond 200 ms it grows no more,
- * and what then comes too late (with exponential tails) is lost.
+ * Models an adaptive playout buffer with a depth of four mean delay deviations (Ramjee et al., 1994). RFC 3550 jitter
+ * is a mean of differences, and so equals sqrt(2) deviations. The buffer adds its depth to the delay. It stops growing
+ * at 200 ms, and packets that are then late (assuming exponential tails) count as lost.
  */
 export function playoutOf(jitterMs: number): { readonly delayMs: number; readonly lateShare: number } {
   const deviationMs = jitterMs / Math.SQRT2;
@@ -93,7 +90,7 @@ export function playoutOf(jitterMs: number): { readonly delayMs: number; readonl
   return { delayMs: PLAYOUT_MS_MAX, lateShare: (Math.exp(-PLAYOUT_MS_MAX / deviationMs) - Math.exp(-4)) / 2 };
 }
 
-/** The rating R, not below 0; null for a codec whose impairment is not known. */
+/** Returns the rating R, at least 0, or null for a codec with unknown impairment. */
 export function rFactorOf(input: QualityInput): number | null {
   const impairment = IMPAIRMENTS.get(input.codec.toUpperCase());
   if (impairment === undefined) return null;
@@ -103,18 +100,21 @@ export function rFactorOf(input: QualityInput): number | null {
   return Math.max(0, RO - IS - id - lossImpairment(impairment, lossShare, input.burstRatio ?? 1));
 }
 
-/** G.107, Annex B: estimated mean opinion score (MOS-CQE), 1 to 4.5, of a rating. */
+/** Converts a rating to an estimated mean opinion score (MOS-CQE) from 1 to 4.5 (G.107, Annex B). */
 export function mosOfRFactor(r: number): number {
   if (r >= 100) return 4.5;
   // The cubic dips below 1 between 0 and 6.5.
   return r <= 0 ? 1 : Math.max(1, 1 + 0.035 * r + r * (r - 60) * (100 - r) * 7e-6);
 }
 
-/** Mean opinion score of a stream; null for a codec whose impairment is not known. */
+/** Returns a stream's mean opinion score, or null for a codec with unknown impairment. */
 export function mosOf(input: QualityInput): number | null {
   const r = rFactorOf(input);
   return r === null ? null : mosOfRFactor(r);
 }
 
-/** Of an interval in which all was lost: the end of the scale. Null as for `mosOf`, or outages would be all its scores. */
+/**
+ * Returns the lowest score, for an interval of total loss. Null if `mosOf` is, because outages would otherwise be the
+ * codec's only scores.
+ */
 export const outageMos = (codec: string): number | null => (IMPAIRMENTS.has(codec.toUpperCase()) ? 1 : null);

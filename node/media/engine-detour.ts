@@ -1,6 +1,7 @@
-// The way that the packets of one stream take while its caller's last mile is impaired. They are counted as sent before it
-// and as received behind it, so both ends measure what it does. Plain RTP waits without its payload: what is sent lies in
-// the script, and of what is received only the header is read. All else is copied (mile-way.ts).
+// Routes one stream's packets through its endpoint's impaired link. Packets count as sent before the link and as
+// received after it, so both ends measure the impairment. Plain RTP is delayed without its payload, because outgoing
+// payloads are in the script and only the header of incoming packets is read. All other packets are copied
+// (impaired-path.ts).
 
 import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
 import type { DelayLine, Due, Taker } from './delay-line.ts';
@@ -11,7 +12,7 @@ import { type Arrival, Way } from './mile-way.ts';
 import type { PacketSocket, PayloadStore } from './packet-batch.ts';
 import { PacketScratch } from './packet-scratch.ts';
 
-/** The engine behind the last mile. */
+/** The engine functions on the local side of the impaired link. */
 export interface DetourParts {
   readonly line: DelayLine;
   readonly rows: StreamRows;
@@ -22,7 +23,7 @@ export interface DetourParts {
 export interface DetourInit {
   readonly id: number;
   readonly port: EnginePort;
-  /** Null: the stream sends no script. */
+  /** Null if the stream sends no script. */
   readonly store: PayloadStore | null;
   readonly sendRtp: Arrival;
   readonly sendRtcp: Arrival;
@@ -43,7 +44,7 @@ export class Detour implements Taker {
   readonly rtpOut: Way;
   readonly rtcpOut: Way;
   readonly rtpIn: Way;
-  /** Its note is the sender's NetAddress.index. */
+  /** The packet's note is the sender's NetAddress.index. */
   readonly rtcpIn: Way;
 
   constructor({ id, port, store, sendRtp, sendRtcp }: DetourInit, parts: DetourParts) {
@@ -59,12 +60,12 @@ export class Detour implements Taker {
     this.rtcpIn = new Way(line, 'down', port.id, ({ bytes }, length, atMs, from) => rtcpArrived(port, bytes.slice(0, length), from, atMs));
   }
 
-  /** A packet of the script, `length` bytes with its header. */
+  /** Sends a script packet. `length` includes the header. */
   sendStored(markerAndType: number, sequence: number, timestamp: number, payload: number, length: number, atMs: number): void {
     this.#carry(this.up as Lane, (markerAndType << 16) | (sequence & 0xffff), timestamp, payload, length, atMs);
   }
 
-  /** A packet of which only the first two words and the length matter. */
+  /** Receives a packet of which only the first two words and the length matter. */
   receiveHeader(firstWord: number, timestamp: number, length: number, atMs: number): void {
     this.#carry(this.down as Lane, firstWord, timestamp, length, length, atMs);
   }
@@ -76,7 +77,10 @@ export class Detour implements Taker {
     }
   }
 
-  /** What was received has RTP's version in its first word, which makes it negative; what is sent gets it from the socket. */
+  /**
+   * The first word of a received packet contains the RTP version, which makes it negative. For outgoing packets, the
+   * socket adds the version.
+   */
   take(firstWord: number, timestamp: number, payloadOrLength: number, due: Due): void {
     const id = this.#id;
     const { rows, rtpArrived } = this.#parts;
@@ -90,14 +94,14 @@ export class Detour implements Taker {
     }
   }
 
-  /** Nothing may follow a goodbye. */
+  /** Stops sending, because nothing may follow an RTCP BYE. */
   endSending(): void {
     this.#store = null;
     this.rtpOut.close();
     this.rtcpOut.close();
   }
 
-  /** After `endSending`. The stream's number may be another's from now on. */
+  /** Call after `endSending`. The stream's ID may be reused afterwards. */
   close(): void {
     this.#isOpen = false;
     this.rtpIn.close();

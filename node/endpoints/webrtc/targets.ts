@@ -1,5 +1,5 @@
-// Where a group may send to (P7): what its options name, and any port of the signalling's hosts, since media usually
-// comes from there.
+// Lists the targets that a group may send to: the addresses in its options, and all ports of the signaling hosts, from
+// which media usually comes.
 
 import { hostPortOf } from '../../base/host-port.ts';
 import { parseServerUrl, placeText } from '../../webrtc/link/candidate.ts';

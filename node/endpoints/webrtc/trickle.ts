@@ -1,7 +1,7 @@
-// Our candidates on their way to a server, which has no use for them before it has the description that they belong to.
+// Buffers local ICE candidates until the server has the description they belong to.
 
 export interface Candidate {
-  /** Null after the last. */
+  /** Null marks the end of candidates. */
   readonly line: string | null;
   readonly mid: string;
 }
@@ -21,12 +21,12 @@ export class Trickle {
     else this.#held.push({ line, mid });
   };
 
-  /** A new description is being made. */
+  /** Starts buffering while a new description is created. */
   hold(): void {
     this.#held ??= [];
   }
 
-  /** The server has it. */
+  /** Sends the buffered candidates once the server has the description. */
   release(): void {
     const held = this.#held ?? [];
     this.#held = null;

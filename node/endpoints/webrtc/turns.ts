@@ -1,6 +1,6 @@
-// Who talks when. Turns are counted from the start of the run and go round the names that the server has told, so the
-// participants of a meeting agree without a word, on whatever machines they are. Each measures its own switch, from its
-// first word until the server names it: one clock is enough for that.
+// Schedules speaker turns. Turns are counted from the start of the run and rotate through the names that the server
+// reports, so participants on different machines agree without coordination. Each participant measures its own speaker
+// switch, from when it starts talking until the server reports it, which needs only one clock.
 
 import type { Clock } from '../../base/clock.ts';
 import type { Peer } from '../../webrtc/types.ts';
@@ -8,7 +8,7 @@ import type { EndpointContext } from '../endpoint.ts';
 import type { Dialogue } from './dialogue.ts';
 import type { Series } from './metrics.ts';
 
-/** What goes on during a visit has of it. */
+/** The parts of a visit that speaker turns and data messages use. */
 export interface VisitParts {
   readonly name: string;
   readonly dialogue: Pick<Dialogue, 'at'>;
@@ -22,21 +22,21 @@ interface TurnsOptions {
   readonly share: number;
 }
 
-/** `talkers`: with or without `name`. */
+/** `talkers` may or may not include `name`. */
 export function isTurnOf(name: string, talkers: readonly string[], turn: number): boolean {
   const others = talkers.filter((other) => other !== name);
   return turn % (others.length + 1) === others.filter((other) => other < name).length;
 }
 
 export class Turns {
-  /** As the server calls this participant. */
+  /** The participant's name on the server. */
   name: string;
-  /** Names of those in the meeting who have a microphone; null where the server does not tell. */
+  /** Returns the names of participants with a microphone. Null if the server does not report them. */
   talkers: (() => readonly string[]) | null = null;
   readonly #options: TurnsOptions;
   readonly #parts: VisitParts;
   #isTalking = true;
-  /** Since when it talks, while the server has not noticed. */
+  /** When the participant started talking, until the server reports it. */
   #unnamedMs: number | null = null;
 
   constructor(options: TurnsOptions, parts: VisitParts) {
@@ -50,7 +50,7 @@ export class Turns {
     this.#take(Math.floor((clock.nowMs() - context.runStartMs) / this.#options.every), peer);
   }
 
-  /** The server says that this participant talks. */
+  /** Called when the server reports this participant as the active speaker. */
   named(): void {
     const { series, clock } = this.#parts;
     if (this.#unnamedMs !== null) series.speakerSwitch.record(clock.nowMs() - this.#unnamedMs);

@@ -1,6 +1,7 @@
-// The contract of a signalling: one file or folder in signalling/ that exports `signalling`, and whose name is a key of
-// the behaviour. It brings descriptions and candidates to a server and back, as straight-line code: whatever fails
-// throws a Fault, which ends the visit. Who counts as joined, what is measured and what is closed are not its business.
+// The interface of a WebRTC signaling protocol. Each protocol is one file or folder that exports `signalling`, and its
+// name is a key of the behavior. It exchanges descriptions and candidates with the server in sequential code; any
+// failure throws a `VisitError`, which ends the visit. The visit handles the join condition, the metrics and the
+// cleanup.
 
 import type { ZodType } from 'zod';
 import type { Problem } from '../../base/errors.ts';
@@ -18,28 +19,28 @@ import type { Turns } from './turns.ts';
 export interface Signalling<Options = unknown> {
   readonly name: string;
   readonly options: ZodType<Options>;
-  /** Where it sends to, as written. */
+  /** Returns the URLs that it contacts, as written in the scenario. */
   urls(options: Options): readonly string[];
   abilities(options: Options): Abilities;
-  /** Keys are relative to its own options. */
+  /** Problem keys are relative to the protocol's options. */
   check?(options: Options): Problem[];
-  /** Once a worker and group. */
+  /** Called once per group in each worker. */
   prepare(options: Options, group: SignallingGroup): Begin | Promise<Begin>;
 }
 
 export type Begin = (stage: Stage) => Session;
 
-/** A behaviour that asks for more is refused before the run. */
+/** The features that a protocol supports. A behavior that needs more is rejected before the run. */
 export interface Abilities {
-  /** In messages: `janus with audiobridge`. */
+  /** Name used in messages, such as `Janus's audiobridge`. */
   readonly title: string;
   readonly sends: readonly MediaKind[];
   readonly publishersMax: number;
-  /** Where the behaviour does not say. */
+  /** Defaults for `publish` and `subscribe`. */
   readonly usual: { readonly profile: ProfileName; readonly publishers: number };
   readonly needsSending?: boolean;
   readonly hasData?: boolean;
-  /** Its connections carry data channels, with or without messages of ours. */
+  /** Its connections always carry data channels, even without `data`. */
   readonly needsChannels?: boolean;
   readonly hasLayers?: boolean;
   readonly hasRestart?: boolean;
@@ -52,51 +53,51 @@ export interface SignallingGroup {
   readonly subscription: Subscription;
   readonly data: 'none' | 'listens' | 'sends';
   readonly isTrickling: boolean;
-  /** Only relays may be used, and the behaviour names none. */
+  /** Only relay candidates are allowed, and the behavior lists no TURN server. */
   readonly lacksRelay: boolean;
   readonly wallNowMs: () => number;
-  /** A POST that wants 2xx, unless it says otherwise. */
+  /** Compiles an HTTP call. By default it is a POST that expects 2xx. */
   readonly compileCall: (written: CallOptions) => Call;
 }
 
-/** Of one visit. */
+/** The signaling session of one visit. */
 export interface Session {
-  /** No socket tells the server that a participant is gone: `leave` is called after a failure too. */
+  /** The server cannot detect a departure from a closed socket, so `leave` is also called after a failure. */
   readonly outlivesConnections?: boolean;
-  /** Resolves when all is said that gets a participant in. */
+  /** Resolves when the signaling needed to join is complete. */
   join(): Promise<void>;
   restartIce?(): Promise<void>;
-  /** Also while `join` is under way. */
+  /** May be called while `join` is in progress. */
   leave(): Promise<void>;
 }
 
 export interface PeerWish {
-  /** The one that carries what the participant publishes, and its messages. */
+  /** Whether this connection carries the participant's published media and data messages. */
   readonly isSending: boolean;
-  /** It may have had to wait for a publisher: its join counts from now, not from when the visit was due. */
+  /** The connection may have waited for a publisher, so its join time counts from now instead of from the visit's scheduled start. */
   readonly isLate?: boolean;
-  /** What an offer of ours asks for. */
+  /** The streams that a local offer requests. */
   readonly receives?: PeerInit['receives'];
-  /** Of the server. */
+  /** URL of the server. */
   readonly url: string;
-  /** Those that the server names. */
+  /** ICE servers advertised by the server. */
   readonly iceServers?: readonly IceServer[];
   readonly onCandidate?: PeerInit['onCandidate'] | undefined;
-  /** Where the protocol has data channels of its own; messages go through the first. */
+  /** Data channels that the protocol defines. Messages use the first. */
   readonly channels?: readonly string[] | null;
   readonly envelope?: Envelope;
 }
 
-/** A visit as its signalling sees it. */
+/** The view of a visit that its signaling session gets. */
 export interface Stage {
   readonly name: string;
   readonly rng: Rng;
   readonly dialogue: Dialogue;
-  /** Null: the participant talks all the time. */
+  /** Null if the participant talks continuously. */
   readonly turns: Turns | null;
   openPeer(wish: PeerWish): Peer;
-  /** The server has promised some: who never gets any was not in. */
+  /** Notes that the server has promised media. A visit that then receives none fails. */
   expectMedia(): void;
-  /** Streams were asked for. Those that `missing` still names after the time-out are told, and the visit goes on. */
+  /** Notes that streams were requested. Any that `missing` still returns after the timeout are reported, and the visit continues. */
   expectOffer(missing: () => readonly string[]): void;
 }

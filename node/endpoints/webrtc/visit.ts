@@ -1,6 +1,6 @@
-// One attempt to be in a meeting, from the first request to the goodbye: it holds the peer connections that its
-// signalling opens, decides when the participant is in and whether it was to the end, and closes everything. The first
-// fault of any of its parts ends it. Whether to come back is the participant's decision.
+// One attempt to attend a meeting, from the first request to the teardown. A visit owns the peer connections that its
+// signaling opens, decides when the participant has joined and whether it stayed to the end, and closes everything. The
+// first failure ends it, and the participant decides whether to reconnect.
 
 import type { TimerEntry } from '../../base/clock.ts';
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
@@ -30,20 +30,20 @@ export interface VisitInit {
 
 export interface VisitEnd {
   readonly wasIn: boolean;
-  /** Null: the participant left. */
+  /** Null if the participant left voluntarily. */
   readonly failure: Failure | null;
 }
 
-/** Of the grace, what saying goodbye may take. */
+/** Fraction of the grace period that the teardown may use. */
 export const GOODBYE_SHARE = 0.5;
-/** What has not come for so long when the participant leaves, the server owed it. */
+/** Anything outstanding for this long when the participant leaves counts as a server failure. */
 const OWED_MS = 2_000;
-/** Of the goodbye before the end of the connections, after which a server may not know the session any more. */
+/** Delay between the leave request and closing the peer connections, after which the server may forget the session. */
 const HEAD_START_MS = 100;
 const ICE_SERVERS_MAX = 4;
 
 const isClosing = ({ cause }: Failure): boolean => cause.startsWith('closed-');
-/** The server does not know the session or the handle any more. */
+/** Causes that mean the server no longer has the session or handle. */
 const GONE = ['status-404', 'status-410', 'janus-458', 'janus-459'];
 const isRefusal = ({ cause }: Failure): boolean => /^(restart-refused|status-|janus-)/.test(cause) && !GONE.includes(cause);
 
@@ -62,9 +62,9 @@ export class Visit implements Stage {
   #hangUp: TimerEntry | null = null;
   #isIn = false;
   #hasMedia = false;
-  /** When media was first promised. */
+  /** When the server first promised media. */
   #promisedMs = Number.POSITIVE_INFINITY;
-  /** What was wrong before the goodbye. */
+  /** A failure that occurred before the teardown. */
   #failure: Failure | null = null;
 
   constructor(group: Group, init: VisitInit) {
@@ -116,7 +116,7 @@ export class Visit implements Stage {
     if (this.#state !== 'staying') throw new Fault(null);
     const { peers, options, sends, series, clock, timeoutMs } = this.#group;
     const { isSending, onCandidate } = wish;
-    // Also where nothing is sent: Janus forwards messages only to who has opened a channel.
+    // A channel is opened even if nothing is sent, because Janus forwards messages only to peers that have one.
     const { channels = options.data === undefined ? null : [options.data.label] } = wish;
     const peer = peers.open({
       name: this.name,
@@ -154,7 +154,7 @@ export class Visit implements Stage {
         this.#init.context.fail(cause, detail);
       },
       onFailed: ({ side, cause, detail }) => {
-        // Servers hang up on who says goodbye.
+        // Servers close the connection of a participant that is leaving.
         if (this.#state === 'staying') this.#giveUp({ side, cause, example: detail });
       },
     });
@@ -164,7 +164,10 @@ export class Visit implements Stage {
     return peer;
   }
 
-  /** The behaviour's; else those of the server's that are targets of the run, as many name public ones. */
+  /**
+   * Uses the behavior's ICE servers if there are any. Otherwise uses the advertised ones that are allowed targets,
+   * because many servers advertise public ones.
+   */
   #iceServers(named: readonly IceServer[]): IceServer[] {
     const { iceServers } = this.#group;
     const { dialogue } = this;
@@ -187,7 +190,7 @@ export class Visit implements Stage {
     if (options.ice.restartEvery !== undefined) this.#restartIceAfter(options.ice.restartEvery);
   }
 
-  /** A refusal leaves the old path as it is (RFC 9725, 4.3): the participant stays on it, and asks no more. */
+  /** A rejected restart leaves the old path intact (RFC 9725, 4.3). The participant keeps using it and stops restarting. */
   #restartIceAfter(pauseMs: number): void {
     this.dialogue.at(this.#group.clock.nowMs() + pauseMs, async () => {
       try {
@@ -205,7 +208,10 @@ export class Visit implements Stage {
     return unanswered === undefined ? `no ${this.#group.joinedWhen}` : `no response to ${unanswered}`;
   }
 
-  /** Who leaves may have come only just now; but that excuses no server which has let nobody in. */
+  /**
+   * Returns the failure for anything overdue when the participant leaves. A participant that only just started is
+   * excused, unless no participant of the group has joined.
+   */
   #owedAt(nowMs: number): Failure | null {
     const owed = (cause: string, missing: string, sinceMs: number): Failure => ({
       side: 'target',
@@ -226,7 +232,8 @@ export class Visit implements Stage {
     const { failure } = error;
     if (failure === null) return;
     if (this.#state === 'staying') return this.#giveUp(failure);
-    // Who finds no server to say goodbye to was talking to nobody; other trouble with it spoils no stay.
+    // A refused connection during teardown means that the server was already gone. Other teardown errors do not fail
+    // the visit.
     if (failure.cause === 'connect-refused' || !this.#isIn) return this.#end(isClosing(failure) ? null : failure);
     if (this.#state === 'leaving' && !isClosing(failure)) this.#tell(failure);
     this.#end(null);
@@ -242,7 +249,7 @@ export class Visit implements Stage {
     const { dialogue } = this;
     this.#state = 'leaving';
     const { clock } = this.#group;
-    // Media ends on time, however slow the server is.
+    // Media stops on time, however slowly the server responds.
     this.#hangUp = clock.at(clock.nowMs() + HEAD_START_MS, () => this.#closePeers());
     dialogue.lastAt(clock.nowMs() + limitMs, () => {
       const { unanswered } = dialogue;

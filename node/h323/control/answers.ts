@@ -1,5 +1,5 @@
-// Answers to the requests that change nothing in a session: round trips, loops, rates, and what an MCU asks of a
-// terminal (H.243). There is no chair here, and no password of H.243.
+// Builds responses to H.245 requests that do not change session state: round-trip delay, maintenance loops, channel
+// rates, and an MCU's conference requests (H.243). Chair control and H.243 passwords are not supported.
 
 import type { RequestMessage, ResponseMessage } from '../../wire/h323/h245.ts';
 
@@ -10,7 +10,7 @@ export interface TerminalLabel {
 
 const TERMINAL_ID_BYTES_MAX = 128;
 
-/** Null: not supported. */
+/** Returns null if the request is not supported. */
 export function plainAnswer(request: RequestMessage, terminalLabel: TerminalLabel, name: string | undefined): ResponseMessage | null {
   const { roundTripDelayRequest: roundTrip, maintenanceLoopRequest: loop, logicalChannelRateRequest: rate, conferenceRequest } = request;
   if (roundTrip) return { roundTripDelayResponse: { sequenceNumber: roundTrip.sequenceNumber } };

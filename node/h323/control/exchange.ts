@@ -1,16 +1,16 @@
-// Capability exchange (H.245, C.3), both ways. An empty set pauses whoever gets it (H.323, 8.4.6): that is how a call is
-// held, and how a gatekeeper moves it to somebody else. Only the answer to our latest set counts.
+// H.245 capability exchange (C.3), in both directions. An empty capability set pauses its receiver (H.323, 8.4.6),
+// which is how a call is held or rerouted by a gatekeeper. Only the response to the latest local set counts.
 
 import type { Link } from './link.ts';
 import { emptySet, SEQUENCE_NUMBER_AT } from './own-capabilities.ts';
 import { isEmptySet, type PeerCapabilities, updated } from './peer-capabilities.ts';
 
 export class Exchange {
-  /** Null: not told yet, or we are paused. */
+  /** Null if not received yet, or while paused. */
   peer: PeerCapabilities | null = null;
-  /** We keep the peer paused. */
+  /** The local side has paused the peer. */
   isHolding = false;
-  /** The peer keeps us paused. */
+  /** The peer has paused the local side. */
   isPaused = false;
   readonly #link: Link;
   #sequenceNumber = 0;
@@ -19,7 +19,7 @@ export class Exchange {
     this.#link = link;
   }
 
-  /** Also again, if the first was ignored. */
+  /** Starts the exchange, or restarts it if the first set was ignored. */
   begin(): void {
     this.#link.forget('TCS');
     this.send();
@@ -34,7 +34,7 @@ export class Exchange {
     else link.send(number === 1 ? link.own.pdu : link.own.pdu.with(SEQUENCE_NUMBER_AT, number));
   }
 
-  /** `rejection`: the peer's cause; null: acknowledged. */
+  /** `rejection` is the peer's cause, or null for an acknowledgment. */
   onAnswer(sequenceNumber: number, rejection: string | null): void {
     if (sequenceNumber !== this.#sequenceNumber) return;
     if (rejection !== null) return this.onFailure('rejected', `the peer rejected our capabilities: ${rejection}`);
@@ -42,7 +42,7 @@ export class Exchange {
     this.#link.settle('hold');
   }
 
-  /** A call goes on that could not be held, but not one whose peer does not know what to send. */
+  /** A failed hold leaves the call running. A failed exchange ends it, because the peer does not know what to send. */
   onFailure(refusal: 'rejected' | 'timeout', detail: string): void {
     const link = this.#link;
     const isFatal = link.isExpecting('TCS');
@@ -53,7 +53,7 @@ export class Exchange {
     if (isFatal) link.endWith(`tcs-${refusal}`, detail);
   }
 
-  /** `change` is null where it was too large. */
+  /** `change` is null if the set was too large. */
   onSet(sequenceNumber: number, change: PeerCapabilities | null): 'refused' | 'changed' | 'resumed' {
     const peer = change && updated(this.peer, change);
     if (peer === null) {

@@ -1,6 +1,6 @@
-// Fast connect (H.323, 8.1.7): the caller offers each codec in each direction, and the callee returns one a direction,
-// with its own addresses filled in. As callee we follow the caller's order, and prefer a codec that is offered both ways.
-// Content is never offered: it needs the token first.
+// Fast Connect (H.323, 8.1.7). The caller proposes each codec in each direction, and the callee returns one channel per
+// direction with its addresses filled in. The callee follows the caller's order and prefers a codec that is offered
+// both ways. Content is never proposed, because it needs the presentation token first.
 
 import { OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
 import { decodePer, encodePer } from '../../wire/per/codec.ts';
@@ -11,7 +11,7 @@ import type { Receivers } from './receivers.ts';
 import type { Sender } from './sender.ts';
 import type { LocalMedia } from './types.ts';
 
-/** More are not read. */
+/** Further proposals are ignored. */
 const PROPOSALS_MAX = 128;
 const offersByMedia = new WeakMap<LocalMedia, readonly Uint8Array[]>();
 
@@ -30,7 +30,7 @@ function decodeAll(link: Link, items: readonly Uint8Array[]): Proposal[] {
 
 const sendable = (link: Link, theirs: Format): Format => commonFormat(link.own.formats.find((ours) => isSameCodec(ours, theirs))!, theirs);
 
-/** Some peers name their RTCP port in one direction only. */
+/** Some peers signal their RTCP port in only one direction. */
 const rtcpOf = (inbound: Proposal | undefined, outbound: Proposal | undefined) =>
   inbound?.rtcp ?? outbound?.rtcp ?? (outbound?.rtp && rtcpBeside(outbound.rtp));
 

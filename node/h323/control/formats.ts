@@ -1,23 +1,23 @@
-// Our codecs as H.245 names them, both ways, and what two sides that have one in common can send. G.722.1 follows its
-// Annex A, H.264 follows H.241, content H.239. Payloads are opaque to us, so a picture's size only matters in that a
-// channel must not claim more than its receiver has offered.
+// Converts the supported codecs to and from H.245 capabilities, and computes what two sides with a common codec can
+// send. G.722.1 follows its Annex A, H.264 follows H.241, and content follows H.239. Payloads are opaque, so picture
+// size matters only in that a channel must not claim more than its receiver offered.
 
 import type { AudioCapability, VideoCapability } from '../../wire/h323/h245-capabilities.ts';
 import type { DataType, ModeElement } from '../../wire/h323/h245-channels.ts';
 import { type GenericCapability, numberOf, parameter } from '../../wire/h323/h245-common.ts';
 import type { Channel, ChannelKind, LocalStream } from './types.ts';
 
-/** One object a codec, so they are compared by identity. */
+/** There is one object per codec, so codecs are compared by identity. */
 export type Codec = Channel['codec'];
 
 export interface Format {
   readonly kind: ChannelKind;
   readonly codec: Codec;
-  /** Audio: milliseconds a packet. H.264: the level, as H.241 numbers it. H.263: an index of `PICTURES`. */
+  /** For audio, milliseconds per packet. For H.264, the H.241 level number. For H.263, an index into `PICTURES`. */
   readonly size: number;
-  /** Of video. */
+  /** Video only. */
   readonly bitsPerSecond?: number;
-  /** Of H.263, for each of `PICTURES` that it has: the least time between two, in 1/29.97 s. */
+  /** H.263 only: the minimum picture interval for each supported entry of `PICTURES`, in units of 1/29.97 s. */
   readonly intervals?: readonly (number | undefined)[];
 }
 
@@ -35,7 +35,7 @@ export const payloadTypeOf = (codec: Codec): number => PAYLOAD_TYPES[codec.name]
 
 export const OIDS = {
   g7221: '0.0.7.7221.1.0',
-  /** A private one, for 48 kHz in mono, as an open codec plug-in has it. A peer with another name for Opus seems to lack it. */
+  /** A private OID for 48 kHz mono, as used by an open-source codec plug-in. A peer that uses another OID appears not to support Opus. */
   opus: '1.3.6.1.4.1.17091.1.10.48',
   h264: '0.0.8.241.0.0.1',
   singleNalUnit: '0.0.8.241.0.0.0.0',
@@ -50,14 +50,14 @@ const PRESENTATION_ROLE = 1;
 const BASELINE_PROFILE = 64;
 const LEVEL_3_1 = 71;
 const FRAME_MS = 20;
-/** A peer may give a parameter in 32 bits that we return in 16. */
+/** A peer may send a 32-bit parameter that is returned in 16 bits. */
 const UNSIGNED_MAX = 65535;
-/** Alone among generic capabilities, G.722.1 gives its rate in bit/s. Some peers give hundreds all the same. */
+/** Unlike other generic capabilities, G.722.1 gives its rate in bit/s. Some peers use units of 100 bit/s anyway. */
 const G7221_RATE = 32_000;
 const H263_RATE_MAX = 19_240_000;
 const PICTURES = ['sqcifMPI', 'qcifMPI', 'cifMPI', 'cif4MPI'] as const;
 
-/** Names that H.323 has no word for are left out. */
+/** Codecs without an H.323 capability are omitted. */
 export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): Format[] {
   const known: Format[] =
     kind === 'audio'
@@ -71,7 +71,7 @@ export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = 
 
 export const isSameCodec = (one: Format, other: Format): boolean => one.kind === other.kind && one.codec === other.codec;
 
-/** The most that both allow of one codec. */
+/** Returns the highest settings of one codec that both sides allow. */
 export function commonFormat(ours: Format, theirs: Format): Format {
   const size = Math.min(ours.size, theirs.size);
   if (ours.bitsPerSecond === undefined) return size === ours.size ? ours : theirs;
@@ -138,13 +138,13 @@ function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoC
     return size < 0 ? [] : [{ kind, codec: H263, size, bitsPerSecond: h263.maxBitRate * 100, intervals }];
   }
   if (generic?.capabilityIdentifier.standard !== OIDS.h264) return [];
-  // Room systems list High Profile first, as a capability of its own with other limits.
+  // Room systems list High Profile first, as a separate capability with different limits.
   if (((numberOf(generic.collapsing, PARAMETER.profile) ?? BASELINE_PROFILE) & BASELINE_PROFILE) === 0) return [];
   const size = Math.min(UNSIGNED_MAX, numberOf(generic.collapsing, PARAMETER.level) ?? LEVEL_3_1);
   return [{ kind, codec: H264, size, bitsPerSecond: (generic.maxBitRate ?? 0) * 100 }];
 }
 
-/** Those that we know. Only content can have several. */
+/** Returns the supported formats of a data type. Only content can have several. */
 export function readFormats({ audioData, videoData }: DataType): Format[] {
   if (audioData) return readAudio(audioData);
   const extended = videoData?.extendedVideoCapability;

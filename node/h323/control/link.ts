@@ -1,11 +1,11 @@
-// What the procedures of one H.245 session share: the way to the peer, the answers that are awaited, and the way to the
-// call. Events wait until `flush`, so that a listener who calls back never finds a procedure half done.
+// State shared by the procedures of one H.245 session: the path to the peer, the pending responses, and the events for
+// the call. Events are queued until `flush`, so that a listener that calls back never finds a procedure half finished.
 
 import type { ControlMessage } from '../../wire/h323/h245.ts';
 import { encodeControl, type OwnCapabilities, ownCapabilities } from './own-capabilities.ts';
 import type { ControlEvent, ControlInit, ControlOwner, ControlRequest } from './types.ts';
 
-/** What can be awaited, one of each at a time, and the request as which its end is told. */
+/** The responses that can be pending, at most one of each, and the request name under which each result is reported. */
 const WAITS = {
   MSD: 'MSD',
   TCS: 'TCS',
@@ -21,7 +21,7 @@ export type Wait = keyof typeof WAITS;
 
 const CHANNELS: ControlEvent = { kind: 'channels' };
 
-/** A PDU that never changes, encoded at its first use. */
+/** A constant PDU, encoded on first use. */
 export function constantPdu(message: ControlMessage): () => Uint8Array {
   let pdu: Uint8Array | undefined;
   return () => (pdu ??= encodeControl(message));
@@ -48,7 +48,7 @@ export class Link {
     if (!this.isOver) this.owner.sendControl(message instanceof Uint8Array ? message : encodeControl(message));
   }
 
-  /** One that is awaited already keeps its deadline. */
+  /** A wait that is already pending keeps its deadline. */
   expect(wait: Wait): void {
     if (!this.isExpecting(wait)) this.#waits.push({ wait, sinceMs: this.owner.nowMs() });
   }
@@ -57,13 +57,13 @@ export class Link {
     return this.#waits.some((one) => one.wait === wait);
   }
 
-  /** Ends a wait without a word, and gives when it began. */
+  /** Cancels a wait without reporting it, and returns its start time. */
   forget(wait: Wait): number | undefined {
     const index = this.#waits.findIndex((one) => one.wait === wait);
     return index < 0 ? undefined : this.#waits.splice(index, 1)[0]!.sinceMs;
   }
 
-  /** Does nothing unless it is awaited. */
+  /** Completes a wait and reports the result. Does nothing unless it is pending. */
   settle(wait: Wait, refusal: string | null = null): void {
     const sinceMs = this.forget(wait);
     const request = WAITS[wait];
@@ -97,7 +97,7 @@ export class Link {
     this.isOver = true;
   }
 
-  /** Nothing is sent or told any more. */
+  /** Stops all further messages and events. */
   close(): void {
     this.isOver = true;
     this.#untoldEnd = null;

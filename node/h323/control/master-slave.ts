@@ -1,21 +1,21 @@
-// Master-slave determination (H.245, C.2): the higher terminal type wins, and between equals a random number. Either
-// side may begin, or both at once, and at any time again. A request that comes twice is answered twice, where the
-// standard sees an error: callers repeat what they sent in a Setup.
+// Master-slave determination (H.245, C.2). The higher terminal type wins, and a random number breaks ties. Either side
+// may start it at any time, also simultaneously. A duplicate request gets a second response, although the standard
+// treats it as an error, because callers repeat what they sent in a Setup.
 
 import { constantPdu, type Link } from './link.ts';
 
-/** H.323, table 1: a terminal without MC, and an MCU that mixes everything. */
+/** H.323, Table 1: a terminal without an MC, and an MCU that mixes all media. */
 const TERMINAL_TYPES = { terminal: 50, mcu: 190 } as const;
 /** N100. */
 const TIES_MAX = 3;
 const NUMBERS = 2 ** 24;
 
-// A decision speaks of the one who gets it.
+// The decision describes the receiver of the message.
 const youAreMaster = constantPdu({ response: { masterSlaveDeterminationAck: { decision: { master: null } } } });
 const youAreSlave = constantPdu({ response: { masterSlaveDeterminationAck: { decision: { slave: null } } } });
 
 export class MasterSlave {
-  /** Null: not determined. */
+  /** Null until determined. */
   isMaster: boolean | null = null;
   readonly #link: Link;
   #state: 'idle' | 'outgoing' | 'incoming' = 'idle';
@@ -31,7 +31,7 @@ export class MasterSlave {
     return this.#state === 'idle' && this.isMaster !== null;
   }
 
-  /** Unless one is under way. */
+  /** Starts a determination unless one is in progress. */
   begin(): void {
     if (this.#state !== 'idle') return;
     this.#state = 'outgoing';
@@ -39,7 +39,7 @@ export class MasterSlave {
     this.#ask();
   }
 
-  /** If the peer has not taken it up. */
+  /** Resends the request if the peer has not responded. */
   repeat(): void {
     if (this.#state !== 'outgoing') return;
     this.#link.forget('MSD');
@@ -61,7 +61,7 @@ export class MasterSlave {
   onAck(isMaster: boolean): void {
     if (this.#state === 'idle') return;
     if (this.#state === 'outgoing') this.#decide(isMaster);
-    if (isMaster !== this.isMaster) return this.#fail('conflict', 'the peer came to the opposite result in master-slave determination');
+    if (isMaster !== this.isMaster) return this.#fail('conflict', 'the peer reached the opposite result in master-slave determination');
     this.#state = 'idle';
     this.#link.settle('MSD');
   }
@@ -75,7 +75,7 @@ export class MasterSlave {
 
   onTimeout(): void {
     this.#link.send({ indication: { masterSlaveDeterminationRelease: {} } });
-    this.#fail('timeout', `no answer to master-slave determination in ${this.#link.init.timeoutMs} ms`);
+    this.#fail('timeout', `no response to master-slave determination within ${this.#link.init.timeoutMs} ms`);
   }
 
   #draw(): number {

@@ -1,5 +1,5 @@
-// What we tell a peer that we can receive. It does not depend on ports, so all calls with the same codecs share one set,
-// encoded once. There are receive capabilities only: a peer is free to send another codec than we do.
+// Builds the local terminal capability set. It does not depend on ports, so all calls with the same codecs share one
+// set, encoded once. It has only receive capabilities, so the two directions may use different codecs.
 
 import { type ControlMessage, MultimediaSystemControlMessage } from '../../wire/h323/h245.ts';
 import type { Capability, TerminalCapabilitySet } from '../../wire/h323/h245-capabilities.ts';
@@ -8,20 +8,20 @@ import { dataTypeOf, EVENTS_PAYLOAD_TYPE, type Format, formatsOf, H264, OIDS } f
 import type { ControlInit } from './types.ts';
 
 export interface OwnCapabilities {
-  /** By preference. */
+  /** In order of preference. */
   readonly formats: readonly Format[];
-  /** The whole request, with sequence number 1. */
+  /** The complete encoded request, with sequence number 1. */
   readonly pdu: Uint8Array;
 }
 
 export const KINDS = ['audio', 'video', 'content'] as const;
-/** The byte of an encoded terminalCapabilitySet request that holds its sequence number, whatever else it has. */
+/** Offset of the sequence number in any encoded terminalCapabilitySet request. */
 export const SEQUENCE_NUMBER_AT = 2;
 
 const PROTOCOL = '0.0.8.245.0.15';
-/** Some peers do not shorten their packets for a receiver: they take the codec for one that it lacks. */
+/** Advertised generously, because some peers treat a codec as unsupported instead of shortening their packets. */
 const RECEIVED_PTIME_MS = 60;
-/** A worker has about one for each group. */
+/** Cache size. A worker needs about one set per group. */
 const SETS_MAX = 64;
 const sets = new Map<string, OwnCapabilities>();
 

@@ -1,33 +1,33 @@
-// What is kept of a peer's capability set: the little that we can use. A later set changes the entries and descriptors
-// that it names, and leaves the others (H.245, B.2). Whatever any descriptor lists counts as usable together; a peer that
-// cannot do a pair rejects the channel. A bridge says the same in every call, so its bytes are digested once.
+// Extracts the usable part of a peer's capability set. A later set replaces only the entries and descriptors that it
+// names (H.245, B.2). All capabilities listed in any descriptor count as simultaneous; a peer that cannot handle a
+// combination rejects the channel. A bridge sends the same set in every call, so results are cached by PDU.
 
 import type { Capability, TerminalCapabilitySet } from '../../wire/h323/h245-capabilities.ts';
 import { type Format, OIDS, readFormats } from './formats.ts';
 import { SEQUENCE_NUMBER_AT } from './own-capabilities.ts';
 
 interface Entry {
-  /** What it can receive, by its preference. */
+  /** Formats that the peer can receive, in its order of preference. */
   readonly formats: readonly Format[];
   readonly eventsPayloadType: number | undefined;
-  /** It takes keys as `signal`; every peer takes `alphanumeric`. */
+  /** The peer accepts DTMF as `signal`. Every peer accepts `alphanumeric`. */
   readonly hasSignal: boolean;
 }
 
 interface Tables {
-  /** Null: withdrawn. */
+  /** A null entry has been withdrawn. */
   readonly entries: ReadonlyMap<number, Entry | null>;
   readonly descriptors: ReadonlyMap<number, readonly number[]>;
-  /** Of H.264; undefined: this set does not say. */
+  /** H.264 packetization mode. Undefined if this set does not specify it. */
   readonly hasNonInterleaved: boolean | undefined;
 }
 
-/** Shared between calls, and never changed. */
+/** Immutable and shared between calls. */
 export interface PeerCapabilities extends Entry, Tables {}
 
-/** Entries, and mentions of them in descriptors: what a peer can make one call keep. */
+/** Maximum number of entries plus descriptor references, which limits the memory per call. */
 const ITEMS_MAX = 2048;
-/** They are searched one by one. */
+/** The cache is searched linearly. */
 const DIGESTS_MAX = 16;
 const REQUEST_FIRST_BYTE = 0x02;
 const digests: { readonly pdu: Buffer; readonly capabilities: PeerCapabilities }[] = [];
@@ -47,7 +47,7 @@ function summarize(tables: Tables): PeerCapabilities | null {
   const { entries, descriptors } = tables;
   const listed = descriptors.size > 0 ? [...descriptors.values()].flat() : [...entries.keys()];
   if (listed.length + entries.size > ITEMS_MAX) return null;
-  // Gateways leave what is no codec out of their descriptors.
+  // Gateways omit non-codec capabilities from their descriptors.
   const all = [...entries.values()];
   return {
     ...tables,
@@ -57,7 +57,7 @@ function summarize(tables: Tables): PeerCapabilities | null {
   };
 }
 
-/** `pdu`: the request as it came. Null: too large. */
+/** Parses and caches a capability set. `pdu` is the encoded request. Returns null if the set is too large. */
 export function digest(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabilities | null {
   const packetization = set.multiplexCapability?.h2250Capability?.mediaPacketizationCapability;
   const capabilities = summarize({
@@ -71,7 +71,10 @@ export function digest(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabil
   return capabilities;
 }
 
-/** Of the request that `bytes` begin with, if it was seen before under any sequence number. PER finds its own end. */
+/**
+ * Looks up the request at the start of `bytes` in the cache, ignoring its sequence number. A prefix match suffices,
+ * because PER is self-delimiting.
+ */
 export function knownDigest(bytes: Uint8Array): (typeof digests)[number] | undefined {
   if (bytes[0] !== REQUEST_FIRST_BYTE) return undefined;
   const from = SEQUENCE_NUMBER_AT + 1;
@@ -80,7 +83,7 @@ export function knownDigest(bytes: Uint8Array): (typeof digests)[number] | undef
 
 export const isEmptySet = ({ entries, descriptors }: PeerCapabilities): boolean => entries.size + descriptors.size === 0;
 
-/** Null: too large. */
+/** Merges a later set into the previous one. Returns null if the result is too large. */
 export function updated(old: PeerCapabilities | null, change: PeerCapabilities): PeerCapabilities | null {
   if (old === null || old === change || isEmptySet(change)) return change;
   return summarize({

@@ -1,6 +1,6 @@
-// The presentation token of H.239 (clause 11): whoever wants to show content asks for it, and whoever has it gives it up
-// when asked. Where both ask at once, the higher random number wins. Our content channel is open while we have the token;
-// the peer's is accepted with or without.
+// Manages the H.239 presentation token (clause 11). An endpoint requests the token before it presents, and the owner
+// gives it up on request. If both sides request it at once, the higher random number wins. The local content channel is
+// open only while the token is held; the peer's is always accepted.
 
 import { type GenericMessage, numberOf, parameter } from '../../wire/h323/h245-common.ts';
 import { OIDS } from './formats.ts';
@@ -13,7 +13,7 @@ const MESSAGE = { flowReleaseRequest: 1, flowReleaseResponse: 2, request: 3, res
 const PARAMETER = { channelId: 42, symmetryBreaking: 43, terminalLabel: 44, acknowledge: 126, reject: 127 } as const;
 const SYMMETRY_MAX = 127;
 
-/** In the order given, which H.239 prescribes. Null: a logical parameter. */
+/** Parameters keep the given order, which H.239 prescribes. A null value is a logical parameter. */
 function messageOf(name: keyof typeof MESSAGE, values: Partial<Record<keyof typeof PARAMETER, number | null>>): GenericMessage {
   const messageContent = Object.entries(values).map(([key, value]) =>
     parameter(PARAMETER[key as keyof typeof PARAMETER], value === null ? { logical: null } : { unsignedMin: value & 0xffff }),
@@ -22,7 +22,7 @@ function messageOf(name: keyof typeof MESSAGE, values: Partial<Record<keyof type
 }
 
 export class Presentation {
-  /** As an MCU has assigned it: 256 times its number, and ours. */
+  /** Assigned by an MCU: 256 times the MCU number, plus the terminal number. */
   terminalLabel = 0;
   readonly #link: Link;
   readonly #sender: Sender;
@@ -58,7 +58,7 @@ export class Presentation {
     this.#link.settle('presentation');
   }
 
-  /** Channel and token, where we have them. If content is still wanted, both are taken anew when that can be done. */
+  /** Closes the channel and releases the token. If content is still wanted, both are acquired again when possible. */
   release(): void {
     this.#sender.close();
     if (this.#token === 'none' || this.#token === 'asked') return;
@@ -72,7 +72,7 @@ export class Presentation {
     this.#sender.closingNumber = null;
   }
 
-  /** False: not one of H.239. */
+  /** Handles an H.239 message. Returns false for any other message. */
   maybeTake({ messageIdentifier, subMessageIdentifier, messageContent }: GenericMessage): boolean {
     if (messageIdentifier.standard !== OIDS.h239Message) return false;
     const read = (name: keyof typeof PARAMETER): number => numberOf(messageContent, PARAMETER[name]) ?? 0;
@@ -89,7 +89,7 @@ export class Presentation {
     const isContested = this.#token === 'asked';
     if (isContested && symmetryBreaking === this.#symmetryBreaking) return this.#ask();
     const verdict = isContested && symmetryBreaking < this.#symmetryBreaking ? 'reject' : 'acknowledge';
-    // Who loses a contest learns it from the answer to its own request.
+    // The loser of a simultaneous request finds out from the response to its own request.
     if (this.#token === 'owned' || this.#token === 'announced') {
       this.#token = 'none';
       this.#giveUp('rejected');

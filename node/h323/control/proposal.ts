@@ -1,5 +1,5 @@
-// An openLogicalChannel in plain words, to and from its PDU. Fast connect uses the same PDU, and writes a channel from
-// the callee to the caller as the reverse half of one that has no forward half (H.323, 8.1.7.1).
+// Converts between an openLogicalChannel PDU and a flat representation. Fast Connect uses the same PDU, and encodes a
+// callee-to-caller channel as reverse parameters with null forward parameters (H.323, 8.1.7.1).
 
 import type { H2250LogicalChannelParameters, OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
 import type { TransportAddress } from '../../wire/h323/h245-common.ts';
@@ -10,17 +10,17 @@ export interface Proposal {
   readonly number: number;
   readonly isReverse: boolean;
   readonly format: Format;
-  /** 0: the master is to choose. */
+  /** 0 lets the master choose. */
   readonly sessionId: number;
   readonly payloadType: number;
-  /** Of H.264; else single NAL units. */
+  /** H.264 non-interleaved mode. Otherwise single NAL unit mode. */
   readonly isNonInterleaved: boolean;
-  /** Of whoever sends the PDU. */
+  /** Addresses of the PDU's sender. */
   readonly rtp: Address | null;
   readonly rtcp: Address | null;
 }
 
-/** H.323 fixes the first two. The third is what we choose as master. */
+/** H.323 fixes the first two. The third is the local choice when acting as master. */
 export const SESSION_IDS = { audio: 1, video: 2, content: 32 } as const;
 const DYNAMIC_PAYLOAD_TYPE_MIN = 96;
 const NO_FORWARD = { dataType: { nullData: null }, multiplexParameters: { none: null } };
@@ -57,7 +57,7 @@ export function writeProposal(proposal: Proposal): OpenLogicalChannel {
   };
 }
 
-/** Null: it is not one direction of RTP with a codec of `ours`. */
+/** Returns null unless the PDU describes one RTP direction with a codec in `ours`. */
 export function readProposal(pdu: OpenLogicalChannel, ours: readonly Format[]): Proposal | null {
   const { forwardLogicalChannelParameters: forward, reverseLogicalChannelParameters: reverse } = pdu;
   if (reverse && forward.dataType.nullData === undefined) return null;

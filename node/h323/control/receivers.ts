@@ -1,5 +1,5 @@
-// The channels that the peer sends on. Any codec of ours is accepted at any time, so we never see a conflict. Of several
-// of one kind the newest counts, since a peer may open the next before it closes the last.
+// Tracks the incoming logical channels. Any supported codec is accepted at any time, so no conflict can arise. If
+// several channels of one kind are open, the newest applies, because a peer may open the next before closing the last.
 
 import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../../wire/h323/h245-channels.ts';
 import type { Address } from '../addresses.ts';
@@ -14,9 +14,9 @@ interface Receiver {
   readonly channel: Channel;
 }
 
-/** Three kinds, each while it is replaced, and two to spare. */
+/** Three media kinds with a replacement each, plus two spare. */
 const OPEN_MAX = 8;
-/** In a row, with none accepted between them. */
+/** Maximum number of consecutive rejections. */
 const REJECTED_MAX = 64;
 
 export class Receivers {
@@ -32,10 +32,10 @@ export class Receivers {
     return this.#open.findLast(({ channel }) => channel.kind === kind);
   }
 
-  /** Gives its session. */
+  /** Adds a channel and returns its session ID. */
   add({ number, format: { kind, codec, size }, payloadType, sessionId: wishedId }: Proposal, rtcp: Address): number {
     const ptimeMs = kind === 'audio' ? size : null;
-    // Also where we have not offered to take events: gateways send keys as they are configured to.
+    // Accepts telephone events even if they were not offered, because gateways send DTMF as they are configured to.
     const dtmfPayloadType = kind === 'audio' && payloadType !== EVENTS_PAYLOAD_TYPE ? EVENTS_PAYLOAD_TYPE : null;
     const channel: Channel = { kind, direction: 'receive', codec, payloadType, ptimeMs, dtmfPayloadType, rtp: rtpBeside(rtcp), rtcp };
     const sessionId = wishedId || SESSION_IDS[kind];
@@ -68,7 +68,7 @@ export class Receivers {
   #reject(forwardLogicalChannelNumber: number, cause: OpenLogicalChannelReject['cause']): void {
     this.#link.send({ response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause } } });
     if (++this.#rejectedCount === REJECTED_MAX) {
-      this.#link.endWith('too-many-channels', `the peer tried ${REJECTED_MAX} channels in a row that we had not offered`);
+      this.#link.endWith('too-many-channels', `the peer tried to open ${REJECTED_MAX} consecutive channels that were not offered`);
     }
   }
 }

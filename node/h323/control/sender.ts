@@ -1,6 +1,6 @@
-// The one channel of a kind that we send on (H.245, C.4). Many peers need the same codec both ways, so we take the one
-// that the peer sends already, else the master's first choice (C.4.1.3); after a rejection, the next. When it is wanted
-// is the session's to say.
+// Manages the outgoing logical channel of one media kind (H.245, C.4). Many peers need the same codec both ways, so it
+// prefers the codec that the peer already sends, then the master's first choice (C.4.1.3), and tries the next after a
+// rejection. The session decides when the channel is needed.
 
 import type { OpenLogicalChannelAck } from '../../wire/h323/h245-channels.ts';
 import type { Address } from '../addresses.ts';
@@ -11,19 +11,19 @@ import { type Proposal, readAddress, rtcpBeside, SESSION_IDS, writeProposal } fr
 import type { Receivers } from './receivers.ts';
 import type { Channel, ChannelKind } from './types.ts';
 
-/** Each kind goes round in a range of its own, above the numbers of fast connect's offers. */
+/** Each kind cycles through a separate range of channel numbers, above those of the Fast Connect proposals. */
 const FIRST_NUMBERS = { audio: 101, video: 1101, content: 2101 } as const;
 const NUMBERS_A_KIND = 1000;
-/** A peer that counts frames of G.722 in tens of milliseconds must not get a packet every two. */
+/** A peer that counts G.722 frames in tens of milliseconds must not receive a packet every 2 ms. */
 const PTIME_MS_MIN = 10;
 
 export class Sender {
   readonly kind: ChannelKind;
-  /** Of the channel that is open or asked for; with the peer's addresses once it is open. */
+  /** The channel that is open or requested. It has the peer's addresses once it is open. */
   proposal: Proposal | null = null;
-  /** Why none is opened, until the peer has new capabilities. */
+  /** Why no channel can be opened. Cleared when the peer sends new capabilities. */
   failure: { readonly refusal: string; readonly detail: string } | null = null;
-  /** Of the last one closed, until that is acknowledged. */
+  /** Number of the last closed channel, until the close is acknowledged. */
   closingNumber: number | null = null;
   readonly #link: Link;
   #openedCount = 0;
@@ -51,7 +51,8 @@ export class Sender {
     const { kind, codec, size, bitsPerSecond = Infinity } = format;
     const { media } = this.#link.init;
     const limit = Math.min(this.#flowBitsPerSecond, bitsPerSecond < media[kind]!.bitsPerSecond ? bitsPerSecond : Infinity);
-    // Else keys go by H.245. Fast connect has chosen its payload type before the peer named that of events.
+    // Without telephone events, DTMF uses H.245. Fast Connect may have chosen the same payload type before the peer
+    // signaled its type for events.
     const hasEvents = kind === 'audio' && media.hasTelephoneEvents && limit > 0 && peer?.eventsPayloadType !== payloadType;
     return {
       kind,
@@ -66,7 +67,7 @@ export class Sender {
     };
   }
 
-  /** What is left to try, best first. */
+  /** Returns the formats not tried yet, best first. */
   candidates(peer: PeerCapabilities, isMaster: boolean): Format[] {
     const pairs: { readonly format: Format; readonly peerRank: number }[] = [];
     for (const ours of this.#link.own.formats) {
@@ -78,7 +79,7 @@ export class Sender {
     return pairs.map(({ format }) => format);
   }
 
-  /** Unless there is one, or a failure. */
+  /** Opens a channel, unless one exists or opening has failed. */
   open(peer: PeerCapabilities, isMaster: boolean, receivers: Receivers): void {
     if (this.proposal !== null || this.failure !== null) return;
     const { kind } = this;
@@ -103,7 +104,7 @@ export class Sender {
     this.#link.send({ request: { openLogicalChannel: writeProposal(this.proposal) } });
   }
 
-  /** One that fast connect has opened. */
+  /** Takes over a channel that Fast Connect opened. */
   adopt(proposal: Proposal & { readonly rtp: Address }): void {
     this.proposal = proposal;
     this.#openedCount++;
@@ -114,7 +115,7 @@ export class Sender {
     if (this.proposal === null || this.isOpen()) return;
     const parameters = ack.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters;
     const rtp = readAddress(parameters?.mediaChannel);
-    if (!parameters || rtp === null) return this.fail('no-address', 'acknowledged without an address to send to');
+    if (!parameters || rtp === null) return this.fail('no-address', 'the acknowledgment has no media address');
     const payloadType = parameters.dynamicRTPPayloadType ?? this.proposal.payloadType;
     this.proposal = { ...this.proposal, payloadType, rtp, rtcp: readAddress(parameters.mediaControlChannel) };
     this.#sessionId = parameters.sessionID ?? this.proposal.sessionId;
@@ -123,14 +124,14 @@ export class Sender {
     this.#link.tellChannels();
   }
 
-  /** The request stays open for the next codec: a conflict that is resolved is no failure. */
+  /** The request stays pending for the next codec, because a resolved conflict is not a failure. */
   onReject(cause: string): void {
     if (this.proposal === null) return;
     this.#rejected = [...this.#rejected, { codec: this.proposal.format.codec, cause }];
     this.#drop();
   }
 
-  /** `peer` is null where we are paused. A first set need not repeat what fast connect has opened. */
+  /** `peer` is null while paused. The first set need not list what Fast Connect already opened. */
   onCapabilities(peer: PeerCapabilities | null, isFirst: boolean): void {
     const format = this.proposal?.format;
     this.retry();
@@ -184,6 +185,6 @@ export class Sender {
     if (rejections.length > 0) return this.fail('rejected', `the peer rejected ${rejections.join(', ')}`);
     const theirs = new Set(peer.formats.filter(({ kind }) => kind === this.kind).map(({ codec }) => codec.name));
     const ours = this.#link.init.media[this.kind]!.codecs;
-    this.fail('no-common-codec', `we have ${ours.join(', ')}, the peer takes ${[...theirs].join(', ') || 'none that we know'}`);
+    this.fail('no-common-codec', `offered ${ours.join(', ')}, but the peer accepts ${[...theirs].join(', ') || 'no supported codec'}`);
   }
 }

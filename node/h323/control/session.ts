@@ -1,6 +1,6 @@
-// One call's H.245 session. It hands each PDU to its procedure, and after every step opens what is wanted and missing:
-// so the first channels, the next codec after a rejection and the channels after a pause come about in one way.
-// What is not understood is returned as functionNotSupported, indications aside (H.323, 6.2.8).
+// One call's H.245 session. It dispatches each PDU to its procedure and then opens any channel that is wanted but
+// missing, which covers the first channels, retries after a rejection, and reopening after a pause. Unsupported
+// messages other than indications are returned as functionNotSupported (H.323, 6.2.8).
 
 import {
   type CommandMessage,
@@ -26,12 +26,12 @@ import { Receivers } from './receivers.ts';
 import { Sender } from './sender.ts';
 import type { Channel, Control, ControlInit, ControlOwner } from './types.ts';
 
-/** In one packet. Two bytes can ask for our whole capability set. */
+/** Maximum number of PDUs per packet. Two bytes are enough to request the whole capability set. */
 const PDUS_MAX = 256;
-/** In a row. */
+/** Maximum number of consecutive malformed PDUs. */
 const MALFORMED_MAX = 16;
 const RETURNED_BYTES_MAX = 512;
-/** Of those that wait for the session to start, and of those told from one indication. */
+/** Maximum number of DTMF digits queued before the session starts, or reported from one indication. */
 const KEYS_MAX = 256;
 const SIGNAL_MS = 100;
 /** The first three bits of an indication. */
@@ -49,9 +49,9 @@ class Session implements Control {
   readonly #receivers: Receivers;
   readonly #senders: readonly Sender[];
   readonly #presentation: Presentation | null;
-  /** 'answering': the peer spoke first, and `start` is still to come. */
+  /** 'answering' means that the peer sent the first PDU and `start` has not been called yet. */
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
-  /** 'again': after a pause. */
+  /** 'again' means reopening after a pause. */
   #opening: 'not-yet' | 'wanted' | 'told' | 'again' = 'not-yet';
   #label = NO_LABEL;
   #roundTripNumber = 0;
@@ -107,7 +107,7 @@ class Session implements Control {
       this.#begin();
     }
     for (let at = 0, count = 0; at < bytes.length && !this.#link.isOver; count++) {
-      if (count === PDUS_MAX) this.#link.endWith('protocol', `more than ${PDUS_MAX} messages of H.245 in one packet`);
+      if (count === PDUS_MAX) this.#link.endWith('protocol', `more than ${PDUS_MAX} H.245 messages in one packet`);
       else at += this.#takeFirst(at === 0 ? bytes : bytes.subarray(at));
     }
     this.#advance();
@@ -209,7 +209,7 @@ class Session implements Control {
     const wanted = this.#senders.filter(({ kind }) => kind !== 'content');
     const missing = wanted.filter((sender) => !sender.isOpen());
     const hasSome = missing.length < wanted.length;
-    // After fast connect, H.245 may never come.
+    // After Fast Connect, H.245 may never start.
     if (missing.some(({ failure }) => failure === null) && !(hasSome && this.#phase === 'new')) return;
     const isFirst = this.#opening === 'wanted';
     this.#opening = 'told';
@@ -221,17 +221,17 @@ class Session implements Control {
   }
 
   #onTimeout(wait: Wait): void {
-    const inTime = `in ${this.#link.init.timeoutMs} ms`;
+    const inTime = `within ${this.#link.init.timeoutMs} ms`;
     if (wait === 'MSD') this.#masterSlave.onTimeout();
-    else if (wait === 'peer-TCS') this.#link.endWith('tcs-timeout', `the peer named no capabilities ${inTime}`);
+    else if (wait === 'peer-TCS') this.#link.endWith('tcs-timeout', `the peer sent no capability set ${inTime}`);
     else if (wait === 'presentation') this.#presentation?.onTimeout();
     else if (wait === 'hold' && this.#phase === 'new') this.#exchange.isHolding = false;
-    else if (wait === 'TCS' || wait === 'hold') this.#exchange.onFailure('timeout', `no answer to our capabilities ${inTime}`);
-    else this.#senders.find(({ kind }) => kind === wait)?.fail('timeout', `no answer to openLogicalChannel ${inTime}`);
+    else if (wait === 'TCS' || wait === 'hold') this.#exchange.onFailure('timeout', `no response to terminalCapabilitySet ${inTime}`);
+    else this.#senders.find(({ kind }) => kind === wait)?.fail('timeout', `no response to openLogicalChannel ${inTime}`);
     this.#link.settle(wait, 'timeout');
   }
 
-  /** Gives the number of bytes that it took. */
+  /** Handles the first PDU in `bytes` and returns its length. */
   #takeFirst(bytes: Uint8Array): number {
     const known = knownDigest(bytes);
     if (known) {
@@ -242,7 +242,7 @@ class Session implements Control {
     if (!decoded.ok) {
       this.#link.owner.count('h245-malformed');
       if (bytes[0]! >> 5 !== INDICATION_BITS) this.#sendBack(bytes, 'syntaxError');
-      if (++this.#malformedCount === MALFORMED_MAX) this.#link.endWith('protocol', `H.245 cannot be read: ${decoded.failure.detail}`);
+      if (++this.#malformedCount === MALFORMED_MAX) this.#link.endWith('protocol', `cannot decode H.245: ${decoded.failure.detail}`);
       return bytes.length;
     }
     this.#malformedCount = 0;
@@ -274,7 +274,7 @@ class Session implements Control {
     if (peer === null) this.#presentation?.release();
     if (outcome !== 'resumed') return;
     if (this.#opening === 'told') this.#opening = 'again';
-    // It may be somebody else now, who knows nothing of us.
+    // After a pause the peer may be a different endpoint, so both procedures start over.
     this.#exchange.send();
     this.#masterSlave.begin();
   }
@@ -303,7 +303,7 @@ class Session implements Control {
     return true;
   }
 
-  /** Who opens a channel this way is done with fast connect, and may not connect before it has ours. */
+  /** A peer that opens a channel this way has finished Fast Connect, and may wait for the local channels before it connects. */
   #onOpenRequest(pdu: OpenLogicalChannel): void {
     if (this.#opening === 'not-yet') this.#opening = 'wanted';
     this.#receivers.onOpen(pdu);
@@ -313,10 +313,10 @@ class Session implements Control {
     const sender = this.#senderOf(forwardLogicalChannelNumber);
     this.#link.send({ response: { requestChannelCloseAck: { forwardLogicalChannelNumber } } });
     if (isToReopen) sender?.close();
-    else sender?.fail('rejected', 'the peer asked us to close the channel');
+    else sender?.fail('rejected', 'the peer requested that the channel be closed');
   }
 
-  /** Only the codecs of a mode are followed. */
+  /** Only the codecs of a requested mode are honored. */
   #onModeRequest({ sequenceNumber, requestedModes }: RequestMode): void {
     const { peer } = this.#exchange;
     const possible = this.#senders.flatMap((sender) =>
@@ -362,7 +362,7 @@ class Session implements Control {
         if (isMeant) sender.limit((restriction.maximumBitRate ?? Infinity) * 100);
       }
     } else if (command.miscellaneousCommand) {
-      // The others speak of pictures that nobody looks at here.
+      // The other commands concern picture content, which is not decoded.
       const { logicalChannelNumber, type } = command.miscellaneousCommand;
       const of = this.#senderOf(logicalChannelNumber)?.kind;
       if (of && of !== 'audio' && chosen(type).startsWith('videoFastUpdate')) this.#link.tell({ kind: 'fast-update', of });

@@ -1,39 +1,39 @@
-// The face of a call's H.245 session, fast connect included: PDUs and time in, PDUs and events out. It has no socket
-// and no timer, and does not know whether it is tunnelled.
+// Interface of a call's H.245 session, including Fast Connect. It consumes PDUs and time, and produces PDUs and events.
+// It has no sockets or timers and is unaware of tunneling.
 
 import type { Address } from '../addresses.ts';
 
 export type ChannelKind = 'audio' | 'video' | 'content';
 
 export interface LocalStream {
-  /** By preference, as SDP names them: PCMU, PCMA, G722, G7221, opus, H263, H264. */
+  /** SDP codec names in order of preference: PCMU, PCMA, G722, G7221, opus, H263, H264. */
   readonly codecs: readonly string[];
   readonly bitsPerSecond: number;
-  /** Of the audio that we send. */
+  /** Packet duration of the outgoing audio. */
   readonly ptimeMs?: number;
   readonly rtp: Address;
   readonly rtcp: Address;
 }
 
-/** Calls that are given the same object share what is encoded from it. */
+/** Calls that receive the same object share its encoded form. */
 export interface LocalMedia extends Readonly<Record<ChannelKind, LocalStream | null>> {
   /** RFC 4733. */
   readonly hasTelephoneEvents: boolean;
 }
 
-/** A logical channel: one direction of one kind. */
+/** A logical channel: one direction of one media kind. */
 export interface Channel {
   readonly kind: ChannelKind;
   readonly direction: 'send' | 'receive';
   readonly codec: { readonly name: string; readonly clockRateHz: number };
   readonly payloadType: number;
-  /** Of audio: the longest packets that its receiver takes. */
+  /** Audio only: the longest packet duration that the receiver accepts. */
   readonly ptimeMs: number | null;
-  /** Of audio: as its receiver takes telephone events; null: it does not, or has not said yet. */
+  /** Audio only: the receiver's payload type for telephone events, or null if unsupported or not yet known. */
   readonly dtmfPayloadType: number | null;
-  /** Of one that we send, where its receiver has set a limit: by its capabilities, or by flow control. 0: send nothing. */
+  /** Outgoing channels only: the receiver's limit from its capabilities or flow control. 0 means send nothing. */
   readonly bitsPerSecondMax?: number;
-  /** The peer's. Of a channel that we receive, RTP is the port below its RTCP. */
+  /** The peer's addresses. For an incoming channel, the RTP port is assumed to be one below the RTCP port. */
   readonly rtp: Address;
   readonly rtcp: Address;
 }
@@ -41,14 +41,14 @@ export interface Channel {
 export type ControlRequest = 'TCS' | 'MSD' | 'OLC' | 'round-trip' | 'content' | 'hold';
 
 export type ControlEvent =
-  /** One was opened, changed or closed; or a pause began or ended. */
+  /** A channel was opened, changed or closed, or a pause began or ended. */
   | { readonly kind: 'channels' }
-  /** Once: our channels are answered, so media can flow. `declined`: what we wished to send and cannot. */
+  /** Emitted once, when the outgoing channels are settled and media can flow. `declined` lists the kinds that cannot be sent. */
   | { readonly kind: 'opened'; readonly declined: readonly ChannelKind[] }
-  /** The end of a request of ours. `refusal`: one word; null: it went well. */
+  /** A local request completed. `refusal` is a one-word reason, or null on success. */
   | { readonly kind: 'response'; readonly request: ControlRequest; readonly responseMs: number; readonly refusal: string | null }
   | { readonly kind: 'input'; readonly digits: string }
-  /** The peer wants a whole picture. */
+  /** The peer requests a keyframe. */
   | { readonly kind: 'fast-update'; readonly of: ChannelKind };
 
 /** The call that a session belongs to. */
@@ -57,7 +57,7 @@ export interface ControlOwner {
   random(): number;
   sendControl(pdu: Uint8Array): void;
   onControl(event: ControlEvent): void;
-  /** The session is over. `cause`: 'remote' for the peer's endSessionCommand, else e.g. msd-timeout, no-common-codec. */
+  /** The session has ended. `cause` is 'remote' for the peer's endSessionCommand, or otherwise e.g. msd-timeout or no-common-codec. */
   onControlEnd(cause: string, detail: string): void;
   count(kind: string): void;
 }
@@ -65,27 +65,27 @@ export interface ControlOwner {
 export interface ControlInit {
   readonly media: LocalMedia;
   readonly role: 'terminal' | 'mcu';
-  /** For any answer. It runs from `openChannels` at the earliest: a callee may leave early H.245 lying while it rings. */
+  /** Timeout for any response. It starts no earlier than `openChannels`, because a callee may ignore early H.245 while ringing. */
   readonly timeoutMs: number;
-  /** What an MCU is told that asks who we are. */
+  /** Terminal ID returned when an MCU requests it. */
   readonly name?: string;
 }
 
-/** Made by `createControl(owner, init)` of session.ts. Events are told at the end of a method, and may call the next. */
+/** Created by `createH245Session` in session.ts. Events are emitted at the end of a method, so handlers may call further methods. */
 export interface Control {
-  /** Caller: the fastStart of its Setup. */
+  /** Caller: returns the fastStart for the Setup. */
   offerFast(): Uint8Array[];
-  /** Callee: the fastStart of its answer; empty: refused. */
+  /** Callee: returns the fastStart for the response. An empty list refuses Fast Connect. */
   answerFast(offers: readonly Uint8Array[]): Uint8Array[];
-  /** Caller: the callee's fastStart. */
+  /** Caller: applies the callee's fastStart. */
   takeFast(accepted: readonly Uint8Array[]): void;
-  /** PDUs can be sent: capabilities and master-slave determination begin. Again: its first ones were ignored, and go anew. */
+  /** Starts capability exchange and master-slave determination once PDUs can be sent. A second call resends PDUs that the peer ignored. */
   start(): void;
-  /** Fast connect is settled either way: what it has not opened is opened as soon as the session is ready. */
+  /** Called once Fast Connect is accepted or refused. The remaining channels open as soon as the session is ready. */
   openChannels(): void;
-  /** One PDU or several in a row. Starts the session, if need be. */
+  /** Handles one or more consecutive PDUs, and starts the session if necessary. */
   receive(bytes: Uint8Array): void;
-  /** When `expire` is due; Infinity: never. */
+  /** Returns when `expire` is due, or Infinity. */
   dueMs(): number;
   expire(): void;
   channels(): readonly Channel[];
@@ -94,6 +94,6 @@ export interface Control {
   setContent(isPresenting: boolean): void;
   setHeld(isHeld: boolean): void;
   roundTrip(): void;
-  /** Sends endSessionCommand, if it was started; also after `onControlEnd`. */
+  /** Sends endSessionCommand if the session was started, even after `onControlEnd`. */
   end(): void;
 }

@@ -1,6 +1,6 @@
-// One call's standing with the gatekeeper: admission, bandwidth, periodic reports and disengage (H.225.0, 7.11 to 7.15).
-// A call that was granted with the registration (preGrantedARQ) asks for nothing and gives nothing back. If the gatekeeper
-// has forgotten the terminal, the call waits for a new registration and asks once more, as room systems do.
+// Handles one call's RAS exchanges with the gatekeeper: admission, bandwidth, periodic reports and disengage (H.225.0,
+// 7.11 to 7.15). A pre-granted call (preGrantedARQ) sends neither ARQ nor DRQ. If the gatekeeper has lost the
+// registration, the call waits for a new one and retries once, as room systems do.
 
 import type { TimerEntry } from '../../base/clock.ts';
 import type { PerCallInfo, RasBody } from '../../wire/h323/ras.ts';
@@ -12,16 +12,16 @@ import type { Outcome, RasLink } from './link.ts';
 import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
 
 const POINT_TO_POINT = { pointToPoint: null };
-/** Of a peer. They go from a Setup into the ARQ and from an ACF into the Setup, and either has to fit its packet. */
+/** Maximum number of a peer's aliases. They are copied from a Setup to the ARQ and from an ACF to the Setup, and must fit in the packet. */
 const ALIASES_MAX = 16;
-/** The same for an ACF's tokens; longer ones are left out. */
+/** The same limit for an ACF's tokens. Larger ones are dropped. */
 const TOKENS_BYTES_MAX = 8192;
 
-/** What a full registration has brought. */
+/** The result of a full registration. */
 export interface Binding {
   readonly endpointId: string;
   readonly gatekeeperId: string | undefined;
-  /** The gatekeeper's, if it routes calls. */
+  /** The gatekeeper's call signaling address, if it routes calls. */
   readonly signalAddress: Address | null;
   readonly preGranted: RasBody<'registrationConfirm'>['preGrantedARQ'];
   readonly timeToLiveS: number | undefined;
@@ -32,14 +32,14 @@ export interface AdmissionOwner {
   readonly terminal: RasTerminal;
   readonly link: RasLink;
   readonly admissions: Set<CallAdmission>;
-  /** Has the call `ask` or be refused, at once or when the registration under way has ended. */
+  /** Starts or refuses the admission, immediately or after the pending registration completes. */
   place(admission: CallAdmission): void;
-  /** The gatekeeper does not know this binding. */
+  /** Reports that the gatekeeper no longer has this binding. */
   lose(binding: Binding): void;
   report(call: PerCallInfo): void;
 }
 
-/** How the gatekeeper's requests name a call. */
+/** The fields that identify a call in the gatekeeper's requests. */
 export type CallName = Pick<RasBody<'infoRequest'>, 'callReferenceValue' | 'callIdentifier'>;
 
 interface Terms {
@@ -56,7 +56,7 @@ export class CallAdmission implements Admission {
   readonly #init: AdmissionInit;
   readonly #listener: AdmissionListener;
   #state: 'waiting' | 'asking' | 'admitted' | 'over' = 'waiting';
-  /** Under which the gatekeeper has the call in its books; null if it has not. */
+  /** The binding under which the gatekeeper admitted the call, or null. */
   #booking: Binding | null = null;
   #preGrantedUnitsMax = Infinity;
   #bitsPerSecond: number;
@@ -80,7 +80,7 @@ export class CallAdmission implements Admission {
     return this.#state === 'admitted';
   }
 
-  /** By its identifier where one is given: routed calls have another reference on each leg. */
+  /** Matches by call identifier if there is one, because a routed call has a different reference on each leg. */
   isNamed({ callIdentifier, callReferenceValue }: CallName): boolean {
     if (callIdentifier?.guid.some((byte) => byte !== 0)) return Buffer.compare(callIdentifier.guid, this.#init.callId) === 0;
     return (callReferenceValue & 0x7fff) === this.#init.callReference;
@@ -150,7 +150,7 @@ export class CallAdmission implements Admission {
     this.#listener.onDropped(detail);
   }
 
-  /** Without a word to gatekeeper or call. */
+  /** Discards the admission without notifying the gatekeeper or the call. */
   forget(): void {
     const { admissions, components } = this.#owner;
     admissions.delete(this);
@@ -188,7 +188,7 @@ export class CallAdmission implements Admission {
 
   #onAnswer(binding: Binding, outcome: Outcome<'ARQ'>): void {
     if (outcome.ok) this.#booking = binding;
-    // What is granted after the call was given up goes back, or the gatekeeper would keep its bandwidth.
+    // A grant that arrives after the call was abandoned is released, or the gatekeeper would keep the bandwidth reserved.
     if (this.#state === 'over') return this.disengage();
     if (!outcome.ok) return this.#onFailure(binding, outcome.failure);
     const { confirm } = outcome;
@@ -253,7 +253,7 @@ export class CallAdmission implements Admission {
 
 function ignore(): void {}
 
-/** Null: this call has to ask. */
+/** Returns null if the call needs an ARQ. */
 function preGrantedTerms({ preGranted, signalAddress }: Binding, { direction, peerAddress, peerAliases }: AdmissionInit): Terms | null {
   const isOut = direction === 'out';
   if (preGranted === undefined || !(isOut ? preGranted.makeCall : preGranted.answerCall)) return null;

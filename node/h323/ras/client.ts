@@ -1,6 +1,6 @@
-// One terminal's registration with a gatekeeper (H.323, 7.2): discovery by unicast, a full RRQ, lightweight ones before it
-// runs out, and a full one again when the gatekeeper has forgotten us. It also answers what the gatekeeper asks. When to
-// try again after a failure is left to its user; alternate gatekeepers are not followed.
+// Maintains one terminal's registration with a gatekeeper (H.323, 7.2): unicast discovery, a full RRQ, lightweight RRQs
+// before expiry, and another full RRQ if the gatekeeper loses the registration. It also responds to the gatekeeper's
+// requests. The caller decides when to retry after a failure. Alternate gatekeepers are not supported.
 
 import type { TimerEntry } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
@@ -15,14 +15,14 @@ import { type ConfirmOf, type LinkListener, RasLink, type RequestName } from './
 import { discoveryRequest, infoReport, registrationRequest, type Self, unregistrationRequest } from './self.ts';
 import type { Admission, AdmissionInit, AdmissionListener, Ras, RasComponents, RasTerminal } from './types.ts';
 
-/** Shares of the time to live. The spread keeps terminals that came together from renewing together for ever. */
+/** Fractions of the time to live. The jitter keeps terminals that registered together from renewing in lockstep. */
 const RENEW_SHARE_MIN = 0.7;
 const RENEW_SHARE_SPREAD = 0.1;
-/** In one IRR; more would not fit a packet. */
+/** Maximum number of calls in one IRR. More would not fit in a packet. */
 const REPORTED_CALLS_MAX = 16;
-/** A gatekeeper that ends a registration sooner than this would end the next one too: it is not asked again at once. */
+/** A gatekeeper that ends a registration sooner than this would end the next one too, so there is no immediate re-registration. */
 const REGISTERED_MS_MIN = 1_000;
-/** Who leaves cannot wait for all retransmissions: what is older than this by then counts as not answered. */
+/** A leaving terminal cannot wait for all retransmissions. Requests older than this at close count as unanswered. */
 const GOODBYE_MS_MAX = 1_000;
 const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
 
@@ -38,13 +38,13 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   #gatekeeperId: string | undefined;
   #isDiscovering: boolean;
   #wasRegistered = false;
-  /** When the attempt under way was due. */
+  /** Scheduled time of the current attempt. */
   #dueMs: number;
-  /** The same of the last full registration. */
+  /** Scheduled time of the last full registration. */
   #startedMs = 0;
-  /** Counts up whenever what is under way is given up, for the one step that cannot be cancelled: opening the socket. */
+  /** Incremented whenever an attempt is abandoned. It guards the one step that cannot be canceled, opening the socket. */
   #attempt = 0;
-  /** The number of the GRQ, RRQ or URQ under way; 0 for none. */
+  /** Sequence number of the pending GRQ, RRQ or URQ, or 0. */
   #request = 0;
   #timer: TimerEntry | null = null;
 
@@ -72,10 +72,10 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
 
   unregister(): void {
     if (this.#isLeaving) return;
-    // An RRQ that is not answered yet may have arrived.
+    // An unanswered RRQ may have reached the gatekeeper.
     const mayBeKnown = this.#state !== 'failed' && this.link.port !== 0;
     const { clock } = this.components;
-    // The last call's DRQ may still be under way.
+    // The last call's DRQ may still be pending.
     const onAnswer = (): void => this.link.whenIdle(() => this.#onUnregistered());
     this.#enter('unregistering');
     if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#self()), onAnswer);
@@ -145,7 +145,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     return { terminal, product: components.product, rasPort: link.port, gatekeeperId: this.#gatekeeperId, endpointId };
   }
 
-  /** Gives up whatever the state before waited for. */
+  /** Enters a state and abandons the previous state's request and timer. */
   #enter(state: ReturnType<Ras['state']>): void {
     this.link.abandon(this.#request);
     if (this.#timer !== null) this.components.clock.cancel(this.#timer);
@@ -177,7 +177,8 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     };
     this.link.open().then(
       () => onOpened(this.link.aim(this.#init.gatekeeper)),
-      (error: Error) => onOpened({ side: 'generator', cause: networkCause(error).cause, detail: `no socket for RAS: ${error.message}` }),
+      (error: Error) =>
+        onOpened({ side: 'generator', cause: networkCause(error).cause, detail: `cannot open a RAS socket: ${error.message}` }),
     );
   }
 
@@ -204,7 +205,8 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     this.#request = this.link.request('RRQ', request, (outcome) => {
       if (outcome.ok) return this.#onRegistered(outcome.confirm, outcome.atMs);
       const { reason } = outcome.failure;
-      // Gatekeepers that have forgotten us say so in many ways; one that is full has not.
+      // Gatekeepers report a lost registration with many different reasons. Only resourceUnavailable means that the
+      // registration still exists.
       if (reason !== undefined && reason !== 'resourceUnavailable' && this.#binding !== null) this.lose(this.#binding, this.#dueMs);
       else if (reason === 'discoveryRequired' && !this.#isDiscovering) this.#discover();
       else this.#fail(outcome.failure);
@@ -215,7 +217,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     const { clock, random } = this.components;
     this.#enter('registered');
     this.#wasRegistered = true;
-    // The answer to a lightweight RRQ need not repeat the terms.
+    // The confirmation of a lightweight RRQ need not repeat the parameters.
     if (this.#binding?.endpointId !== confirm.endpointIdentifier) {
       const gatekeeperId = confirm.gatekeeperIdentifier ?? this.#gatekeeperId;
       const signalAddress = fromTransport(confirm.callSignalAddress[0]);
@@ -246,7 +248,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     this.#enter('failed');
     this.#binding = null;
     this.#placeWaiting(failure);
-    // Names and password that were good once are not what is wrong.
+    // Aliases and a password that worked before are not the cause, so a retry may succeed.
     const mayPass = this.#wasRegistered || isPassing(failure);
     this.#init.onEvent({
       kind: 'failed',
@@ -264,7 +266,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     for (const admission of this.admissions) if (admission.isWaiting) this.place(admission, failure);
   }
 
-  /** Those that are admitted; without a name, all of them. */
+  /** Returns the admitted calls that match `name`, or all of them if it is omitted. */
   #calls(name?: CallName): CallAdmission[] {
     return [...this.admissions].filter((call) => call.isAdmitted && (name === undefined || call.isNamed(name)));
   }
@@ -293,7 +295,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     call.allow(bitsEachWay(bandWidth));
   }
 
-  /** Confirmed also if the call is gone: our first answer may have been lost. */
+  /** Confirms even if the call is gone, because the first confirmation may have been lost. */
   #onDisengageRequest(request: RasBody<'disengageRequest'>): void {
     this.link.send({ disengageConfirm: { requestSeqNum: request.requestSeqNum } });
     this.#calls(request)[0]?.drop('the gatekeeper ended the call (DRQ)');

@@ -1,10 +1,10 @@
-// From a gatekeeper's reason, or its silence, to what the report says: one word for the cause, with the reason beside it
-// as the standard spells it, which is what the gatekeeper's log has.
+// Maps a gatekeeper's reject reason to an error cause. The detail keeps the reason as the standard spells it, which is
+// also how the gatekeeper logs it.
 
 import type { H323Failure } from '../types.ts';
 
 export interface RasFailure extends H323Failure {
-  /** Of a reject. */
+  /** The reject reason, if the failure was a reject. */
   readonly reason?: string;
 }
 
@@ -20,13 +20,13 @@ const CAUSES: Readonly<Record<string, string>> = {
 };
 
 const HINTS: Readonly<Record<string, string>> = {
-  duplicateAlias: 'another terminal has the alias, or one of an earlier run whose registration has not run out',
-  invalidCallSignalAddress: 'is there a NAT on the way?',
-  requestDenied: 'mostly for lack of bandwidth',
+  duplicateAlias: 'the alias is in use by another terminal, or by an unexpired registration from an earlier run',
+  invalidCallSignalAddress: 'check for a NAT on the path',
+  requestDenied: 'usually for lack of bandwidth',
   securityDenial: 'a password is missing or wrong, or this alias or address is not allowed',
-  terminalExcluded: 'is its identifier right, and does it serve this network?',
-  securityIntegrityFailed: 'is the password right?',
-  securityWrongSyncTime: 'its clock and ours differ too much',
+  terminalExcluded: 'check the gatekeeper identifier, and that the gatekeeper serves this network',
+  securityIntegrityFailed: 'check the password',
+  securityWrongSyncTime: "the gatekeeper's clock and the local clock differ too much",
 };
 
 export const targetFailure = (cause: string, detail: string): RasFailure => ({ side: 'target', cause, detail });
@@ -37,6 +37,6 @@ export function rejection(request: string, reason: string): RasFailure {
   return { side: 'target', cause, detail: `the gatekeeper rejected the ${request}: ${reason}${hint}`, reason };
 }
 
-/** Whether the same registration may go well later. */
+/** Whether the same registration may succeed later. */
 export const isPassing = ({ cause, reason }: RasFailure): boolean =>
   ['timeout', 'unavailable', 'sockets-exhausted'].includes(cause) || reason === 'duplicateAlias' || reason === 'undefinedReason';

@@ -1,7 +1,7 @@
-// One terminal's RAS channel: its UDP socket, and requests that are sent until they are answered (H.225.0, 7.19). Terminals
-// cannot share a socket, since a gatekeeper's IRQ says whom it means only by where it is sent. Only the gatekeeper's own
-// address is heard. With a password, what is signed wrongly is ignored; what is unsigned is taken, for gatekeepers sign
-// only some of their messages.
+// One terminal's RAS channel: its UDP socket, and requests that are retransmitted until they get a response (H.225.0,
+// 7.19). Terminals cannot share a socket, because an IRQ identifies its terminal only by the destination address.
+// Packets from any address but the gatekeeper's are ignored. With a password, wrongly signed messages are ignored but
+// unsigned ones are accepted, because gatekeepers sign only some messages.
 
 import type { TimerEntry } from '../../base/clock.ts';
 import type { NetAddress, UdpSocket } from '../../media/udp.ts';
@@ -16,10 +16,10 @@ import { type RasFailure, rejection, targetFailure } from './failure.ts';
 import type { RasComponents } from './types.ts';
 
 const SENDINGS_MAX = 3;
-/** However often the gatekeeper says that a request is in progress. */
+/** Total wait for a response, however many RequestInProgress messages arrive. */
 const PROGRESS_MS_MAX = 120_000;
 const NUMBER_MAX = 65_535;
-/** What a flood can make the kernel hold, for each of thousands of sockets. */
+/** Limits the kernel memory that a flood can occupy in each of thousands of sockets. */
 const BUFFER_BYTES = 65_536;
 
 const STEMS = {
@@ -39,7 +39,7 @@ export type Outcome<Name extends RequestName> =
   | { readonly ok: false; readonly failure: RasFailure };
 
 export interface LinkListener {
-  /** False: it is none that we know. */
+  /** Returns false for an unsupported request. */
   onRequest(message: RasMessage): boolean;
   onResponse(request: RequestName, responseMs: number | null): void;
 }
@@ -51,7 +51,7 @@ interface Pending {
   readonly startedMs: number;
   sendings: number;
   timer: TimerEntry | null;
-  /** What is said if no answer is taken, when one came that was ignored. */
+  /** Reported instead of a plain timeout if a response arrived but was ignored. */
   suspicion: RasFailure | null;
   onOutcome(outcome: Outcome<RequestName>): void;
 }
@@ -74,12 +74,12 @@ export class RasLink {
     this.#number = Math.floor(components.random() * NUMBER_MAX);
   }
 
-  /** 0 until it is open. */
+  /** 0 until the socket is open. */
   get port(): number {
     return this.#socket?.local.port ?? 0;
   }
 
-  /** Rejects with the error of the socket. */
+  /** Rejects with the socket error. */
   async open(): Promise<void> {
     if (this.#socket !== null) return;
     const { network, host } = this.#components;
@@ -94,9 +94,9 @@ export class RasLink {
     else this.#socket = socket;
   }
 
-  /** The address, if we may and can send there. */
+  /** Returns the network address if it is an allowed and usable target, and a failure otherwise. */
   reach(address: Address | null): NetAddress | RasFailure {
-    if (address === null) return targetFailure('protocol', 'the gatekeeper named no IP address');
+    if (address === null) return targetFailure('protocol', 'the gatekeeper did not provide an IP address');
     try {
       this.#components.admit?.(address.host, address.port);
       return this.#components.network.address(address.host, address.port);
@@ -105,7 +105,7 @@ export class RasLink {
     }
   }
 
-  /** Where the gatekeeper is from now on. */
+  /** Sets the gatekeeper's address. */
   aim(address: Address | null): RasFailure | null {
     const reached = this.reach(address);
     if ('cause' in reached) return reached;
@@ -119,7 +119,7 @@ export class RasLink {
     return this.#number;
   }
 
-  /** Returns its number, for `abandon`. */
+  /** Sends a request and returns its sequence number, for `abandon`. */
   request<Name extends RequestName>(name: Name, body: RequestOf<Name>, onOutcome: (outcome: Outcome<Name>) => void): number {
     const number = this.nextNumber();
     const message = { [`${STEMS[name]}Request`]: { ...body, requestSeqNum: number } };
@@ -132,7 +132,7 @@ export class RasLink {
   }
 
   send(message: RasMessage, to = this.#gatekeeper): void {
-    // Discovery is where the kind of password is agreed on, so it goes without.
+    // The GRQ is unsigned, because discovery negotiates the authentication method.
     const signer = message.gatekeeperRequest === undefined ? this.#signer : null;
     if (to === null || this.#socket === null) return;
     const bytes = encodeRas(message, signer);
@@ -141,13 +141,13 @@ export class RasLink {
     this.#socket.send(bytes, to);
   }
 
-  /** Once, as soon as no request waits for its answer. */
+  /** Calls `then` once, as soon as no request is pending. */
   whenIdle(then: () => void): void {
     this.#onIdle = this.#pending.size === 0 ? null : then;
     if (this.#onIdle === null) then();
   }
 
-  /** The requests that have waited for so long, or longer. */
+  /** Returns the requests that have been pending for at least `ms`. */
   waitingFor(ms: number): RequestName[] {
     const sinceMs = this.#components.clock.nowMs() - ms;
     return [...this.#pending.values()].filter(({ startedMs }) => startedMs <= sinceMs).map(({ name }) => name);
@@ -195,7 +195,7 @@ export class RasLink {
 
   #finish(pending: Pending, outcome: Outcome<RequestName>): void {
     this.#listener.onResponse(pending.name, outcome.ok ? Math.max(0, outcome.atMs - pending.startedMs) : null);
-    // Who was told may have closed us.
+    // The listener may have closed the channel.
     if (!this.#pending.has(pending.number)) return;
     this.abandon(pending.number);
     pending.onOutcome(outcome);
@@ -213,12 +213,12 @@ export class RasLink {
     const isRequest = !isAnswer(message);
     const pending = isRequest ? undefined : this.#pending.get(requestSeqNum);
     if (from !== this.#gatekeeper) {
-      const detail = `the answer came from ${addressText(from)}, not from the gatekeeper's address`;
+      const detail = `the response came from ${addressText(from)}, not from the gatekeeper's address`;
       return this.#ignore('wrong-sender', pending, targetFailure('timeout', detail));
     }
-    // Who rejects our password signs with another.
+    // Rejects are not verified, because a gatekeeper that rejects the password signs with a different one.
     if (rejectReason === undefined && this.#signer?.verify(bytes, cryptoTokens) === 'forged') {
-      return this.#ignore('forged', pending, targetFailure('auth-rejected', 'the gatekeeper signs with another password'));
+      return this.#ignore('forged', pending, targetFailure('auth-rejected', 'the gatekeeper signed with a different password'));
     }
     if (pending !== undefined) this.#onAnswer(pending, message, atMs);
     else if (!isRequest) this.#components.onCount('stray-response', 1);

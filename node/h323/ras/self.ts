@@ -1,5 +1,5 @@
-// What a terminal says about itself to its gatekeeper: the bodies of GRQ, RRQ, URQ and IRR (H.225.0, 7.8 to 7.10, 7.15).
-// They are made anew each time, which is seldom, so that a registered terminal holds none of them.
+// Builds the messages in which a terminal describes itself to its gatekeeper: GRQ, RRQ, URQ and IRR (H.225.0, 7.8 to
+// 7.10, 7.15). They are rarely sent, so they are built on demand instead of being kept in memory.
 
 import { H225_PROTOCOL } from '../../wire/h323/h225-common.ts';
 import { HMAC_SHA1_96 } from '../../wire/h323/h235-auth.ts';
@@ -13,7 +13,7 @@ export interface Self {
   readonly product: string;
   readonly rasPort: number;
   readonly gatekeeperId: string | undefined;
-  /** Only while it is registered. */
+  /** Set only while registered. */
   readonly endpointId: string | undefined;
 }
 
@@ -35,7 +35,10 @@ export function discoveryRequest(self: Self, hasPassword: boolean): RequestOf<'G
   };
 }
 
-/** Lightweight if it is registered. The addresses are in both kinds: GNU Gatekeeper compares them with those it has. */
+/**
+ * Builds an RRQ, which is lightweight if the terminal is registered. Both kinds carry the addresses, because GNU
+ * Gatekeeper compares them with its records.
+ */
 export function registrationRequest(self: Self, timeToLiveS: number, isDiscovered: boolean): RequestOf<'RRQ'> {
   const keepAlive = self.endpointId !== undefined;
   return {

@@ -1,4 +1,4 @@
-// Signalling `whep` (draft-ietf-wish-whep): somebody who watches a stream.
+// Signaling `whep` (draft-ietf-wish-whep): a viewer of one stream.
 
 import { type HttpSessionOptions, httpSessionShape, prepareHttpSessions } from '../http-session.ts';
 import { PUBLISHERS_MAX } from '../role.ts';
@@ -6,7 +6,7 @@ import type { Signalling } from '../types.ts';
 
 export const signalling: Signalling<HttpSessionOptions> = {
   name: 'whep',
-  options: httpSessionShape.describe('Watches by WHEP.'),
+  options: httpSessionShape.describe('Subscribe with WHEP.'),
   urls: ({ url }) => [url],
   abilities: () => ({
     title: 'whep',

@@ -1,4 +1,4 @@
-// Signalling `whip` (RFC 9725): somebody who publishes one stream, as an encoder does.
+// Signaling `whip` (RFC 9725): publishes one stream, as an encoder does.
 
 import { type HttpSessionOptions, httpSessionShape, prepareHttpSessions } from '../http-session.ts';
 import { KINDS } from '../role.ts';
@@ -6,7 +6,7 @@ import type { Signalling } from '../types.ts';
 
 export const signalling: Signalling<HttpSessionOptions> = {
   name: 'whip',
-  options: httpSessionShape.describe('Publishes by WHIP.'),
+  options: httpSessionShape.describe('Publish with WHIP.'),
   urls: ({ url }) => [url],
   abilities: () => ({
     title: 'whip',

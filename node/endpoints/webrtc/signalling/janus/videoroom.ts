@@ -1,5 +1,6 @@
-// VideoRoom, as its own client uses it since Janus 1.0: one handle is in the room, hears who publishes and publishes
-// itself; a second carries all that is subscribed to, and Janus offers anew whenever that changes.
+// Client for the Janus VideoRoom plugin, using the multistream API of Janus 1.0. One handle joins the room, tracks its
+// publishers and publishes. A second handle carries all subscriptions, and Janus sends a new offer whenever they
+// change.
 
 import { targetFault } from '../../fault.ts';
 import { kindsOf } from '../../role.ts';
@@ -7,11 +8,11 @@ import { Roster } from '../../roster.ts';
 import { Handle, type Plugin, type PluginInit } from './handle.ts';
 import type { Member, Message, PluginData } from './messages.ts';
 
-/** A publisher has left between the news of it and our request. */
+/** The publisher left between its announcement and the subscribe request. */
 const NO_SUCH_FEED = 428;
 
 interface Publisher extends Member {
-  /** Mids of the streams that we have asked for. */
+  /** MIDs of the streams already subscribed to. */
   readonly taken: Set<string | undefined>;
 }
 
@@ -90,7 +91,7 @@ class VideoRoom {
       ? { request: 'subscribe', streams }
       : { request: 'join', ptype: 'subscriber', room, pin, private_id: this.#own.private_id, streams };
     const { plugindata } = await handle.request('subscribe', body, { tolerated: NO_SUCH_FEED });
-    // The news that it has left makes us choose again.
+    // The event that announces its departure triggers a new selection.
     if (plugindata?.data.error_code === NO_SUCH_FEED) return;
     this.#isSubscribed = true;
     for (const { publisher, mid } of news) publisher.taken.add(mid);
@@ -103,7 +104,7 @@ class VideoRoom {
     return handle;
   }
 
-  /** Not queued: Janus keeps back what follows until it has the answer. */
+  /** Not queued, because Janus holds back further messages until it has the answer. */
   #hearSubscription(handle: Handle, { streams = [] }: PluginData, message: Message): void {
     const { stage } = this.#init;
     if (message.jsep === undefined) return;

@@ -1,4 +1,4 @@
-// Signalling `livekit`: a participant of a LiveKit room, with a token that is given or made from the API's key and secret.
+// Signaling `livekit`: joins a LiveKit room with a given token, or with one generated from the API key and secret.
 
 import { z } from 'zod';
 import { urlEscape } from '../../../../plan/filters.ts';
@@ -14,20 +14,22 @@ const text = z.string().min(1).optional();
 const livekitShape = z
   .strictObject({
     url: socketUrlShape,
-    token: text.describe('One for each participant: ${captured.token}.'),
+    token: text.describe('Access token, one per participant, e.g. ${captured.token}.'),
     apiKey: text,
     apiSecret: text,
-    room: text.describe('For tokens that are made here; may hold ${...}.'),
-    identity: text.describe('In tokens that are made here; default: ${endpoint.id}.'),
+    room: text.describe('Room for generated tokens. May contain ${...}.'),
+    identity: text.describe('Identity in generated tokens. Default: ${endpoint.id}.'),
   })
   .refine(
     ({ token, apiKey, apiSecret, room }) => [apiKey, apiSecret, room].every((each) => (each === undefined) !== (token === undefined)),
     {
-      message: 'give a token, or apiKey, apiSecret and room to make one',
+      message: 'specify either token, or apiKey, apiSecret and room to generate one',
     },
   )
-  .refine(({ token, identity }) => token === undefined || identity === undefined, { message: 'a token has its identity: leave one out' })
-  .describe('A room of LiveKit.');
+  .refine(({ token, identity }) => token === undefined || identity === undefined, {
+    message: 'a token already contains an identity: remove token or identity',
+  })
+  .describe('A LiveKit room.');
 
 type LivekitOptions = z.output<typeof livekitShape>;
 

@@ -1,5 +1,4 @@
-// Between our words and LiveKit's messages: tracks as they are announced, users' data in its packets, and whose track an
-// m-line carries. Pure.
+// Pure helpers for LiveKit messages: track announcements, user data packets, and the mapping of m-lines to participants.
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
 import type { Profile } from '../../../../webrtc/types.ts';
@@ -16,11 +15,11 @@ export function readResponse({ SignalResponse }: Protocol, data: Buffer): Respon
   try {
     return SignalResponse.fromBinary(data).message;
   } catch (error) {
-    throw targetFault('garbage', `no message of LiveKit: ${(error as Error).message}`);
+    throw targetFault('garbage', `invalid LiveKit message: ${(error as Error).message}`);
   }
 }
 
-/** The server finds them again in `offer` by their ids. Its qualities count from the smallest layer, as we do. */
+/** Builds the addTrack requests. The server matches them to the tracks in `offer` by ID. Quality 0 is the smallest layer. */
 export function announcementsOf({ TrackType, TrackSource }: Protocol, { audio, video }: Profile, offer: string): Request[] {
   const idOf = (kind: string): string =>
     valuesOf(offer, 'msid')
@@ -56,7 +55,7 @@ export function announcementsOf({ TrackType, TrackSource }: Protocol, { audio, v
   return requests;
 }
 
-/** The ids of streams are PARTICIPANT|TRACK. */
+/** Maps each m-line to its participant and track. Stream IDs have the form PARTICIPANT|TRACK. */
 export const participantsIn = (offer: string): { mid: string; sid: string; trackSid: string | undefined }[] =>
   offer.split(/^m=/m).flatMap((section) => {
     const [mid] = valuesOf(section, 'mid');

@@ -1,5 +1,5 @@
-// What is used of LiveKit's own definitions. They are large, so this file is loaded only by a group that speaks to
-// LiveKit, and is a bundle of its own.
+// Re-exports the LiveKit protobuf definitions in use. They are large, so this file is a separate bundle that only
+// LiveKit groups load.
 
 export {
   DataPacket,

@@ -1,6 +1,6 @@
-// One stay in a LiveKit room, with two peer connections: we offer the one that publishes, the server offers the one that
-// subscribes, and again whenever tracks come and go. The server counts a participant as active only when the data channels
-// of the second are open. A session that is lost is not resumed: `reconnect` joins anew.
+// One visit to a LiveKit room, with two peer connections. The client offers the publisher connection. The server offers
+// the subscriber connection, and offers again whenever tracks change; it considers a participant active only once that
+// connection's data channels are open. A lost session is not resumed: `reconnect` joins again.
 
 import type {
   JoinResponse,
@@ -34,7 +34,7 @@ interface Side {
   readonly trickle: Trickle;
 }
 
-/** Later ones promise what we do not do: to follow the server to other regions and rooms. */
+/** Later versions require following the server to other regions and rooms, which this client does not do. */
 const PROTOCOL_VERSION = 12;
 const CHANNELS = ['_reliable', '_lossy'];
 
@@ -43,13 +43,13 @@ export class LivekitSession implements Session {
   readonly #stage: Stage;
   readonly #publishers = new Roster<Pick<ParticipantInfo, 'identity' | 'tracks'>>();
   readonly #sides = new Map<SignalTarget, Side>();
-  /** By the kind of message that answers them. */
+  /** Pending requests, keyed by the expected response type. */
   readonly #asked = new Map<Response['case'], Question<void>>();
-  /** Ids of tracks. */
+  /** IDs of the subscribed tracks. */
   #subscribed = new Set<string>();
-  /** Those of them that no offer has named yet. */
+  /** Subscribed tracks that no offer has included yet. */
   #unoffered = new Set<string>();
-  /** Of the server's latest offer. */
+  /** The m-lines of the server's latest offer. */
   #lines: ReturnType<typeof participantsIn> = [];
   #iceServers: IceServer[] = [];
   #own: ParticipantInfo | undefined;
@@ -126,12 +126,13 @@ export class LivekitSession implements Session {
           .get('trackPublished')
           ?.reject(targetFault('refused', `add track: ${Reason[message.value.reason]} ${message.value.message}`));
       case 'leave':
-        throw targetFault('hung-up', `LiveKit sent the participant away: ${DisconnectReason[message.value.reason]}`);
+        throw targetFault('hung-up', `LiveKit disconnected the participant: ${DisconnectReason[message.value.reason]}`);
     }
   }
 
   #enter({ participant, otherParticipants, iceServers, pingInterval }: JoinResponse): void {
-    if (participant === undefined || this.#own !== undefined) throw targetFault('garbage', 'a join without a participant, or a second one');
+    if (participant === undefined || this.#own !== undefined)
+      throw targetFault('garbage', 'the join response has no participant, or is a duplicate');
     const { dialogue, turns } = this.#stage;
     const { protocol, wallNowMs } = this.#shared;
     this.#own = participant;
@@ -195,7 +196,7 @@ export class LivekitSession implements Session {
     if (typeof line === 'string' && target in this.#shared.protocol.SignalTarget) this.#side(target).peer.addCandidate(line);
   }
 
-  /** Dynacast: layers of a simulcast that nobody watches are not sent. */
+  /** Dynacast: pauses simulcast layers that have no subscribers. */
   #pauseLayers({ subscribedCodecs, subscribedQualities }: SubscribedQualityUpdate): void {
     const { protocol, sends } = this.#shared;
     const peer = this.#sides.get(protocol.SignalTarget.PUBLISHER)?.peer;

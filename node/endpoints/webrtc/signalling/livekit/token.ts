@@ -1,4 +1,5 @@
-// LiveKit's access token: a JSON Web Token (RFC 7519) that lets one identity into one room, signed with the API's secret.
+// Creates a LiveKit access token: a JSON Web Token (RFC 7519), signed with the API secret, that admits one identity to
+// one room.
 
 import { createHmac } from 'node:crypto';
 
@@ -10,7 +11,7 @@ interface Grant {
   readonly canSubscribe: boolean;
 }
 
-/** It is shown once, at once; the rest is for clocks that differ. */
+/** The token is used once, immediately. The long validity allows for clock skew. */
 const VALID_S = 3_600;
 
 const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
