@@ -18,7 +18,7 @@ import {
   versionProblem,
 } from './mesh/dial.ts';
 import { createDirect, type Direct } from './mesh/direct.ts';
-import { wireGossip } from './mesh/gossip.ts';
+import { reopenGossip, wireGossip } from './mesh/gossip.ts';
 import { createHost, type Host } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
@@ -138,7 +138,7 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();
-    watch.sweep(host.getConnections());
+    watch.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
     void seeds.keep();
   }, limits.sweepMs);
   sweeper.unref();

@@ -220,11 +220,14 @@ describe('a node that only dials out', () => {
     const other = await startMesh();
     await other.mesh.dial(hidden.mesh.self, hidden.mesh.addresses());
     await until('it is connected to the seed, through the seed, and directly', () => hidden.mesh.counters().connections === 3);
+    // Gossipsub keeps the streams that it opened first, which are those on the relayed connection.
+    await until('gossip arrives', async () => (await other.mesh.publish('entries', text('early'))) && hidden.gossip.length > 0);
     await stopMesh(seed);
     await until('only the direct connection is left', () => other.mesh.counters().connections === 1);
-    await until('messages and gossip arrive', async () => {
-      await Promise.all([other.mesh.send(hidden.mesh.self, text('direct')), other.mesh.publish('entries', text('news'))]);
-      return hidden.messages.length > 0 && hidden.gossip.length > 0;
+    await until('messages and gossip arrive in both directions', async () => {
+      await other.mesh.send(hidden.mesh.self, text('direct'));
+      await Promise.all([other, hidden].map(({ mesh }) => mesh.publish('entries', text('news'))));
+      return hidden.messages.length > 0 && [other, hidden].every(({ gossip }) => gossip.some((each) => each.text === 'news'));
     });
     expect(hidden.downs).toEqual([seed.mesh.self]);
   });

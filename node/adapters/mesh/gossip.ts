@@ -157,3 +157,18 @@ export function carriesGossip(connection: Connection): boolean {
     (stream) => stream.direction === 'outbound' && stream.protocol.startsWith('/meshsub/') && stream.remoteWriteStatus === 'writable',
   );
 }
+
+/**
+ * Replaces the outbound gossip stream to a peer. Gossipsub opens that stream once, on the first connection, and does not
+ * move it when that connection closes while another stays open, as when a relay fails after a direct dial.
+ */
+export function reopenGossip(service: GossipService, connection: Connection): void {
+  const internals = service as unknown as {
+    readonly streamsOutbound: Map<string, { close(): Promise<void> }>;
+    onPeerConnected(peer: PeerId, connection: Connection): void;
+  };
+  const peer = connection.remotePeer.toString();
+  void internals.streamsOutbound.get(peer)?.close();
+  internals.streamsOutbound.delete(peer);
+  internals.onPeerConnected(connection.remotePeer, connection);
+}

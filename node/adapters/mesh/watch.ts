@@ -21,7 +21,8 @@ export interface Watch {
   /** Returns whether the peer accepted a TCP connection. Distinguishes a rejected key from an unreachable peer. */
   reached(peer: string): boolean;
   forgetReached(peer: string): void;
-  sweep(connections: readonly Connection[]): void;
+  /** Calls `reopenGossip` for each connection whose peer gets no gossip. If that does not help, the connection is closed. */
+  sweep(connections: readonly Connection[], reopenGossip: (connection: Connection) => void): void;
   /** Updates the counters with the bytes of all sockets, open and closed. */
   countWire(): void;
 }
@@ -60,12 +61,13 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
     }
   };
 
-  const sweepGossipless = (connections: readonly Connection[]): void => {
+  const sweepGossipless: Watch['sweep'] = (connections, reopenGossip) => {
     // After a simultaneous dial, gossipsub uses one of the two connections. The other is idle but healthy.
     const gossiping = new Set(connections.filter(carriesGossip).map(({ remotePeer }) => remotePeer.toString()));
     for (const connection of connections) {
       const sweeps = gossiping.has(connection.remotePeer.toString()) ? 0 : (gossiplessSweeps.get(connection) ?? 0) + 1;
       gossiplessSweeps.set(connection, sweeps);
+      if (sweeps > 0 && sweeps <= sweepsMax) reopenGossip(connection);
       if (sweeps <= sweepsMax) continue;
       counters.cutGossipless += 1;
       connection.abort(new Error('the connection carries no gossip'));
@@ -88,9 +90,9 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
     forgetReached: (peer) => {
       reached.delete(peer);
     },
-    sweep(connections) {
+    sweep(connections, reopenGossip) {
       sweepSilent();
-      sweepGossipless(connections);
+      sweepGossipless(connections, reopenGossip);
     },
     countWire() {
       counters.wireInBytes = closed.inBytes;
