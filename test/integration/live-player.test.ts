@@ -15,8 +15,8 @@ const parts = needs('chromium', 'nginx', 'ffmpeg');
 describe.skipIf(parts.isMissing)(parts.title('a browser plays'), () => {
   let browser: Browser;
   let target: Target;
+  letOthersGoFirst();
   beforeAll(async () => {
-    letOthersGoFirst();
     browser = await launchChromium();
     target = await startTarget({ sip: 'off' });
   });

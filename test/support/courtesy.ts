@@ -7,7 +7,10 @@ import { vi } from 'vitest';
 /** What goes last may take long, whatever it does. */
 const TEST_MS_MAX = 240_000;
 
-/** For the rest of this test file, and for what it starts. One that all others end before is to be less polite. */
+/**
+ * Lowers the priority of this test file and its child processes. Call it before declaring tests, not in a hook: vitest
+ * fixes a test's timeout when the test is declared.
+ */
 export function letOthersGoFirst(nice = 10): void {
   setPriority(nice);
   vi.setConfig({ testTimeout: TEST_MS_MAX });
