@@ -1,5 +1,5 @@
-// argv -> verb (commands/parts/verbs.ts) -> exit code. This file owns the only process.exit of the node process, and
-// turns an exception that nobody expected into exit code 1.
+// The CLI entry point: dispatches argv to a command and exits with its code. It contains the only process.exit of the
+// node process, and turns an unexpected exception into exit code 1.
 
 import { Command, CommanderError } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
@@ -24,13 +24,13 @@ Examples:
 A swarm is the set of nodes (load generators) that run one test together.
 Use "quilt-swarm COMMAND --help" for the options of a command.`;
 
-/** What may have been meant by a first word that is no verb. */
+/** Returns a hint for a first argument that is not a command. */
 function hintFor(word = ''): string {
   if (/\.ya?ml$/.test(word)) return `(to run a scenario: quilt-swarm run ${word})`;
   return word.includes('://') ? `(${SCHEMES_HINT})` : '(see quilt-swarm --help)';
 }
 
-/** Help, version and unknown verbs: commander prints, and its suggestion for a mistyped verb comes along. */
+/** Handles help, version and unknown commands through commander, which also suggests corrections for typos. */
 function explain(argv: readonly string[]): number {
   const program = new Command('quilt-swarm')
     .description('Distributed load and resiliency testing for HTTP, WebSocket, HLS, WebRTC, SIP and H.323 services')
@@ -49,11 +49,11 @@ function explain(argv: readonly string[]): number {
   return EXIT.pass;
 }
 
-/** Word processors make a dash of two hyphens; no flag begins with one. */
+/** Word processors replace two hyphens with a dash. No flag begins with a dash, so it is safe to convert back. */
 const withHyphens = (argument: string): string => argument.replace(/^[\u2013\u2014](?=[a-z])/, '--');
 
 async function main(argv: readonly string[]): Promise<number> {
-  // `quilt-swarm http://my-service/` is the shortest way to a first result.
+  // `quilt-swarm http://my-service/` is shorthand for `quilt-swarm run http://my-service/`.
   if (beginsWithAddress(argv)) return main(['run', ...argv]);
   const verb = argv[0] !== undefined && Object.hasOwn(verbs, argv[0]) ? verbs[argv[0]] : undefined;
   if (verb === undefined) return explain(argv);

@@ -1,44 +1,44 @@
-// A node's settings, split as TigerBeetle splits them: Timing must be equal on every node of a swarm (it is part of the
-// ticket's wire version), NodeConfig may differ. Functions that need keys (seal, verifyOrder) are synchronous and
-// deterministic and come from outside.
+// Node configuration, split as in TigerBeetle: Timing must be identical on every node of a swarm (it is part of the
+// ticket's wire version), whereas NodeConfig may differ. Functions that need keys (seal, verifyCommand) are injected,
+// and must be synchronous and deterministic.
 
 import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedOrder } from './messages.ts';
 
 export interface Timing {
-  /** Period of the coordinator's heartbeats. Voters answer each one. */
+  /** Interval between the coordinator's heartbeats. Voters acknowledge each one. */
   readonly heartbeatMs: number;
-  /** Period of a node's status reports. The coordinator handles one per node and period. */
+  /** Interval between a node's status reports. The coordinator handles one per node per interval. */
   readonly statusReportMs: number;
   /**
-   * A heard heartbeat keeps a voter from electing anyone else for this long, and lets the coordinator act this long after it
-   * SENT the heartbeat.
+   * After receiving a heartbeat, a voter does not vote for another candidate for this long. The coordinator may act for
+   * this long after it SENT the heartbeat.
    */
   readonly leaseMs: number;
-  /** Voters campaign in the committee's order, this far apart. Less than a round trip would split votes. */
+  /** Delay between voters' campaigns, which follow the committee's order. Less than a round trip would split votes. */
   readonly electionStepMs: number;
-  /** Random extra before a further campaign: smaller means more split votes, larger a later successor. */
+  /** Random extra delay before a repeated campaign. A smaller value causes more split votes, and a larger one slows failover. */
   readonly electionJitterMs: number;
-  /** A coordinator that is back within this time costs neither the run nor any load. */
+  /** A coordinator that returns within this time neither ends the run nor interrupts any load. */
   readonly coordinatorTimeoutMs: number;
-  /** An owner runs load this long after it SENT the last acknowledged status report. It covers the coordinator timeout. */
+  /** An owner may run load for this long after it SENT its last acknowledged status report. It covers the coordinator timeout. */
   readonly ownerLeaseMs: number;
-  /** An owner that lapsed has stopped its load within this time; the owner's own workers guard it. */
+  /** Time within which an owner stops its load after its lease expires. Its workers enforce this. */
   readonly stopMs: number;
-  /** Added to ownerLeaseMs + stopMs before `down`: clock drift (1 % of both) plus scheduling. */
+  /** Safety margin added to ownerLeaseMs + stopMs before `down`: clock drift (1% on each side) plus scheduling delay. */
   readonly downMarginMs: number;
-  /** How long new entries wait before they are announced to neighbours: more batching, later convergence. */
+  /** Delay before new entries are announced to neighbors. A larger value batches more but converges later. */
   readonly syncMs: number;
-  /** Neighbours exchange digests this often even when nothing is new. */
+  /** Interval at which neighbors exchange digests even when nothing has changed. */
   readonly syncIdleMs: number;
-  /** The longest time from `phase running` being written to T0; start-lead.ts shortens it where nodes respond quickly. */
+  /** Maximum time from the `running` decision to T0. start-lead.ts shortens it if nodes respond quickly. */
   readonly startLeadMs: number;
-  /** A node that has no coordinator for this long ends itself with exit 112. */
+  /** A node without a coordinator for this long exits with code 112. */
   readonly graceMs: number;
-  /** The coordinator waits at most this long for `done` entries and windows after drain. */
+  /** Maximum time that the coordinator waits for `done` entries and windows after draining. */
   readonly flushMs: number;
-  /** The seeds' nodes must have joined within this time, else exit 113. */
+  /** The expected nodes must join within this time, or the run exits with code 113. */
   readonly formMsMax: number;
-  /** How long the coordinator of a finished run keeps the report for an observer that is away. */
+  /** How long the coordinator of a finished run keeps the report for a disconnected observer. */
   readonly observerWaitMs: number;
 }
 
@@ -52,7 +52,7 @@ export const isLargeSwarm = ({ expectNodes }: Pick<NodeConfig, 'expectNodes'>): 
 /** After a stall, a new election and a renewal of the lease take about six round trips. */
 const RENEWAL_MS = 2500;
 const LEASE_MS = 2500;
-/** A coordinator that loses its lease just after a heartbeat got through has no successor for a second lease. */
+/** If a coordinator loses its lease just after a heartbeat was delivered, no successor can be elected for another lease. */
 const GAP_MS_MIN = 2 * LEASE_MS;
 
 export function timingFor(swarm: { readonly expectNodes: number; readonly coordinatorTimeoutMs?: number | undefined }): Timing {
@@ -91,45 +91,48 @@ export interface NodeConfig {
   readonly capabilities: Capabilities;
   readonly addresses: readonly string[];
   readonly version: string;
-  /** From the ticket: load nodes that the roster waits for, and witnesses beside them. */
+  /** From the ticket: the numbers of load nodes and witnesses that the roster waits for. */
   readonly expectNodes: number;
   readonly expectWitnesses: number;
   /** The run may start with this many load nodes if its plan fits on them. Default: all expected nodes. */
   readonly minNodes?: number | undefined;
   /**
-   * The one witness votes alone: the others are processes that end with it anyway. An election would only ask whether the
-   * machine is busy.
+   * Whether the single witness is the only voter. The other nodes are processes that exit with it, so an election would
+   * only detect that the machine is busy.
    */
   readonly isLedBySeed?: boolean;
   readonly timing: Timing;
   /**
-   * How long this node goes on without a coordinator, if not for Timing's grace: a machine without load costs little and
-   * is where people look, so it waits for a link that comes back.
+   * How long this node continues without a coordinator, overriding Timing.graceMs. A node without load is cheap and is
+   * where operators look, so it waits for the link to recover.
    */
   readonly aloneMsMax?: number;
-  /** Seeds this node's randomness (election jitter, neighbour choice). */
+  /** Seed for this node's randomness (election jitter, neighbor selection). */
   readonly randomSeed: number;
-  /** 1 at first start, counted up (and persisted by the runtime) at every start with the same data folder. */
+  /** 1 at first start. The runtime increments and persists it at every start with the same data folder. */
   readonly incarnation: number;
-  /** Hashes and signs. Pure: same draft, same entry. */
+  /** Hashes and signs an entry. Deterministic: the same draft gives the same entry. */
   readonly seal: (draft: EntryDraft) => Entry;
-  /** Whether the operator of this swarm signed the order. */
+  /** Returns whether this swarm's operator signed the command. */
   readonly verifyOrder: (order: SignedOrder) => boolean;
 }
 
-/** A founder that does not vote is the operator's computer. It hands over to the committee and may then be away. */
+/**
+ * An observer is a founder that does not vote, which is the operator's computer. It hands over to the committee and may
+ * then disconnect.
+ */
 export const isObserver = ({ self, founder, voter }: NodeConfig): boolean => self === founder && !voter;
 
-/** Overflow is counted in the node's `refused` counters and shown. */
+/** Protocol limits. Anything beyond them is rejected, counted in the node's `refused` counters, and shown. */
 export const BOUNDS = {
-  /** Authors in the log; more would let anyone with the swarm key exhaust memory with fresh identities. */
+  /** Authors in the log. Without a limit, any holder of the swarm key could exhaust memory with new identities. */
   authorsMax: 4096,
   entriesPerAuthorMax: 20_000,
-  /** Entries that arrived before their predecessor, waiting. */
+  /** Entries that are buffered because they arrived before their predecessor. */
   pendingEntriesMax: 10_000,
   /** Entries in one direct message. */
   entriesPerMessageMax: 400,
-  /** Direct neighbours that a node dials for anti-entropy; more only costs messages. */
+  /** Neighbors that a node dials for anti-entropy. More would only add messages. */
   neighboursMax: 4,
   termMax: 1_000_000,
   /** Five voters survive the loss of two. Each further voter costs every node a connection. */

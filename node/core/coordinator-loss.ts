@@ -1,6 +1,7 @@
-// Tells a stalled coordinator from a lost one. A successor is elected within seconds in both cases, so that leases are
-// renewed. The former coordinator then has the coordinator timeout to write a `returned` entry; if it does not, it is
-// lost, and a run with the policy `terminate` ends. Each term has its own deadline, which later terms do not move.
+// Distinguishes a stalled coordinator from a lost one. In both cases a successor is elected within seconds, so that
+// leases are renewed. The former coordinator must then write a `returned` entry within the coordinator timeout;
+// otherwise it is lost, and a run with the policy `terminate` ends. Each term has a separate deadline, which later
+// terms do not extend.
 
 import { append } from './append.ts';
 import type { Effects } from './events.ts';
@@ -8,12 +9,12 @@ import { type EndReason, GAVE_BACK, type NodeId } from './messages.ts';
 import { votesAlone } from './quorum.ts';
 import type { NodeState } from './state.ts';
 
-/** A coordinator that is back still has to learn of its successor, and its entry has to travel. */
+/** Allowance for a returning coordinator to learn of its successor, and for its entry to propagate. */
 const RETURN_MS = 2000;
 
 const hasReturned = ({ facts }: NodeState, node: NodeId, term: number): boolean => (facts.returned.get(node) ?? 0) >= term;
 
-/** Notes when terms were superseded, and announces that this node is back if it led one of them. */
+/** Records when terms were superseded, and appends `returned` if this node led one of them. */
 export function supersededTermsTick(state: NodeState, effects: Effects): void {
   const { coordinator, config } = state;
   if (coordinator === null || state.coordinators.size === 1) return;
@@ -24,7 +25,7 @@ export function supersededTermsTick(state: NodeState, effects: Effects): void {
   }
 }
 
-/** A release is void once its author rejoins; then the decision that removed the node still tells how it left. */
+/** A release is void once its author rejoins. In that case, the `down` decision still records how the node left. */
 function hasResigned({ chain, facts }: NodeState, node: NodeId, term: number): boolean {
   for (const { kind, body } of chain.decisions) {
     const removed = kind === 'down' && body.term > term ? body.nodes.find((one) => one.node === node) : undefined;
@@ -33,7 +34,7 @@ function hasResigned({ chain, facts }: NodeState, node: NodeId, term: number): b
   return facts.leaving.has(node);
 }
 
-/** Terms whose coordinator was replaced while the load ran and has not returned, if that can end the run. */
+/** Returns the terms whose coordinator was replaced while load was running and has not returned. Empty unless that can end the run. */
 export function absentTerms(state: NodeState): number[] {
   const { manifest, startTerm, endTerm, term: current } = state.chain;
   if (manifest?.onCoordinatorLoss !== 'terminate' || startTerm === null || startTerm === current) return [];
@@ -45,7 +46,7 @@ export function absentTerms(state: NodeState): number[] {
     .map(({ term }) => term);
 }
 
-/** The first of those terms whose coordinator has stayed away for `extraMs` beyond the timeout. */
+/** Returns the first absent term whose coordinator has been gone for `extraMs` beyond the timeout. */
 export function lostTerm(state: NodeState, extraMs = 0): number | null {
   const { config, nowMs, supersededMs } = state;
   const limitMs = config.timing.coordinatorTimeoutMs + RETURN_MS + extraMs;
@@ -58,8 +59,8 @@ export const lossEnding = (term: number): { reason: EndReason; message: string }
 });
 
 /**
- * A sole voter has no successor to judge its absence, so it does that itself. The nodes of a seed-led run share its
- * machine and have stood still with it.
+ * A sole voter has no successor to detect its absence, so it checks its own stall. Seed-led runs are exempt, because
+ * their nodes share the machine and stalled with it.
  */
 export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
   if (leader === null || config.isLedBySeed === true || !votesAlone(chain.committee, config.self) || chain.phase !== 'running') return;

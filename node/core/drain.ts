@@ -1,6 +1,6 @@
-// How a node ends its part: stop what runs, wait until it has stopped, tear meetings down, close one more window, say
-// done; or, when it is told to leave in the middle of a run, hand its claims back and say bye, so that the others take
-// over at once instead of missing it first.
+// Ends a node's part in a run. Draining stops the load, waits for it to finish, tears down meetings, closes one more
+// window and appends `done`. A node that leaves in mid-run instead releases its claims and appends `bye`, so that
+// others take over immediately without waiting for failure detection.
 
 import { append, sayHello } from './append.ts';
 import { needsReplacement } from './committee.ts';
@@ -16,10 +16,10 @@ const isBusy = ({ owner, isBreaking }: NodeState): boolean =>
   owner.leaving.size > 0 ||
   [...owner.owned.values()].some((shard) => shard.stage === 'running' || shard.stage === 'stopping');
 
-/** After its last word a node lingers this long, so that the word gets out. */
+/** Time that a node stays up after its last entry, so that the entry propagates. */
 export const LINGER_MS = 400;
 
-/** One step of draining; repeated until `done` can be written (owner.ts does, at the next window). */
+/** Performs one step of draining. Repeated until owner.ts can append `done`, at the next window. */
 export function drain(state: NodeState, effects: Effects): void {
   const { owner, plan, chain } = state;
   const runId = chain.manifest?.runId ?? '';
@@ -44,11 +44,12 @@ export function drain(state: NodeState, effects: Effects): void {
   }
   if (waiting || owner.lastWindowAfter > 0) return;
   owner.lastWindowAfter = owner.windowLast + 1;
-  // A scout's windows keep their length: thresholds read its rates, which are too coarse over a fraction of a second.
+  // A scout's last window keeps its full length, because thresholds read its rates, which are too coarse over a
+  // fraction of a second.
   if (state.config.role === 'load') effects.start.push({ what: 'close-window' });
 }
 
-/** A coordinator that was deposed had ended the load, and its successor never heard of that: the run goes on. */
+/** Cancels a drain that a deposed coordinator decided and its successor never received. The run continues. */
 export function undoDrain(state: NodeState, effects: Effects): void {
   const { owner } = state;
   owner.lastWindowAfter = 0;
@@ -58,8 +59,8 @@ export function undoDrain(state: NodeState, effects: Effects): void {
 }
 
 /**
- * What this node measured, and what it keeps of those who are gone, is with somebody who stays; a coordinator that leaves
- * itself takes it along.
+ * Returns whether a coordinator that is staying holds this node's windows, and those that it keeps for departed nodes.
+ * A coordinator that is also leaving would take them with it.
  */
 function isTaken(state: NodeState): boolean {
   const { config, owner, coordinator, facts, chain, windows } = state;
@@ -71,10 +72,10 @@ function isTaken(state: NodeState): boolean {
   return isSuccessor(windows.confirmed?.by) && owner.doneWritten && (windows.confirmed?.upTo ?? 0) >= owner.windowLast;
 }
 
-/** Gives everything back and leaves: a machine that is being reclaimed hands over at once instead of being missed. */
+/** Releases all claims and leaves, so that an instance that is being reclaimed hands over immediately instead of timing out. */
 export function leave(state: NodeState, effects: Effects): void {
   const { owner } = state;
-  const reason = state.departure?.reason ?? 'this node leaves';
+  const reason = state.departure?.reason ?? 'this node is leaving';
   stopShards(
     state,
     effects,
@@ -88,8 +89,7 @@ export function leave(state: NodeState, effects: Effects): void {
     append(state, effects, 'release', { claims, reason });
     owner.lastWindowAfter = owner.windowLast + 1;
     state.leave = 'released';
-    // A coordinator that leaves hands over first: only a successor can take its last windows, and give its shards to
-    // others.
+    // A leaving coordinator resigns first, because only a successor can accept its last windows and reassign its shards.
     if (state.leader !== null && !state.leader.resigned) resign(state, effects, state.leader, reason);
     state.exitAtMs = state.nowMs + state.config.timing.flushMs;
     state.exitAs = {

@@ -1,7 +1,7 @@
-// Who coordinates: terms, pre-vote and majority votes as in Raft (Ongaro 2014, sections 3.4, 4.2.3, 9.6), for
-// leadership only. A vote is an entry: durable before it is sent, and proof for everybody. Voters that heard a heartbeat
-// within the lease refuse (leader stickiness), which is what lets a coordinator rely on its lease; voters also refuse
-// whoever knows a shorter chain of decisions. Only the members of the committee take part.
+// Elects the coordinator with Raft's terms, pre-vote and majority voting (Ongaro 2014, sections 3.4, 4.2.3 and 9.6);
+// only committee members take part. A vote is a log entry, so it is durable before it is sent and every node can verify
+// it. Voters that received a heartbeat within the lease reject candidates (leader stickiness), which makes the
+// coordinator's lease safe. Voters also reject a candidate whose chain of decisions is less up to date than theirs.
 
 import { append, sendEntries } from './append.ts';
 import { knowsSwarmTime } from './clock.ts';
@@ -15,14 +15,14 @@ import type { ChainPosition, Entry, Message, NodeId, VoteRequest } from './messa
 import { hasQuorum, votesAlone } from './quorum.ts';
 import type { ElectionState, NodeState } from './state.ts';
 
-/** Candidates that keep colliding wait up to this many times longer. */
+/** Maximum factor by which the jitter grows after repeated split votes. */
 const JITTER_FACTOR_MAX = 3;
-/** How far a peer's word may push the term; beyond it is nonsense or malice. */
+/** Maximum term increase accepted from a peer. A larger one is a bug or an attack. */
 const TERM_JUMP_MAX = 1000;
 
 export function createElection(nowMs: number, restored: boolean, leaseMs: number): ElectionState {
   return {
-    // A restarted node may have promised its vote away just before it died.
+    // A restarted node may have made a lease promise just before it crashed.
     promisedUntilMs: restored ? nowMs + leaseMs : nowMs,
     promisedTerm: 0,
     heardTerm: 0,
@@ -40,12 +40,12 @@ export function createElection(nowMs: number, restored: boolean, leaseMs: number
 
 const termKnown = (state: NodeState): number => Math.max(state.election.termMax, state.coordinator?.term ?? 0, state.election.votedTerm);
 
-/** Batches in flight keep a voter behind for a moment. After this long, it is still copying the run's history. */
+/** In-flight batches keep a voter briefly behind. A voter that is behind for this long is still replicating the run's history. */
 const COPYING_HISTORY_MS = 5000;
 
-/** This node's place among the voters that could succeed the coordinator. */
+/** Returns this node's position among the voters that could succeed the coordinator. */
 function successionRank({ chain, config, coordinator, facts, nowMs, windows }: NodeState): number {
-  // A voter without the history could not judge the run, so all others go first.
+  // A voter without the history could not evaluate the run, so it goes last.
   let rank = nowMs - windows.behindSinceMs > COPYING_HISTORY_MS ? BOUNDS.votersMax : 0;
   for (const voter of chain.voters) {
     if (voter === config.self) break;
@@ -54,7 +54,7 @@ function successionRank({ chain, config, coordinator, facts, nowMs, windows }: N
   return rank;
 }
 
-/** The first campaigns follow the committee's order, which avoids split votes. If those fail, random delays take over. */
+/** The first campaigns follow the committee's order, which avoids split votes. If they fail, randomized delays are used. */
 function resetElectionTimer(state: NodeState, afterMs: number): void {
   const { election, config, nowMs, rng } = state;
   const jitterMs =
@@ -66,21 +66,20 @@ const campaignDueMs = (state: NodeState): number =>
   Math.max(state.election.promisedUntilMs, state.election.campaignAtMs) +
   (state.election.attempts === 0 ? successionRank(state) * state.config.timing.electionStepMs : 0);
 
-/**
- * A heartbeat (or an acknowledged status report) of this term was heard. Returns false when it is of an older term than one already
- * heard.
- */
+/** Handles a heartbeat or a status acknowledgment. Returns false if its term is stale. */
 export function heardHeartbeat(state: NodeState, term: number, heartbeat: number): boolean {
   const { election, config, nowMs } = state;
   if (term < election.heardTerm || term < (state.coordinator?.term ?? 0)) return false;
-  // This node's word is given to a later candidate: the coordinator of an earlier term must not count on it too.
+  // This node has promised its lease to a candidate of a later term, so an earlier term's coordinator must not count it
+  // too.
   if (term < election.promisedTerm && nowMs < election.promisedUntilMs) return false;
-  // The others have voted by now. Giving up for a late heartbeat would leave the swarm without a coordinator for another lease.
+  // The other voters have already voted. Abandoning the campaign for a late heartbeat would leave the swarm without a
+  // coordinator for another lease.
   if (election.campaign?.pre === false && term < election.campaign.term) return false;
   if (term > election.heardTerm) [election.heardTerm, election.heardHeartbeat, election.echoedHeartbeat] = [term, 0, 0];
   if (heartbeat < election.heardHeartbeat) return true;
   election.heardMs = nowMs;
-  // The coordinator's lease counts from when it sent the heartbeat, so hearing it again need not delay a successor.
+  // The coordinator's lease runs from when it sent the heartbeat, so a duplicate does not need to extend the promise.
   if (heartbeat === election.heardHeartbeat) return true;
   election.heardHeartbeat = heartbeat;
   election.promisedUntilMs = Math.max(election.promisedUntilMs, nowMs + config.timing.leaseMs);
@@ -100,21 +99,20 @@ function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
   const term = termKnown(state) + 1;
   if (term > BOUNDS.termMax) return;
   const before = state.election.campaign;
-  // A voter that granted the same pre-vote a moment ago need not answer again.
+  // Pre-votes that were just granted for the same term remain valid.
   const isSame = pre && before?.pre === true && before.term === term;
   state.election.campaign = { term, pre, sentMs: state.nowMs, granted: isSame ? before.granted : new Set([state.config.self]) };
   if (!pre) {
     vote(state, effects, term, state.config.self);
-    // Whoever votes now promises itself away for a lease: asking for another term before that would throw these votes
-    // away for nothing.
+    // Each vote binds its voter for one lease, so starting another term before then would waste these votes.
     resetElectionTimer(state, state.config.timing.leaseMs);
   }
   requestVotes(state, effects, term, pre);
-  // Who votes alone need not wait for an answer.
+  // A sole voter does not need to wait for responses.
   if (pre && votesAlone(state.chain.committee, state.config.self)) startCampaign(state, effects, false);
 }
 
-/** Writes the vote; at most one a term, because votedTerm is restored from the own log. */
+/** Appends a vote. There is at most one per term even across restarts, because votedTerm is restored from the local log. */
 function vote(state: NodeState, effects: Effects, term: number, candidate: NodeId): Entry {
   state.election.votedTerm = term;
   return append(state, effects, 'vote', { term, candidate });
@@ -138,7 +136,7 @@ export function onVoteRequest(state: NodeState, effects: Effects, from: NodeId, 
   const granted = wouldVote(state, campaign, from);
   if (!campaign.pre && granted) {
     const entry = vote(state, effects, campaign.term, from);
-    // The candidate's predecessor of this entry may be missing there: send the whole short tail that a young log is.
+    // The candidate may lack the entries that precede the vote, so send the last few with it.
     const tail: Entry[] = [];
     for (let seq = Math.max(1, entry.seq - 2); seq <= heldSeq(state.log, entry.author); seq++) {
       const own = entryAt(state.log, entry.author, seq);
@@ -151,7 +149,7 @@ export function onVoteRequest(state: NodeState, effects: Effects, from: NodeId, 
     resetElectionTimer(state, state.config.timing.leaseMs);
   }
   if (campaign.pre && granted && state.election.attempts === 0) {
-    // That candidate is about to be elected, so the next voter in line holds back, once.
+    // That candidate is about to be elected, so the next voter in line defers its campaign once.
     state.election.attempts = 1;
     resetElectionTimer(state, state.config.timing.heartbeatMs);
   }
@@ -165,11 +163,11 @@ export function onVoteResponse(
   voteResponse: Extract<Message, { type: 'vote-response' }>,
 ): void {
   const { campaign } = state.election;
-  // Only voters' answers count, else a stranger could push terms to their bound and nobody could campaign any more.
+  // Only voters' responses count. Otherwise any member could push the term to its limit and prevent all further elections.
   if (!state.chain.voters.has(from)) return;
   if (campaign === null || campaign.term !== voteResponse.term || campaign.pre !== voteResponse.pre) return;
   if (!voteResponse.granted) {
-    // The bound counts from the last election that the log proves, so that repeated answers cannot add up.
+    // The limit is relative to the last election proven by the log, so that repeated responses cannot accumulate.
     if (voteResponse.termMax <= (state.coordinator?.term ?? 0) + TERM_JUMP_MAX)
       state.election.termMax = Math.max(state.election.termMax, voteResponse.termMax);
     return;
@@ -177,13 +175,13 @@ export function onVoteResponse(
   campaign.granted.add(from);
   if (!campaign.pre || !hasQuorum(state.chain.committee, (voter) => campaign.granted.has(voter))) return;
   if (campaign.term > termKnown(state)) return startCampaign(state, effects, false);
-  // They said yes to a term for which somebody stands by now. To ask for the next one at once would take votes from a
-  // coordinator that is just being elected.
+  // The pre-votes are for a term that now has another candidate. Campaigning for the next term immediately would
+  // disrupt that election.
   state.election.campaign = null;
   resetElectionTimer(state, state.config.timing.leaseMs);
 }
 
-/** Counts votes in the log; on a majority takes the lead. */
+/** Counts the votes in the log, and becomes coordinator on a majority. */
 function maybeWin(state: NodeState, effects: Effects): void {
   const { campaign } = state.election;
   const self = state.config.self;
@@ -191,7 +189,7 @@ function maybeWin(state: NodeState, effects: Effects): void {
   if (!hasVotes(state.facts, state.chain.committee, campaign.term, self)) return;
   state.election.campaign = null;
   if (state.chain.term >= campaign.term) return;
-  // Promises that are over when the last of them comes let nobody act: it asks again.
+  // The lease expired before the last vote arrived, so campaign again.
   if (!votesAlone(state.chain.committee, state.config.self) && state.nowMs >= campaign.sentMs + actsForMs(state))
     return resetElectionTimer(state, 0);
   const proof: Entry[] = [];
@@ -205,8 +203,8 @@ function maybeWin(state: NodeState, effects: Effects): void {
 }
 
 /**
- * Not a node that is about to go, nor one that came back without knowing the time (T0 would mean another moment under
- * it) or has no plan to carry out.
+ * Returns whether this node may campaign. It may not if it is leaving, cannot load the plan, or restarted without swarm
+ * time (which would shift T0).
  */
 function mayStand(state: NodeState): boolean {
   const { chain } = state;
@@ -216,7 +214,7 @@ function mayStand(state: NodeState): boolean {
   return chain.t0SwarmMs === null || knowsSwarmTime(state.clock);
 }
 
-/** Periodic part. Returns when it wants to be called next. */
+/** Periodic election work. Returns the time of the next wakeup. */
 export function electionTick(state: NodeState, effects: Effects): number {
   maybeWin(state, effects);
   if (isLeading(state) || !mayStand(state)) return Number.POSITIVE_INFINITY;

@@ -1,6 +1,6 @@
-// Everything that goes into the node's core and everything that comes out: step(state, event) -> effects (node.ts).
-// Every event carries `nowMs`, the node's own monotonic clock. Effects are one record whose fields are performed in the
-// order written: nothing is published or sent before what it promises is on disk (etcd/raft's rule).
+// Defines the inputs and outputs of the core: step(state, event) -> effects (node.ts). Every event carries `nowMs` from
+// the node's monotonic clock. Effects are performed in the order of their fields, so nothing is published or sent
+// before the entries that it depends on are on disk, as in etcd/raft.
 
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
@@ -19,41 +19,33 @@ import type {
   WindowFrame,
 } from './messages.ts';
 
-/** What this node's replica (delivery/replica.ts) holds. Windows themselves never pass through the core. */
+/** Summary of the windows in this node's replica (delivery/replica.ts). The windows themselves never pass through the core. */
 export interface HeldWindows {
-  /** For each node whose windows changed, all of them that count. */
+  /** For each node whose windows changed, the numbers of all its valid windows. */
   readonly held: ReadonlyMap<NodeId, NumberSet>;
   readonly isCaughtUp: boolean;
   readonly handedOverTo: NodeId | null;
 }
 
 export type NodeEvent =
-  /** The runtime calls at least every 50 ms, and no later than State.wakeAtMs when it can. */
+  /** Sent by the runtime at least every 50 ms, and by NodeState.wakeAtMs where possible. */
   | { readonly type: 'tick'; readonly nowMs: number }
   | { readonly type: 'peer-up'; readonly nowMs: number; readonly peer: NodeId }
   | { readonly type: 'peer-down'; readonly nowMs: number; readonly peer: NodeId }
-  /**
-   * Entries in gossip and messages have been decoded and their signatures verified; what failed was counted by the
-   * runtime.
-   */
+  /** The runtime has already decoded and verified the entries in gossip and messages, and counted the invalid ones. */
   | { readonly type: 'gossip'; readonly nowMs: number; readonly from: NodeId; readonly gossip: Gossip }
   | { readonly type: 'message'; readonly nowMs: number; readonly from: NodeId; readonly message: Message }
-  /** The process of that node has exited. Only its parent can know this; a closed connection is no proof. */
+  /** The node's process has exited. Only its parent process can know this; a closed connection does not prove it. */
   | { readonly type: 'node-exited'; readonly nowMs: number; readonly node: NodeId }
-  /** The scenario bundle was fetched, verified and expanded (answer to start 'load-plan'). */
+  /** Response to 'load-plan': the scenario bundle was fetched, verified and expanded. */
   | { readonly type: 'plan-loaded'; readonly nowMs: number; readonly plan: Plan }
   | { readonly type: 'plan-failed'; readonly nowMs: number; readonly message: string }
-  /** Answers to start 'provision'. */
+  /** Responses to 'provision'. */
   | { readonly type: 'meetings-provisioned'; readonly nowMs: number; readonly claim: Claim; readonly facts: readonly MeetingFacts[] }
   | { readonly type: 'provision-failed'; readonly nowMs: number; readonly claim: Claim; readonly message: string }
-  /**
-   * Answer to start 'prepare': workers are up and every endpoint type of these claims can run (or the reason why not).
-   */
+  /** Response to 'prepare': the workers are up and can run every endpoint type of these claims, unless `problem` is set. */
   | { readonly type: 'prepared'; readonly nowMs: number; readonly claims: readonly Claim[]; readonly problem: string | null }
-  /**
-   * The load of these claims has stopped: after stop, after a lapse, or because all their endpoints are done
-   * (`finished`).
-   */
+  /** The load of these claims has stopped: on request, on lease expiry, or because all their endpoints are done (`finished`). */
   | { readonly type: 'load-stopped'; readonly nowMs: number; readonly claims: readonly Claim[]; readonly finished: boolean }
   | {
       readonly type: 'torn-down';
@@ -62,99 +54,96 @@ export type NodeEvent =
       readonly meetings: readonly number[];
       readonly failures: number;
     }
-  /** A window was closed and is in the spool. */
+  /** A window was closed and written to the spool. */
   | { readonly type: 'window-closed'; readonly nowMs: number; readonly window: WindowFrame }
-  /** The first one after a start describes the batch log as it was found on disk. */
+  /** The first such event after startup describes the batch log found on disk. */
   | ({ readonly type: 'windows-held'; readonly nowMs: number } & HeldWindows)
-  /** The coordinator `by` has counted this node's own windows up to `upTo`. */
+  /** Coordinator `by` has acknowledged this node's windows up to `upTo`. */
   | { readonly type: 'windows-confirmed'; readonly nowMs: number; readonly by: NodeId; readonly upTo: number }
-  /** An order from this machine's operator (control socket), or one that a peer forwarded. */
+  /** An operator command, from the local control socket or forwarded by a peer. */
   | { readonly type: 'order'; readonly nowMs: number; readonly order: SignedOrder }
-  /** What this node has to say about faults, for the log (goblin/words.ts). */
+  /** A fault report from this node, to be appended to the log. */
   | { readonly type: 'word'; readonly nowMs: number; readonly word: unknown }
-  /** What the load waits for beside claims and meetings; null = nothing any more. */
+  /** A precondition that delays the start of load, in addition to claims and meetings. Null clears it. */
   | { readonly type: 'hold'; readonly nowMs: number; readonly why: string | null }
-  /** Whether a fault of this node's is still to be healed. */
+  /** Whether this node has injected a fault that is not yet healed. */
   | { readonly type: 'breaking'; readonly nowMs: number; readonly isBreaking: boolean }
-  /** Coordinator only: merged statistics crossed a threshold with abortOnFail, or a scenario asked to abort. */
+  /** Coordinator only: the merged statistics crossed a threshold with abortOnFail, or the scenario requested an abort. */
   | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
-  /** Coordinator only: answer to start 'judge'. */
+  /** Coordinator only: response to 'judge'. */
   | { readonly type: 'judged'; readonly nowMs: number; readonly exit: ExitName; readonly message: string }
   | { readonly type: 'signal'; readonly nowMs: number; readonly mode: SignalMode; readonly why?: Departure }
   | { readonly type: 'storage-failed'; readonly nowMs: number; readonly message: string }
   | { readonly type: 'clock-jumped'; readonly nowMs: number; readonly byMs: number };
 
 export type Start =
-  /** Fetch the bundle from these peers (or find it locally), verify both hashes, answer plan-loaded or plan-failed. */
+  /** Find the bundle locally or fetch it from these peers, and verify both hashes. Responds with 'plan-loaded' or 'plan-failed'. */
   | { readonly what: 'load-plan'; readonly manifest: Manifest; readonly from: readonly NodeId[] }
-  /** Bring workers up for these claims; answer 'prepared'. */
+  /** Start workers for these claims. Responds with 'prepared'. */
   | { readonly what: 'prepare'; readonly claims: readonly Claim[] }
   /**
-   * Provision these meetings of a meeting shard (those without facts yet); answer meetings-provisioned (in pieces if
-   * large) or provision-failed.
+   * Provision these meetings of a meeting shard, which have no facts yet. Responds with 'meetings-provisioned' (in
+   * chunks if large) or 'provision-failed'.
    */
   | { readonly what: 'provision'; readonly claim: Claim; readonly meetings: readonly number[] }
   /**
-   * Run the claim's endpoints: T0 in this node's own clock; lives before `fromMs` (from T0) are skipped, those active
-   * then restart at `restartRatePerS` (this node's share).
+   * Run the claim's endpoints. `t0Ms` is T0 on the local clock. Sessions that end before `fromMs` (relative to T0) are
+   * skipped, and those active at that time restart at `restartRatePerS`, this node's portion of the total rate.
    */
   | { readonly what: 'load'; readonly claim: Claim; readonly t0Ms: number; readonly fromMs: number; readonly restartRatePerS: number }
-  /**
-   * Load may run until this moment of the node's own clock; the workers stop by themselves when it passes. Renewed by
-   * every acknowledged status report.
-   */
+  /** Allow load until this local time, after which the workers stop automatically. Every acknowledged status report renews it. */
   | { readonly what: 'grant'; readonly untilMs: number }
-  /** A scale order became effective: pass it to every running claim. */
+  /** A scale command took effect. Apply it to every running claim. */
   | { readonly what: 'scale'; readonly scale: ScaleOrder }
-  /** The load has ended: close the open window now instead of at the end of its second; answer 'window-closed'. */
+  /** The load has ended, so close the open window now instead of at the end of its second. Responds with 'window-closed'. */
   | { readonly what: 'close-window' }
   | { readonly what: 'teardown'; readonly claim: Claim; readonly meetings: readonly number[] }
-  /** Coordinator: all windows that will come are here; write the report, answer 'judged'. */
+  /** Coordinator only: no more windows are expected, so evaluate the run and write the report. Responds with 'judged'. */
   | { readonly what: 'judge'; readonly reason: EndReason; readonly message: string; readonly missing: readonly MissingWindows[] };
 
 /**
- * 'leave': say bye and go, as at the first SIGINT or SIGTERM; 'now': go, as at the second; 'orphaned': go, as who started
- * it is gone.
+ * 'leave': leave gracefully (first SIGINT or SIGTERM). 'now': exit immediately (second signal). 'orphaned': exit
+ * because the parent process is gone.
  */
 export type SignalMode = 'leave' | 'now' | 'orphaned';
 
-/** Why a node leaves before the end of its run: its machine is being taken back, or the run cannot start. */
+/** The reason why a node leaves before its run ends: its instance is being reclaimed, or the run cannot start. */
 export interface Departure {
   readonly reason: string;
-  /** Endpoints that are slower in leaving are stopped. */
+  /** Endpoints that take longer than this to leave are stopped. */
   readonly graceMsMax: number;
-  /** How a node that leaves at once exits and reports the run; by default, as stopped by a signal. */
+  /** Exit status of a node that leaves immediately, also used in its report. Defaults to that of a stop by signal. */
   readonly exit?: ExitName;
 }
 
 export interface MissingWindows {
   readonly node: NodeId;
-  /** Numbers that will not come; `null` = unknown how many (the node died without saying). */
+  /** Range of window numbers that will not arrive. `to` is null if the node died without reporting its last window. */
   readonly from: number;
   readonly to: number | null;
 }
 
 export type Stop =
-  /** Stop these claims' endpoints; `graceMs` for leaving politely, then hard. Answer load-stopped. */
+  /** Stop these claims' endpoints: gracefully for `graceMs`, then forcibly. Responds with 'load-stopped'. */
   { readonly what: 'load'; readonly claims: readonly Claim[]; readonly graceMs: number; readonly reason: string };
 
-/** Facts for people: scoreboard lines, log lines, the event band of a report. */
+/** Events for the operator, shown in the live view, the log and the report's timeline. */
 export type Report =
   | { readonly event: 'became-coordinator'; readonly term: number }
   | { readonly event: 'lost-coordination'; readonly term: number; readonly reason: string }
   | { readonly event: 'coordinator'; readonly node: NodeId; readonly term: number }
   | { readonly event: 'coordinator-silent'; readonly node: NodeId; readonly silentMs: number }
-  /** The same again, without an election. */
+  /** The silent coordinator is responsive again, without an election. */
   | { readonly event: 'coordinator-heard'; readonly node: NodeId }
   | { readonly event: 'committee'; readonly voters: readonly NodeId[] }
   | { readonly event: 'joined'; readonly node: NodeId }
-  /** `shards`: how many it owned. */
+  /** `shards` is the number of shards that the node owned. */
   | { readonly event: 'down'; readonly node: NodeId; readonly silentMs: number; readonly shards: number }
-  /** Counted out, and a member again. */
+  /** A node that was declared down is a member again. */
   | { readonly event: 'back'; readonly node: NodeId }
-  /** Not a loss: it gave its claims back before it went. */
+  /** A graceful departure: the node released its claims before leaving. */
   | { readonly event: 'left'; readonly node: NodeId; readonly claims: number; readonly reason: string }
-  /** `handover` numbers, on this node, the decision that moved them. */
+  /** `handover` is this node's sequence number for the decision that moved the shards. */
   | {
       readonly event: 'moved';
       readonly shards: number;
@@ -163,9 +152,9 @@ export type Report =
       readonly handover: number;
       readonly isFirst: boolean;
     }
-  /** What the lines before left out. */
+  /** Summarizes the moves that were not reported individually. */
   | { readonly event: 'moved-more'; readonly shards: number; readonly pairs: number; readonly handover: number }
-  /** All of a handover's shards are claimed by who got them; `lost`: those of their former owners that are lost. */
+  /** The new owners have claimed all shards of a handover. `lost` lists the former owners that are down. */
   | {
       readonly event: 'taken-over';
       readonly handover: number;
@@ -177,27 +166,27 @@ export type Report =
   | { readonly event: 'lapsed'; readonly claims: number }
   | { readonly event: 'refused'; readonly what: string; readonly count: number }
   | { readonly event: 'clock-jumped'; readonly byMs: number }
-  /** `fromMs` from T0 on, which was `agoMs` ago. */
+  /** The factor applies from `fromMs` after T0, which was `agoMs` ago. */
   | { readonly event: 'scaled'; readonly group: string; readonly factor: number; readonly fromMs: number; readonly agoMs: number }
   | { readonly event: 'problem'; readonly message: string };
 
 export interface Effects {
-  /** 1. Own entries: on disk and synced before anything below happens. */
+  /** Step 1: write and sync local entries, before any other effect. */
   persist: Entry[];
-  /** 1b. Entries of others: on disk some time; anti-entropy repairs what a crash loses. */
+  /** Step 1b: write other nodes' entries without waiting. Anti-entropy repairs any that a crash loses. */
   keep: Entry[];
-  /** 2. */
+  /** Step 2: publish gossip. */
   publish: Gossip[];
-  /** 3. `dial` first: address book entries and neighbours to keep connected. */
+  /** Step 3: update the address book and connect to neighbors, then perform `send`. */
   dial: { peer: NodeId; addresses: readonly string[]; connect: boolean; isRelay?: boolean }[];
   send: { to: NodeId; message: Message }[];
-  /** 4. */
+  /** Step 4: start work. */
   start: Start[];
-  /** 5. */
+  /** Step 5: stop work. */
   stop: Stop[];
-  /** 6. */
+  /** Step 6: report events. */
   report: Report[];
-  /** 7. The node is finished; the runtime flushes, closes and leaves with this exit. */
+  /** Step 7: the node is finished. The runtime flushes, closes and exits with this status. */
   exit: { exit: ExitName; message: string } | null;
 }
 
@@ -214,10 +203,11 @@ export const noEffects = (): Effects => ({
 });
 
 /**
- * What a restarted node hands to createNode: its own and others' entries, verified, any order; windows in its spool.
+ * The persisted state that a restarted node passes to createNode: verified entries of all authors, in any order, and
+ * the extent of its spool.
  */
 export interface Restored {
   readonly entries: readonly Entry[];
-  /** Highest window number in the node's own spool. */
+  /** Highest window number in the node's spool. */
   readonly windowLast: number;
 }

@@ -1,7 +1,7 @@
-// The fold of the log: what the swarm's entries, taken together, say. Every rule here is a join - a maximum, a union, a
-// first-by-(lamport, author, seq) - so that the order of arrival cannot matter (P2) and one entry costs one small
-// update. Who may say what is judged later, from the complete picture (chain.ts): an entry that does not count stays in
-// the log and is ignored by everybody alike.
+// Aggregates log entries into facts, the state that the log as a whole implies. Every update is a lattice join (a
+// maximum, a union, or the first by lamport, author and seq), so arrival order cannot matter (P2) and each entry costs
+// one small update. Authority is checked later, against the complete state (chain.ts): an unauthorized entry stays in
+// the log and every node ignores it.
 
 import {
   type ChainPosition,
@@ -14,43 +14,43 @@ import {
   type SignedOrder,
 } from './messages.ts';
 
-/** Entries of kinds that a coordinator uses to decide; only those on the effective chain count. */
+/** Entries that record a coordinator's decisions. Only those on the effective chain count. */
 export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'committee'> | EntryOf<'phase'>;
 
 export interface Facts {
   readonly hellos: Map<NodeId, EntryOf<'hello'>>;
-  /** term -> voter -> candidate: the voter's first vote of that term. */
+  /** Each voter's first vote, by term and voter. */
   readonly votes: Map<number, Map<NodeId, { candidate: NodeId; seq: number }>>;
-  /** term -> claimants of that term; one, unless somebody is broken. */
+  /** `lead` entries by term. There is one per term unless a node is faulty. */
   readonly leads: Map<number, EntryOf<'lead'>[]>;
   readonly decisions: Map<string, DecisionEntry>;
   /** Last decision of one author in one term, by `${term}/${author}`. */
   readonly decisionLast: Map<string, DecisionEntry>;
   /** The furthest position that each voter has accepted. */
   readonly accepted: Map<NodeId, ChainPosition>;
-  /** By joint committee decision and voter: the entries that accept it. */
+  /** `accept` entries, by joint committee decision and voter. */
   readonly acceptances: Map<string, Map<NodeId, Entry>>;
   /** The latest term that each former coordinator has returned from. */
   readonly returned: Map<NodeId, number>;
-  /** `${shard}.${epoch}` -> authors who claimed it. */
+  /** Authors of claims, by `${shard}.${epoch}`. */
   readonly claims: Map<string, Set<NodeId>>;
-  /** `${shard}.${epoch}/${author}` given up. */
+  /** Released claims, as `${shard}.${epoch}/${author}`. */
   readonly releases: Set<string>;
-  /** All of them, in any order: who of their authors counts is for the chain to say (meetings.ts). */
+  /** All `meeting` entries, in any order. The chain determines which authors count (meetings.ts). */
   readonly meetings: EntryOf<'meeting'>[];
-  /** author -> decision key -> problem or null. */
+  /** Readiness by author and decision key: a problem, or null if ready. */
   readonly ready: Map<NodeId, Map<string, EntryBodies['ready']['problem']>>;
   readonly done: Map<NodeId, EntryBodies['done']>;
-  /** Orders whose operator signature holds, in (lamport, author, seq) order. */
+  /** Commands with a valid operator signature, in (lamport, author, seq) order. */
   readonly orders: { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedOrder }[];
-  /** What nodes said about faults, in any order: whose word counts is for goblin/book.ts to say. */
+  /** Fault reports from nodes, in any order. The fault scheduler determines which authors count. */
   readonly words: EntryOf<'fault'>[];
-  /** Nodes that gave their claims back in order to leave. */
+  /** Nodes that released their claims in order to leave. */
   readonly leaving: Set<NodeId>;
   readonly byes: Set<NodeId>;
-  /** Bumped by anything that can change membership, coordinator, chain or orders; caches compare it. */
+  /** Incremented by any entry that can change membership, coordinator, chain or commands. Used to invalidate caches. */
   version: number;
-  /** Bumped only by what can change coordinator or chain, so that a join does not fold the chain again. */
+  /** Incremented only by entries that can change the coordinator or chain, so that a join does not rebuild the chain. */
   chainVersion: number;
   ignored: number;
 }
@@ -84,7 +84,7 @@ export const claimKey = (shard: number, epoch: number): string => `${shard}.${ep
 
 export const comparePositions = (a: ChainPosition, b: ChainPosition): number => a.term - b.term || a.length - b.length;
 
-/** The order in which entries of different authors count: (lamport, author, seq). Total, and the same everywhere. */
+/** The total order of entries across authors, identical on every node: (lamport, author, seq). */
 export function compareEntries(a: Entry, b: Entry): number {
   if (a.lamport !== b.lamport) return a.lamport - b.lamport;
   if (a.author !== b.author) return a.author < b.author ? -1 : 1;
@@ -142,17 +142,17 @@ function absorbOrder(
   noteChainChange(facts);
 }
 
-/** Folds one accepted entry in. Each author's entries come in chain order; authors interleave in any order. */
+/** Applies one accepted entry. Each author's entries arrive in sequence, but authors interleave arbitrarily. */
 export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder) => boolean): void {
   switch (entry.kind) {
     case 'hello':
       facts.hellos.set(entry.author, entry);
-      // Back before anybody counted it out: what it gave up is its own again. Otherwise its shards have moved on in a
-      // later epoch.
+      // If the node returns before it is declared down, it regains its released claims. Otherwise its shards have moved
+      // to a later epoch.
       if (facts.leaving.delete(entry.author))
         for (const release of facts.releases) if (release.endsWith(`/${entry.author}`)) facts.releases.delete(release);
       facts.byes.delete(entry.author);
-      // Nor are the windows of the life before its last ones.
+      // The `done` entry of its previous incarnation no longer marks its last window.
       facts.done.delete(entry.author);
       facts.version += 1;
       return;

@@ -1,5 +1,5 @@
-// Decides when the swarm is complete enough for its first roster: every expected node has joined, or the minimum has,
-// the plan fits on them, and joins have paused. Nodes that come later are admitted as joiners.
+// Decides when the swarm is complete enough for its first roster: either every expected node has joined, or the minimum
+// has joined, the plan fits on those nodes, and joins have paused. Nodes that arrive later are admitted as joiners.
 
 import { assign } from './assign.ts';
 import { hasLeft, isResponsive } from './leader.ts';
@@ -11,7 +11,7 @@ const SEED_WAIT_MS = 30_000;
 /** Instances boot in waves. Starting in the middle of one would leave its last nodes without load. */
 const JOIN_PAUSE_MS = 5000;
 
-/** Nodes whose hello is in the log and that neither left nor are live members of the roster. */
+/** Returns the nodes whose hello is in the log and that have neither left nor are live members of the roster. */
 export function applicants(state: NodeState): RosterMember[] {
   const members: RosterMember[] = [];
   for (const [node, { body }] of state.facts.hellos) {
@@ -21,7 +21,7 @@ export function applicants(state: NodeState): RosterMember[] {
   return members.sort((a, b) => (a.node < b.node ? -1 : 1));
 }
 
-/** Why the run cannot start on these members yet; null when it can. */
+/** Returns why the run cannot start on these members yet, or null if it can. */
 export function formingObstacle(state: NodeState, leader: LeaderState, members: readonly RosterMember[]): string | null {
   const { config, nowMs, plan } = state;
   const { expectNodes, expectWitnesses, minNodes = expectNodes } = config;
@@ -37,7 +37,7 @@ export function formingObstacle(state: NodeState, leader: LeaderState, members: 
     const [misfit] = joined.unplaceable;
     if (misfit !== undefined) return `${shortfall}, and the load does not fit on them: ${misfit.reason}`;
   }
-  // Only a node that answers can be given a seat. Without this wait, a load node would take the seat of a seed and keep it.
+  // Only a responsive node can become a voter. Without this wait, a load node would take a seed's seat and keep it.
   const isReady = ({ node, voter }: RosterMember): boolean => !voter || state.chain.voters.has(node) || isResponsive(state, leader, node);
   const seeds = members.filter((member) => member.role === 'witness' && isReady(member)).length;
   const hasSeeds = seeds >= expectWitnesses || nowMs - joined.sinceMs > SEED_WAIT_MS || isLastChance;

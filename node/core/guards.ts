@@ -1,6 +1,6 @@
-// The ends that a node reaches by itself, whatever the others do (P5): no coordinator for the grace period, the run's
-// wall limit, a swarm that never formed, a seal, a signal. Every bound here is local arithmetic on this node's own
-// clock; nothing waits for the network.
+// The exit conditions that each node enforces independently (P5): no coordinator for the grace period, the run's time
+// limit, a swarm that never formed, a sealed run, and a signal. Every deadline uses only the local clock, and none
+// waits for the network.
 
 import type { ExitName } from '../base/errors.ts';
 import { append } from './append.ts';
@@ -14,13 +14,16 @@ import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
 export const WALL_LIMIT_MESSAGE = 'the time limit of the run was reached';
 
-/** When a node exits although nobody sealed the run: everything a drain may take, and then the grace period. */
+/** Returns how long a node waits for the run to be sealed before it exits anyway: the longest possible drain plus the grace period. */
 function hardLimitMs(state: NodeState): number {
   const { flushMs, graceMs, stopMs } = state.config.timing;
   return (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs + graceMs;
 }
 
-/** Time in which this process stood still (a laptop that slept, a machine that was moved) is nobody's silence. */
+/**
+ * Extends deadlines after this process was suspended (laptop sleep, live migration), so that the pause does not count
+ * as the silence of its peers.
+ */
 export function forgive(state: NodeState, sleptMs: number): void {
   state.orphanSinceMs += sleptMs;
   state.drainingSinceMs += sleptMs;
@@ -29,11 +32,11 @@ export function forgive(state: NodeState, sleptMs: number): void {
   if (granted !== undefined) for (const [node, atMs] of granted) granted.set(node, atMs + sleptMs);
 }
 
-/** Witnesses heard this shortly before the end are waited for: they are where people look for the verdict. */
+/** Witnesses that were responsive within this time are waited for, because operators look there for the verdict. */
 const MISSED_SINCE_MS = 60_000;
 export const WITNESS_WAIT_MS = 24_000;
 
-/** Whether a witness is away that may come back for the verdict, which only who is still there can tell it. */
+/** Returns whether a disconnected witness may return for the verdict, which it can get only from a node that is still running. */
 function missesWitness({ chain, config, facts, nowMs }: NodeState, leader: LeaderState): boolean {
   for (const { node, role } of chain.roster.values()) {
     if (role !== 'witness' || node === config.self || facts.byes.has(node) || facts.leaving.has(node)) continue;
@@ -42,7 +45,7 @@ function missesWitness({ chain, config, facts, nowMs }: NodeState, leader: Leade
   return false;
 }
 
-/** The operator's computer may have been asleep for the whole run. It says bye as soon as it has heard the verdict. */
+/** The operator's computer may have been asleep for the whole run. It appends `bye` as soon as it receives the verdict. */
 const missesObserver = ({ config, facts }: NodeState): boolean =>
   facts.hellos.get(config.founder)?.body.voter === false && !facts.byes.has(config.founder) && !facts.leaving.has(config.founder);
 
@@ -68,7 +71,7 @@ function sealed(state: NodeState, effects: Effects): void {
   }
   if (leader === null || coordinator?.node !== config.self) return leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
   leader.sealedMs = Math.min(leader.sealedMs, nowMs);
-  // The coordinator goes last: it waits for everybody who still answers to have said bye.
+  // The coordinator exits last. It waits for a `bye` from every responsive node.
   const waiting = [...leader.echoedMs].some(([node, echoedMs]) => !facts.byes.has(node) && echoedMs >= nowMs - config.timing.leaseMs);
   const sealedForMs = nowMs - leader.sealedMs;
   const isLate = sealedForMs > config.timing.graceMs / 2;
@@ -83,9 +86,10 @@ function localLimits(state: NodeState): void {
   if (hearsCoordinator(state)) state.orphanSinceMs = nowMs;
   const wallMs = chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY;
   const overtimeMs = nowMs - state.manifestSeenMs - wallMs - hardLimitMs(state);
-  // An observer costs nothing, and the run goes on while it is away. It waits for as long as a report may be kept for it.
+  // An observer costs nothing, and the run continues while it is disconnected. It waits for as long as a report may be
+  // kept for it.
   if (isObserver(config) && !chain.voters.has(config.self)) {
-    // Without a roster it cannot tell a swarm that never formed from a run whose start it has missed.
+    // Without a roster, it cannot distinguish a swarm that never formed from a run whose start it missed.
     const manifest = chain.manifest ?? firstManifest(state)?.manifest;
     const endMs = manifest === undefined ? state.bootedMs + formMsMax : state.manifestSeenMs + manifest.wallMsMax + hardLimitMs(state);
     if (nowMs - endMs > config.timing.observerWaitMs) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
@@ -93,7 +97,7 @@ function localLimits(state: NodeState): void {
   }
   const orphanMs = nowMs - state.orphanSinceMs;
   if (chain.phase === 'forming') {
-    // The coordinator ends the wait by its own clock, which may have started up to one forming time later.
+    // The coordinator times out on its own clock, which may have started up to formMsMax later.
     if (nowMs - state.bootedMs > formMsMax * (orphanMs > graceMs ? 1 : 2) + graceMs) {
       leaveWith(state, 'capacityNeverReached', `the swarm never formed${orphanMs > graceMs ? ': no coordinator was reached' : ''}`, nowMs);
     }
@@ -104,7 +108,7 @@ function localLimits(state: NodeState): void {
     leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, `no coordinator with a majority for ${Math.round(orphanMs / 1000)} s`, nowMs);
   }
   if (overtimeMs > 0) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
-  // A scout does not know the plan, and so not how long a drain may take.
+  // A scout does not have the plan, so it does not know how long a drain may take.
   if (config.role === 'scout') return;
   if (lostTerm(state, hardLimitMs(state)) !== null)
     leaveWith(state, 'quorumLost', 'the coordinator was lost, and no successor finalized the run', nowMs);
@@ -114,9 +118,9 @@ function localLimits(state: NodeState): void {
   }
 }
 
-/** Evaluates every local end. Returns when it wants to be called next. */
+/** Evaluates all local exit conditions. Returns the time of the next wakeup. */
 export function guardTick(state: NodeState, effects: Effects): number {
-  // A drain that a deposed coordinator had ordered is void, and the run goes on.
+  // Reset the timer if the drain was decided by a deposed coordinator and is void.
   state.drainingSinceMs = state.chain.phase === 'draining' ? Math.min(state.drainingSinceMs, state.nowMs) : Number.POSITIVE_INFINITY;
   if (state.chain.phase === 'sealed') sealed(state, effects);
   else localLimits(state);

@@ -1,8 +1,8 @@
-// What a coordinator does each heartbeat: heartbeats, answers status reports, keeps its own lease, notices silence. It acts only while a
-// majority echoed heartbeats that it sent within the lease (Gray, Cheriton 1989; Raft 6.4.1), and resigns when they stop. It
-// is the failure detector: a node is down when the last lease granted to it has run out, with its stop time. Decisions
-// about shards wait until the leases of earlier terms have run out ("settled"). What the run needs next (roster,
-// phases, judging) is lifecycle.ts.
+// The coordinator's periodic work: sending heartbeats, acknowledging status reports, maintaining its lease, and
+// detecting failures. It acts only while a majority has acknowledged a heartbeat sent within the lease (Gray and
+// Cheriton 1989; Raft 6.4.1), and resigns otherwise. A node is down once its last lease and its stop time have elapsed,
+// and shard decisions wait until all leases of earlier terms have expired ("settled"). Roster, phases and evaluation
+// are in lifecycle.ts.
 
 import { append } from './append.ts';
 import { lead } from './clock.ts';
@@ -12,22 +12,19 @@ import { type EntryBodies, GAVE_BACK, type Heartbeat, type Message, type NodeId 
 import { quorumValue } from './quorum.ts';
 import { type LeaderState, type NodeState, swarmNow } from './state.ts';
 
-/**
- * Clocks may run 1 % apart on both ends: the lease a coordinator relies on is that much shorter than what its voters
- * promise.
- */
+/** Clocks may drift by 1% at each end, so the coordinator relies on a correspondingly shorter lease than its voters promise. */
 const LEASE_SAFETY = 0.97;
 
-/** How long after it was asked for, a voter's word lets a coordinator act. */
+/** Returns how long the coordinator may act after sending a message that a voter acknowledged. */
 export const actsForMs = ({ config }: NodeState): number => config.timing.leaseMs * LEASE_SAFETY;
 
-/** Heartbeats remembered for echoes; at one a second more than any lease. */
+/** Number of heartbeat send times kept for matching acknowledgments. At one per second, this outlasts any lease. */
 const HEARTBEATS_KEPT = 64;
 
 /**
- * The latest moment at which a lease may have been granted under a decision that this node does not know. Usually that is
- * now, because the predecessor's last decisions may have reached other nodes only. If the predecessor handed over, the
- * entry in which it did so came after all its decisions, and only the terms before it are in doubt.
+ * Returns the latest time at which a lease may have been granted under a decision unknown to this node. Usually that is
+ * now, because the predecessor's last decisions may have reached only other nodes. If the predecessor handed over, its
+ * handover entry follows all its decisions, so only earlier terms are uncertain.
  */
 function unknownLeasesUntilMs({ chain, coordinators, facts, nowMs, supersededMs }: NodeState, term: number): number {
   if (term === 1) return Number.NEGATIVE_INFINITY;
@@ -42,7 +39,7 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
   const { ownerLeaseMs, stopMs, downMarginMs } = config.timing;
   const settledAtMs = Math.max(nowMs, unknownLeasesUntilMs(state, term) + ownerLeaseMs + stopMs + downMarginMs);
   const echoedMs = new Map<NodeId, number>();
-  // Votes were promises made after the campaign was sent: they are the first acknowledgements.
+  // Votes are promises made after the vote request was sent, so they count as the first acknowledgments.
   for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) echoedMs.set(voter, campaignSentMs);
   state.leader = {
     term,
@@ -78,22 +75,22 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
   effects.report.push({ event: 'became-coordinator', term });
 }
 
-/** Until when this coordinator may act: the majority's oldest echo plus the lease. */
+/** Returns when this coordinator's lease expires: the oldest acknowledgment of the majority plus the lease. */
 export function actingUntilMs(state: NodeState, leader: LeaderState): number {
   const echoedMs = (voter: NodeId): number =>
     voter === state.config.self ? Number.POSITIVE_INFINITY : (leader.echoedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
   return quorumValue(state.chain.committee, echoedMs) + actsForMs(state);
 }
 
-/** Elected and not resigned. Whether it may decide anything is another question. */
+/** Returns whether this node was elected and has not resigned. See isActingLeader for whether it may make decisions. */
 export const isLeading = ({ leader }: NodeState): boolean => leader !== null && !leader.resigned;
 
-/** P1: leading, not resigned, not superseded, and within the majority's lease. */
+/** Returns whether this node may make decisions (P1): it leads, has not resigned or been superseded, and holds the majority's lease. */
 export function isActingLeader(state: NodeState): boolean {
   const { leader, coordinator } = state;
   if (leader === null || leader.resigned || coordinator === null) return false;
   if (coordinator.node !== state.config.self || coordinator.term !== leader.term) return false;
-  // Echoes only get younger, so the time that was worked out for this committee holds until it has passed.
+  // Acknowledgment times only increase, so the expiry computed for this committee stays valid until it passes.
   if (leader.actsFor === state.chain.committee && state.nowMs < leader.actsUntilMs) return true;
   leader.actsFor = state.chain.committee;
   leader.actsUntilMs = actingUntilMs(state, leader);
@@ -103,7 +100,7 @@ export function isActingLeader(state: NodeState): boolean {
 export const hearsCoordinator = (state: NodeState): boolean =>
   isActingLeader(state) || state.nowMs - state.election.heardMs < state.config.timing.leaseMs;
 
-/** Leads no longer: heartbeats stop, the others elect a successor when the lease that they promised has run out. */
+/** Steps down. Heartbeats stop, and the voters elect a successor once their promised lease expires. */
 export function resign(state: NodeState, effects: Effects, leader: LeaderState, reason: string): void {
   leader.resigned = true;
   effects.report.push({ event: 'lost-coordination', term: leader.term, reason });
@@ -121,7 +118,7 @@ export function sendHeartbeat(state: NodeState, effects: Effects, leader: Leader
     if (to !== state.config.self && !state.facts.byes.has(to)) effects.send.push({ to, message });
 }
 
-/** An older echo means that the node does not hear the coordinator, even if the coordinator hears it. */
+/** An older acknowledgment means that the node is not receiving heartbeats, even if its reports arrive. */
 const isRecentEcho = ({ config: { timing }, nowMs }: NodeState, echoedMs: number): boolean =>
   nowMs - echoedMs <= timing.leaseMs + timing.statusReportMs - timing.heartbeatMs;
 
@@ -133,20 +130,20 @@ export function noteExit({ facts, leader, nowMs }: NodeState, node: NodeId): voi
   if (hello !== undefined) leader?.exits.set(node, { incarnation: hello.body.incarnation, atMs: nowMs });
 }
 
-/** When the node's process exited, unless it has been started again. */
+/** Returns when the node's process exited, or null if it has not or has restarted. */
 function exitedMs({ facts }: NodeState, leader: LeaderState, node: NodeId): number | null {
   const exit = leader.exits.get(node);
   return exit !== undefined && exit.incarnation === facts.hellos.get(node)?.body.incarnation ? exit.atMs : null;
 }
 
-/** Whether this status report's sender may run load for another lease. */
+/** Returns whether the sender of a status report may run load for another lease. */
 function grants(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: number): boolean {
   if (!state.chain.roster.has(from) || state.chain.down.has(from) || exitedMs(state, leader, from) !== null) return false;
-  // A node that does not hear the coordinator gets no lease, so that a one-way partition also ends in `down`.
+  // A node that receives no heartbeats gets no lease, so that an asymmetric partition also ends in `down`.
   return isRecentEcho(state, echoedMs) && leader.term === state.coordinator?.term;
 }
 
-/** Nodes that nobody can ask for their windows any more: counted out, or gone by their own word before the end. */
+/** Returns the nodes whose windows can no longer be requested: those declared down, and those that left before the end. */
 export function goneNodes({ chain, facts }: NodeState): ReadonlySet<NodeId> {
   if (facts.byes.size === 0 || chain.phase === 'sealed') return chain.down;
   return new Set([...chain.down, ...facts.byes]);
@@ -180,30 +177,28 @@ export function onStatusReport(
   });
 }
 
-/**
- * How long `node` has been without a lease beyond the point where it must have stopped; negative while it may be
- * running.
- */
+/** Returns the time since `node` must have stopped its load for lack of a lease. Negative while it may still be running. */
 function overdueMs(state: NodeState, leader: LeaderState, node: NodeId): number {
   const { ownerLeaseMs, stopMs, downMarginMs } = state.config.timing;
   const grantedMs = leader.grantedMs.get(node) ?? leader.sinceMs;
-  // Workers end with their node's process.
+  // Workers exit with their node's process.
   const endedMs = Math.min(grantedMs + ownerLeaseMs, exitedMs(state, leader, node) ?? Number.POSITIVE_INFINITY);
   return state.nowMs - endedMs - (stopMs + downMarginMs);
 }
 
-/** A node that released its claims or said bye has stopped its load by its own word. */
+/** A node that released its claims or appended `bye` has declared that its load is stopped. */
 export const hasLeft = (state: NodeState, node: NodeId): boolean => state.facts.leaving.has(node) || state.facts.byes.has(node);
 
-/** Members that were just added count as granted a lease now: only later silence makes them overdue. */
+/** Treats new members as if they had just been granted a lease, so that only later silence makes them overdue. */
 export function noteAdmitted(state: NodeState, leader: LeaderState, nodes: readonly NodeId[]): void {
   for (const node of nodes) leader.grantedMs.set(node, state.nowMs);
 }
 
-/** Counts out who is overdue or has left, once the leases of earlier terms have run out. */
+/** Declares overdue and departed nodes down, once the leases of earlier terms have expired. */
 export function declareDown(state: NodeState, effects: Effects, leader: LeaderState): void {
   if (state.nowMs < leader.settledAtMs || state.chain.phase === 'sealed') return;
-  // The leases of a lost region end within one reporting period. Waiting for that makes one decision of them.
+  // The leases of a lost region expire within one reporting interval. Waiting for that interval combines them into one
+  // decision.
   const patienceMs = isLargeSwarm(state.config) ? state.config.timing.statusReportMs : 0;
   const nodes: EntryBodies['down']['nodes'][number][] = [];
   let isDue = false;
@@ -218,7 +213,7 @@ export function declareDown(state: NodeState, effects: Effects, leader: LeaderSt
   if (isDue) append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, nodes });
 }
 
-/** Periodic part of coordination. Returns when it wants to be called next. */
+/** Periodic coordinator work. Returns the time of the next wakeup. */
 export function leaderTick(state: NodeState, effects: Effects): number {
   const { leader } = state;
   if (leader === null || leader.resigned) return Number.POSITIVE_INFINITY;
@@ -230,9 +225,9 @@ export function leaderTick(state: NodeState, effects: Effects): number {
     resign(state, effects, leader, `the scenario cannot be loaded here: ${state.planFailed}`);
     return Number.POSITIVE_INFINITY;
   }
-  // Of a sealed run only the verdict is left, and who asks for it needs no majority.
+  // A sealed run only has its verdict left to serve, which needs no majority.
   if (!isActingLeader(state) && state.chain.phase !== 'sealed') {
-    resign(state, effects, leader, 'no majority answered within the lease');
+    resign(state, effects, leader, 'no majority responded within the lease');
     return Number.POSITIVE_INFINITY;
   }
   if (state.nowMs >= leader.nextHeartbeatMs) sendHeartbeat(state, effects, leader);

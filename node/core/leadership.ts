@@ -1,6 +1,7 @@
-// Works out from the log who was elected in each term. A lead is judged by the committee that is in force at its base,
-// and a committee is in force only if a coordinator decided it and the previous one accepted it. So every term goes back
-// to the founder, no former coordinator can elect itself, and the result depends on the set of entries alone (P2, P7).
+// Derives from the log which node was elected in each term. A `lead` entry is validated against the committee in force
+// at its base, and a committee is in force only if a coordinator decided it and the previous committee accepted it.
+// Every term therefore traces back to the founder, no former coordinator can elect itself, and the result depends only
+// on the set of entries (P2, P7).
 
 import { type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
 import type { Committee, DecisionRef, NodeId } from './messages.ts';
@@ -14,7 +15,7 @@ export interface Coordinator {
 
 interface InForce {
   readonly committee: Committee;
-  /** The decision that made it; null for the founder alone. */
+  /** The decision that established it, or null for the founder alone. */
   readonly decision: DecisionRef | null;
 }
 
@@ -23,7 +24,7 @@ export function hasVotes(facts: Facts, committee: Committee, term: number, candi
   return membersOf(committee).has(candidate) && hasQuorum(committee, (voter) => votes?.get(voter)?.candidate === candidate);
 }
 
-/** Whether a majority of the old and of the new voters has accepted the joint committee of that decision. */
+/** Returns whether majorities of both the old and the new voters have accepted the joint committee of that decision. */
 export function isAccepted(facts: Facts, joint: Committee, decision: DecisionRef | null): boolean {
   const acceptances = decision === null ? undefined : facts.acceptances.get(refKey(decision));
   return hasQuorum(joint, (voter) => acceptances?.has(voter) === true);
@@ -38,7 +39,10 @@ function mayFollow(facts: Facts, { committee, decision }: InForce, next: Committ
   return isJoint(next) ? isSameList(next.outgoing, committee.outgoing) : isAccepted(facts, committee, decision);
 }
 
-/** `known` remembers the answers by decision, null where one is missing or invalid, so that many leads cost one walk. */
+/**
+ * Returns the committee in force at `base`. `known` memoizes results by decision (null if missing or invalid), so that
+ * many leads cost one traversal.
+ */
 function committeeAt(
   facts: Facts,
   elected: ReadonlyMap<number, Coordinator>,
@@ -49,7 +53,7 @@ function committeeAt(
   const path: DecisionEntry[] = [];
   let key = keyOf(base);
   while (!known.has(key)) {
-    // This also ends a circle of references.
+    // This also terminates a reference cycle.
     known.set(key, null);
     const entry = facts.decisions.get(key);
     if (entry === undefined || elected.get(entry.body.term)?.node !== entry.author) return null;
@@ -65,7 +69,7 @@ function committeeAt(
   return inForce;
 }
 
-/** The elected coordinators by ascending term. */
+/** Returns the elected coordinators by ascending term. */
 export function coordinatorsIn(facts: Facts, founder: NodeId): Map<number, Coordinator> {
   const elected = new Map<number, Coordinator>();
   const known = new Map<string, InForce | null>([['', { committee: firstCommittee(founder), decision: null }]]);

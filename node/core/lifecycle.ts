@@ -1,7 +1,7 @@
-// The run as the coordinator moves it on: seal the roster when everybody expected is there and a manifest is, start
-// when all claims are ready, admit joiners, end for one of the listed reasons, wait for every window that will come,
-// have the verdict written, seal. Every wait here has an end (P5). Decisions are entries; what nodes do about them is
-// owner.ts.
+// Advances the run through its phases on the coordinator. It seals the roster once the expected nodes and a manifest
+// are present, starts when all claims are ready, admits joiners, ends the load, collects the remaining windows,
+// requests the verdict, and seals the run. Every wait has a deadline (P5). Decisions are log entries, and owner.ts acts
+// on them.
 
 import type { ExitName } from '../base/errors.ts';
 import type { Plan } from '../plan/plan-types.ts';
@@ -21,12 +21,12 @@ import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } from './state.ts';
 import { noteDepartures, windowsMissing } from './windows.ts';
 
-/** A review looks at every node, so a large swarm gets fewer of them. Decisions wait for the next review. */
+/** A review examines every node, so a large swarm is reviewed less often. Decisions wait for the next review. */
 const REVIEW_MS = { small: 20, large: 200 } as const;
-/** Each roster decision makes every node compute the assignment again, so a large swarm admits joiners in batches. */
+/** Each roster decision makes every node recompute the assignment, so a large swarm admits joiners in batches. */
 const ADMISSION_MS = 5000;
 
-/** Exit that a reason implies; 'completed' is judged by thresholds and health (verdict.ts). */
+/** The exit status for each end reason. For 'completed', thresholds and generator health decide (verdict.ts). */
 export const EXIT_OF_REASON: Readonly<Record<EndReason, ExitName>> = {
   completed: 'pass',
   stopped: 'stoppedByOperator',
@@ -90,7 +90,8 @@ const liveLoadNodes = (state: NodeState): NodeId[] =>
     .map((member) => member.node);
 
 /**
- * What ends a run in any phase before draining: the operator, the clock, an abort, lost nodes under a strict policy.
+ * Checks the end conditions that apply in every phase before draining: operator stop, time limit, abort, and node loss
+ * under a strict policy.
  */
 function commonEnd(state: NodeState, leader: LeaderState): { reason: EndReason; message: string } | null {
   const { manifest } = state.chain;
@@ -110,8 +111,7 @@ function lossEnd(
   const lost = [...state.chain.down].filter((node) => state.chain.roster.get(node)?.role === 'load');
   if (lost.length === 0) return null;
   if (liveLoadNodes(state).length === 0) return { reason: 'node-lost', message: 'every load node was lost' };
-  // Who gave its shards back before it went took nothing with it, also once it says hello again and its release is
-  // void.
+  // A node that released its shards before leaving is not a loss, even after a new hello has voided its release.
   const missed = lost.filter((node) => state.chain.silentMs.get(node) !== GAVE_BACK);
   if (missed.length === 0) return null;
   if (policy.kind === 'fail') return { reason: 'node-lost', message: `${missed.length} node(s) lost, and onNodeLoss is fail` };
@@ -129,7 +129,7 @@ function lossEnd(
     : null;
 }
 
-/** Cores before shards: more machines, or larger ones, are what most people need to hear. */
+/** Explains why shards cannot be placed. It reports cores first, because most users need more or larger machines. */
 function misfitText(state: NodeState, plan: Plan, unplaceable: Assignment['unplaceable']): string {
   const neededMillicores = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
   const thereMillicores = liveLoadNodes(state).reduce(
@@ -144,7 +144,7 @@ function misfitText(state: NodeState, plan: Plan, unplaceable: Assignment['unpla
   return `the nodes are too small: ${cores(neededMillicores)} cores needed at the peak, ${cores(thereMillicores)} available; ${example}`;
 }
 
-/** Null when every live load node has everything it owns ready for the latest decision. */
+/** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
 function notReady(state: NodeState): { reason: EndReason; message: string } | 'waiting' | null {
   const { plan, assignment } = state;
   if (state.planFailed !== null) return { reason: 'setup-failed', message: state.planFailed };
@@ -162,12 +162,9 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
   return waiting ? 'waiting' : null;
 }
 
-/**
- * Decides T0. Nobody may start load before the leases of earlier terms have run out: T0 any earlier would be a late
- * start for everybody.
- */
+/** Decides T0. No node may start load before the leases of earlier terms expire, so an earlier T0 would make every node start late. */
 function start(state: NodeState, effects: Effects, leader: LeaderState, leadMs: number, message: string): void {
-  // Nodes learn that from the answer to their next status report.
+  // Nodes learn that the leases have expired from their next status acknowledgment.
   const unsettledMs = Math.max(
     0,
     leader.settledAtMs - state.nowMs + (leader.settledAtMs > leader.sinceMs ? state.config.timing.statusReportMs : 0),
@@ -196,9 +193,9 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
   }
 }
 
-/** Joiners get what has not started, far enough ahead that no lease of an older decision can still cover it. */
+/** Admits joiners. They receive only shards that start far enough in the future that no lease under an older decision can cover them. */
 function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): void {
-  // Before the start, every admission makes all nodes confirm again that they are ready.
+  // Before the start, each admission makes all nodes confirm their readiness again.
   if (isLargeSwarm(state.config) && (state.chain.phase === 'claiming' || state.nowMs < leader.admittedMs + ADMISSION_MS)) return;
   const joiners = applicants(state).filter(({ node }) => node !== state.config.self && isResponsive(state, leader, node));
   if (joiners.length === 0) return;
@@ -220,12 +217,18 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
   const lost = lostTerm(state);
   const ended = lost === null ? commonEnd(state, leader) : lossEnding(lost);
   if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
-  // Who cannot load the plan resigns, and must not have moved everybody's start before.
+  // A coordinator that cannot load the plan resigns, and must not move T0 before it does.
   if (plan === null || chain.t0SwarmMs === null) return;
-  // T0 was decided on the clock of a coordinator that was lost before this node could read it: on this node's it may be
-  // any moment, hours off.
+  // T0 refers to the clock of a coordinator that was lost before this node synchronized with it. On this node's clock,
+  // it could be hours off.
   if (chain.startTerm !== null && chain.startTerm < leader.term && chain.startTerm > leader.clockTerm) {
-    return start(state, effects, leader, state.config.timing.startLeadMs, 'the clock that T0 was decided on was lost with its coordinator');
+    return start(
+      state,
+      effects,
+      leader,
+      state.config.timing.startLeadMs,
+      'T0 was reset because the coordinator whose clock defined it was lost',
+    );
   }
   if (swarmNow(state) >= chain.t0SwarmMs + plan.durationMs) {
     end(state, effects, leader, 'completed', 'the planned load is complete');
@@ -234,7 +237,7 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
 
 function draining(state: NodeState, effects: Effects, leader: LeaderState): void {
   const reason = state.chain.endReason ?? 'completed';
-  // A coordinator that went missing shortly before the planned end has its full time to return.
+  // A coordinator that disappeared shortly before the planned end still gets its full timeout to return.
   if (reason === 'completed' && leader.judge === 'no' && absentTerms(state).length > 0) {
     const lost = lostTerm(state);
     if (lost !== null) end(state, effects, leader, 'coordinator-lost', lossEnding(lost).message);
@@ -253,8 +256,8 @@ function draining(state: NodeState, effects: Effects, leader: LeaderState): void
 }
 
 /**
- * Moves the run on while this node acts as coordinator; one decision at a time, so that each builds on the one before.
- * Returns when it wants to be called next.
+ * Advances the run while this node is the acting coordinator, one decision at a time so that each builds on the
+ * previous one. Returns the time of the next wakeup.
  */
 export function lifecycleTick(state: NodeState, effects: Effects): number {
   const { leader } = state;
@@ -269,7 +272,7 @@ export function lifecycleTick(state: NodeState, effects: Effects): number {
   return Math.max(leader.nextReviewMs, plannedEndMs(state));
 }
 
-/** When the plan or the time limit ends the run, whichever comes first, on this node's clock. */
+/** Returns the local time at which the plan or the time limit ends the run, whichever is earlier. */
 function plannedEndMs({ chain, plan, clock, manifestSeenMs, leave }: NodeState): number {
   if (chain.phase !== 'running' || chain.t0SwarmMs === null || plan === null || leave !== 'no') return Number.POSITIVE_INFINITY;
   const limitMs = manifestSeenMs + (chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY);

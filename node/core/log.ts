@@ -1,29 +1,27 @@
-// The assignment log's storage rules: one hash-chained log per author, their union is the swarm's log. Decides what is
-// accepted, what waits for its predecessor and what is refused; never looks into bodies (view.ts does). Signatures were
-// checked outside. Every rule is independent of arrival order, so equal sets stay equal (P2); the one exception, a
-// forked author, is a broken node and is counted.
+// Storage rules of the swarm's log, which is the union of one hash-chained log per author. Decides whether an entry is
+// accepted, buffered until its predecessor arrives, or rejected; it does not inspect bodies, and the caller has
+// verified signatures. Every rule is independent of arrival order, so equal sets of entries give equal logs (P2). The
+// only exception is a forked log, which indicates a faulty node and is counted.
 
 import { assert } from '../base/assert.ts';
 import { BOUNDS } from './config.ts';
 import type { Entry, NodeId } from './messages.ts';
 
 export interface LogState {
-  /** entries[seq - 1]; contiguous by construction. */
+  /** Each author's entries, at index seq - 1. Contiguous by construction. */
   readonly authors: Map<NodeId, Entry[]>;
   /** Entries that arrived before their predecessor, by author and seq. */
   readonly pending: Map<NodeId, Map<number, Entry>>;
   pendingCount: number;
   lamport: number;
   size: number;
-  /**
-   * XOR over all entries' hashes: equal sets have equal digests; 32 bits are enough for a hint that is checked again.
-   */
+  /** XOR of all entry hashes, so equal sets have equal digests. 32 bits suffice, because the digest is only a hint. */
   digest: number;
 }
 
 /**
- * Nobody gets here honestly. An entry beyond is kept but does not set this node's clock, or one hostile author could
- * push it to where nobody accepts it.
+ * No honest node reaches this value. An entry beyond it is stored but does not advance the local Lamport clock, or one
+ * malicious author could push the clock to values that no node accepts.
  */
 const LAMPORT_FOLLOWED_MAX = 2 ** 48;
 
@@ -31,7 +29,7 @@ export type Refusal = 'too-many-authors' | 'too-many-entries' | 'broken-chain' |
 
 export const createLog = (): LogState => ({ authors: new Map(), pending: new Map(), pendingCount: 0, lamport: 0, size: 0, digest: 0 });
 
-/** Highest contiguous seq held of `author`; 0 when nothing is held. */
+/** Returns the highest contiguous seq held for `author`, or 0. */
 export const heldSeq = (log: LogState, author: NodeId): number => log.authors.get(author)?.length ?? 0;
 
 export const entryAt = (log: LogState, author: NodeId, seq: number): Entry | undefined => log.authors.get(author)?.[seq - 1];
@@ -63,7 +61,7 @@ function hold(log: LogState, entry: Entry): Refusal | null {
   return null;
 }
 
-/** Moves what waited for its predecessor into the log. Returns a refusal when a waiting entry turns out not to fit. */
+/** Moves buffered entries into the log once their predecessor is present. Returns a rejection if one of them is invalid. */
 function drain(log: LogState, author: NodeId, entries: Entry[], accepted: Entry[]): Refusal | null {
   const waiting = log.pending.get(author);
   if (waiting === undefined) return null;
@@ -85,10 +83,7 @@ function drain(log: LogState, author: NodeId, entries: Entry[], accepted: Entry[
   return refusal;
 }
 
-/**
- * Adds one entry. Appends to `accepted` everything that became part of the log by it, in chain order. Duplicates are
- * silent.
- */
+/** Adds one entry, and appends to `accepted` every entry that joins the log as a result, in sequence. Duplicates are ignored. */
 export function ingest(log: LogState, entry: Entry, accepted: Entry[]): Refusal | null {
   let entries = log.authors.get(entry.author);
   if (entries === undefined) {
@@ -111,17 +106,17 @@ export function ingest(log: LogState, entry: Entry, accepted: Entry[]): Refusal 
   return drain(log, entry.author, entries, accepted);
 }
 
-/** Header of the author's next own entry: chained to its last one, later than everything it has seen. */
+/** Returns the header of the author's next entry: chained to its last one, with a Lamport time after every entry seen. */
 export function nextHeader(log: LogState, author: NodeId): { author: NodeId; seq: number; prev: string; lamport: number } {
   const entries = log.authors.get(author);
   const last = entries?.[entries.length - 1];
   return { author, seq: (last?.seq ?? 0) + 1, prev: last?.hash ?? '', lamport: Math.max(log.lamport, last?.lamport ?? 0) + 1 };
 }
 
-/** Adds an own, freshly sealed entry; it must fit. */
+/** Appends a newly sealed local entry, and asserts that it continues the chain. */
 export function appendOwn(log: LogState, entry: Entry): void {
   const entries = log.authors.get(entry.author) ?? [];
   log.authors.set(entry.author, entries);
-  assert(entry.seq === entries.length + 1 && chainRefusal(entries, entry) === null, 'own entry does not continue own log');
+  assert(entry.seq === entries.length + 1 && chainRefusal(entries, entry) === null, 'a local entry does not continue the local log');
   push(log, entries, entry);
 }

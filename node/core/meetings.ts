@@ -1,7 +1,6 @@
-// Which meetings exist, from the `meeting` entries of nodes that are in the run. The log keeps what everybody wrote;
-// whether an author is in the roster is a question to the chain, so the answer is worked out here, from both, whenever
-// either has changed. Among several facts of one meeting (its provisioning moved) the latest by (lamport, author)
-// counts, on every node alike.
+// Derives the set of provisioned meetings from the `meeting` entries of roster members. The result depends on both the
+// log and the chain, so it is recomputed when either changes. If a meeting has several entries because its provisioning
+// moved to another node, every node uses the latest by (lamport, author).
 
 import type { MeetingFacts, NodeId } from './messages.ts';
 import type { Meetings, MeetingsCache, NodeState } from './state.ts';
@@ -21,7 +20,7 @@ function gather(state: NodeState): MeetingsCache {
   return { facts, torndown, entries: state.facts.meetings.length, roster: state.chain.roster };
 }
 
-/** Meetings by index, with who provisioned them, and those torn down. */
+/** Returns the meetings by index, each with the node that provisioned it, and the set of those torn down. */
 export function meetingsIn(state: NodeState): Meetings {
   const known = state.meetings;
   if (known !== null && known.entries === state.facts.meetings.length && known.roster === state.chain.roster) return known;

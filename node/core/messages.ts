@@ -1,21 +1,21 @@
-// Everything nodes say to one another: log entries, what goes by gossip, and what goes on direct streams. Plain data
-// only; node/wire encodes it, node/adapters carries it, log.ts and its neighbours judge it. Times named swarmMs are in
-// the coordinator's clock; all others belong to the sender's clock and are only ever echoed back to it. A change here
-// is a wire change: bump WIRE_VERSION.
+// Defines the swarm protocol's data types: log entries, gossip messages and direct messages. node/wire encodes them,
+// node/adapters transports them, and the core validates them. Fields named swarmMs are in swarm time; other times are
+// on the sender's clock and are only echoed back to it. Any change here changes the wire format and requires a new
+// WIRE_VERSION.
 
 import type { ExitName } from '../base/errors.ts';
 import type { ScaleOrder, ShardId } from '../plan/plan-types.ts';
 
 export const WIRE_VERSION = 2;
 
-/** libp2p PeerId in its string form; in the simulator any short string. */
+/** A libp2p PeerId in string form, or any short string in the simulator. */
 export type NodeId = string;
-/** Lower-case hex sha-256 of an entry's content (without its signature). */
+/** Lower-case hex SHA-256 of an entry's content, excluding its signature. */
 export type EntryHash = string;
 
 /**
- * What a node is in the run for. Load nodes claim shards. Witnesses (seeds) claim none, and vote. Scouts stand inside the
- * system under test: they claim none either, have windows, and never vote. On the wire: wire/node-role.ts.
+ * A node's role in the run. Load nodes claim shards. Witnesses (seeds) vote but claim no shards. Scouts run inside the
+ * system under test and produce windows, but neither claim shards nor vote. See wire/node-role.ts for the encoding.
  */
 export type NodeRole = 'load' | 'witness' | 'scout';
 
@@ -23,15 +23,15 @@ export interface Capabilities {
   readonly types: readonly string[];
   readonly cores: number;
   readonly memoryMb: number;
-  /** Load the node accepts at once, in thousandths of a core, over all its workers. 0 for all but load nodes. */
+  /** Load capacity across all workers, in thousandths of a core. 0 except on load nodes. */
   readonly capacityMillicores: number;
-  /** region, vendor, and whatever --label gave; scenarios constrain on them and reports break down by them. */
+  /** `region`, `vendor`, and any labels from --label. Scenarios use them as constraints, and reports group by them. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
 /**
- * A decision is a coordinator's entry (roster, down, committee, phase) that changes who may run what; decisions form one chain
- * across terms (see chain.ts).
+ * Reference to a decision: a coordinator's entry (roster, down, committee, phase) that changes which node may run what.
+ * Decisions form one chain across terms (see chain.ts).
  */
 export interface DecisionRef {
   readonly author: NodeId;
@@ -46,13 +46,13 @@ export interface RosterMember {
   readonly capabilities: Capabilities;
 }
 
-/** Who votes. `outgoing` is empty unless the membership is changing; then a quorum needs a majority of both lists. */
+/** The voters. `outgoing` is empty except during a membership change, when a quorum needs a majority of both lists. */
 export interface Committee {
   readonly voters: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
 }
 
-/** How far a chain of decisions reaches: the term of its coordinator and the number of decisions. Later terms rank first. */
+/** The extent of a chain of decisions: its coordinator's term and its number of decisions. Compared by term first. */
 export interface ChainPosition {
   readonly term: number;
   readonly length: number;
@@ -61,20 +61,20 @@ export interface ChainPosition {
 export interface Manifest {
   readonly runId: string;
   readonly scenarioName: string;
-  /** Content address of the scenario bundle (blob), and of the plan it must expand to. */
+  /** Content hashes of the scenario bundle (blob) and of the plan that it must expand to. */
   readonly bundleHash: string;
   readonly planHash: string;
   /** The number of shards of each group, chosen for the expected nodes. Without it, the plan's own numbers apply. */
   readonly stripes?: readonly number[];
-  /** host:port patterns the nodes may send load to; a node refuses any other (P7). */
+  /** host:port patterns that nodes may send load to. Nodes reject all other targets (P7). */
   readonly targets: readonly string[];
   readonly onNodeLoss: NodeLossPolicy;
   readonly onCoordinatorLoss: 'terminate' | 'reelect';
-  /** The whole run, from manifest to sealed, ends within this many ms: guarded locally on every node (exit 115). */
+  /** Time limit for the whole run, from manifest to seal. Every node enforces it locally (exit 115). */
   readonly wallMsMax: number;
-  /** The coordinator ends the run before the machines have cost more, US dollars (exit 115). Left out = no limit. */
+  /** Cost limit in US dollars. The coordinator ends the run before the instances exceed it (exit 115). Unlimited if omitted. */
   readonly costUsdMax?: number;
-  /** Meetings and data must be ready within this time after the roster is sealed, else exit 100. */
+  /** Meetings and data must be ready within this time after the roster is sealed, or the run exits with code 100. */
   readonly setupMsMax: number;
   readonly submittedWallMs: number;
 }
@@ -84,7 +84,10 @@ export type NodeLossPolicy =
   | { readonly kind: 'tolerate'; readonly percent: number }
   | { readonly kind: 'fail' };
 
-/** What only the operator may order; signed with the operator's key over its dag-cbor. */
+/**
+ * A command that only the operator may issue, signed with the operator's key over its DAG-CBOR encoding. The wire field
+ * `order` holds the command's type.
+ */
 export type Order =
   | { readonly order: 'manifest'; readonly manifest: Manifest }
   | { readonly order: 'stop'; readonly runId: string; readonly mode: 'drain' | 'now'; readonly reason: string }
@@ -96,8 +99,8 @@ export interface SignedOrder {
 }
 
 /**
- * What a node itself says about faults travels as a `fault` order with a signature of zeros. So it fits version 1, where
- * an order that the operator did not sign is passed on and changes nothing.
+ * Wraps a node's fault report as a `fault` command with an all-zero signature. This is compatible with wire version 1,
+ * in which a command without the operator's signature is forwarded and ignored.
  */
 export const asWord = (runId: string, fault: unknown): SignedOrder => ({
   order: { order: 'fault', runId, fault },
@@ -105,11 +108,11 @@ export const asWord = (runId: string, fault: unknown): SignedOrder => ({
 });
 export const isWordEntry = (entry: Entry): boolean => entry.kind === 'fault' && entry.body.signature.every((byte) => byte === 0);
 
-/** Phases in the order they are passed; 'forming' is the absence of a roster. */
+/** Phases in chronological order. 'forming' means that there is no roster yet. */
 export const PHASES = ['forming', 'claiming', 'running', 'draining', 'sealed'] as const;
 export type Phase = (typeof PHASES)[number];
 
-/** Why a run ended; the verdict is computed from it and from the thresholds. */
+/** The reason why a run ended. The verdict is computed from it and from the thresholds. */
 export type EndReason =
   | 'completed'
   | 'stopped'
@@ -133,19 +136,19 @@ export interface Claim {
 
 export interface MeetingFacts {
   readonly meeting: number;
-  /** Values saved from the provisioning response, by the names the scenario gave. */
+  /** Values captured from the provisioning response, by the names given in the scenario. */
   readonly values: Readonly<Record<string, string>>;
 }
 
 /**
- * In a `down`: the node stopped its load, released its claims and left. That is no loss, so its shards move on under
- * any loss policy.
+ * The `silentMs` value in a `down` decision for a node that stopped its load, released its claims and left. This is not
+ * a loss, so its shards are reassigned under any loss policy.
  */
 export const GAVE_BACK = -1;
 
 /** Entry bodies by kind. */
 export interface EntryBodies {
-  /** First entry of every author, and again when its addresses or capabilities change or it comes back after `down`. */
+  /** The first entry of every author. Repeated when its addresses or capabilities change, or when it returns after `down`. */
   readonly hello: {
     readonly incarnation: number;
     readonly voter: boolean;
@@ -154,64 +157,64 @@ export interface EntryBodies {
     readonly addresses: readonly string[];
     readonly version: string;
   };
-  /** A durable promise: at most one a term and author. */
+  /** A durable vote. At most one per term and author. */
   readonly vote: { readonly term: number; readonly candidate: NodeId };
   /**
-   * The author won `term`; `base` is the last decision of earlier terms that it builds on. The entry is effective once
-   * the log has matching votes from a quorum of the committee that is in force at `base`.
+   * The author won `term`, and builds on `base`, the last decision of earlier terms. The entry takes effect once the
+   * log has matching votes from a quorum of the committee in force at `base`.
    */
   readonly lead: { readonly term: number; readonly base: DecisionRef | null };
   /**
-   * Decision: the first one seals the run's members and names its manifest entry; later ones add joiners or let `down`
-   * nodes return.
+   * Decision: the first one seals the run's membership and references its manifest entry. Later ones add joiners or
+   * readmit `down` nodes.
    */
   readonly roster: {
     readonly term: number;
     readonly previous: DecisionRef | null;
     readonly manifest: DecisionRef | null;
     readonly add: readonly RosterMember[];
-    /** Shards starting before this moment (ms from T0) stay where they are; Infinity is written as -1 = none move. */
+    /** Shards that start before this time (ms from T0) stay where they are. -1 encodes Infinity: no shard moves. */
     readonly movableFromMs: number;
   };
   /**
-   * Decision: these nodes have not been heard for their owner lease plus stop time, or gave their claims back (`silentMs`
-   * is GAVE_BACK); their shards move on.
+   * Decision: these nodes were silent for their owner lease plus stop time, or released their claims (`silentMs` is
+   * RELEASED_SHARDS). They lose their shards.
    */
   readonly down: {
     readonly term: number;
     readonly previous: DecisionRef | null;
     readonly nodes: readonly { readonly node: NodeId; readonly silentMs: number }[];
   };
-  /** Decision: who votes from here on. */
+  /** Decision: the committee from this point on. */
   readonly committee: Committee & { readonly term: number; readonly previous: DecisionRef | null };
-  /** A voter holds the joint committee decision at this position, and will vote for no candidate that lacks it. */
+  /** A voter holds the joint committee decision at this position, and will not vote for a candidate that lacks it. */
   readonly accept: ChainPosition & { readonly decision: DecisionRef };
-  /** The author led `term`, was replaced, and is in touch with the swarm again. */
+  /** The author led `term`, was replaced, and has reconnected to the swarm. */
   readonly returned: { readonly term: number };
   readonly manifest: SignedOrder;
   readonly stop: SignedOrder;
   readonly scale: SignedOrder;
   readonly fault: SignedOrder;
-  /** "I own these, by that decision." */
+  /** The author claims these shards under that decision. */
   readonly claim: { readonly decision: DecisionRef; readonly claims: readonly Claim[] };
-  /** A node that leaves before the end gave these up: their load has stopped. */
+  /** A node that leaves early has released these claims, and their load has stopped. */
   readonly release: { readonly claims: readonly Claim[]; readonly reason: string };
-  /** `token` is the value of the provisioning owner's claim epoch; teardown is its duty. */
+  /** Meetings that the author provisioned or tore down. The owner of the meeting shard is responsible for teardown. */
   readonly meeting: { readonly facts: readonly MeetingFacts[]; readonly torndown: readonly number[] };
-  /** Everything this node claimed under `decision` can start (or cannot: problem). */
+  /** All of the author's claims under `decision` can start, unless `problem` is set. */
   readonly ready: { readonly decision: DecisionRef; readonly problem: { readonly reason: EndReason; readonly message: string } | null };
-  /** The node's load has stopped for good, its last window is numbered `windowLast` (0 = none). */
+  /** The node's load has stopped permanently. `windowLast` is the number of its last window, or 0 if there is none. */
   readonly done: { readonly windowLast: number; readonly teardownFailures: number };
-  /** Decision, so that a phase that a successor never heard of is void for everybody. */
+  /** Decision: a phase change. As part of the chain, it is void on every node if the coordinator's successor never received it. */
   readonly phase: {
     readonly term: number;
     readonly previous: DecisionRef | null;
     readonly phase: Phase;
-    /** running: T0 in swarm time. Other phases: the moment of the change, in swarm time. */
+    /** In swarm time: T0 for `running`, and the time of the change for other phases. */
     readonly atSwarmMs: number;
     readonly reason: EndReason | null;
     readonly message: string;
-    /** sealed: the exit the whole swarm leaves with. */
+    /** For `sealed`: the exit status of the whole swarm. */
     readonly exit: ExitName | null;
   };
   readonly bye: { readonly reason: string };
@@ -252,10 +255,10 @@ export type EntryDraft = { [K in EntryKind]: EntryHeader & { readonly kind: K; r
 export type Entry = EntryDraft & { readonly hash: EntryHash; readonly sig: Uint8Array };
 export type EntryOf<K extends EntryKind> = Extract<Entry, { kind: K }>;
 
-/** Highest contiguous seq held, by author. */
+/** The highest contiguous seq held, by author. */
 export type VersionVector = Readonly<Record<NodeId, number>>;
 
-/** By gossip: never bulk. */
+/** Messages sent by gossip. Never bulk data. */
 export type Gossip = { readonly type: 'entries'; readonly entries: readonly Entry[] } | Heartbeat;
 
 /** Gossiped to all nodes, and sent directly to voters. */
@@ -266,10 +269,7 @@ export interface Heartbeat {
   readonly swarmMs: number;
 }
 
-/**
- * "Would you (pre) / do you vote for me in this term?" Voters refuse whoever knows a shorter chain of decisions than
- * they do.
- */
+/** Requests a vote, or a pre-vote if `pre` is set. Voters reject a candidate whose chain of decisions is behind theirs. */
 export interface VoteRequest {
   readonly type: 'vote-request';
   readonly term: number;
@@ -278,52 +278,50 @@ export interface VoteRequest {
   readonly chainLength: number;
 }
 
-/** On direct streams, one sender to one receiver, in order while the stream lives. */
+/** Messages on direct streams: point to point, and ordered while the stream lasts. */
 export type Message =
   /**
-   * Anti-entropy, step 1: "since I last told you, I hold these" (all of them when `full`). `digest` covers the whole
-   * vector.
+   * Anti-entropy, step 1: the part of the version vector that changed since the last announcement, or all of it if
+   * `full`. `digest` covers the whole log.
    */
   | { readonly type: 'have'; readonly have: VersionVector; readonly digest: number; readonly full: boolean }
   /**
-   * Step 2: "send me, per author, what follows this seq"; step 3 is `entries`. `full` asks for the whole vector,
-   * digests differ.
+   * Step 2: requests each author's entries after the given seq, which step 3 sends as `entries`. `full` requests the
+   * whole vector because the digests differ.
    */
   | { readonly type: 'want'; readonly after: VersionVector; readonly full: boolean }
   | { readonly type: 'entries'; readonly entries: readonly Entry[] }
   | Heartbeat
-  /** Election, between voters. A granted vote (not a pre-vote) is also an entry, sent with `entries`. */
+  /** Election messages between voters. A granted vote (not a pre-vote) is also a log entry, sent with `entries`. */
   | VoteRequest
   | { readonly type: 'vote-response'; readonly term: number; readonly pre: boolean; readonly granted: boolean; readonly termMax: number }
-  /** From a sole voter that has restarted, and the answer: swarm time as known from the coordinator of `term`. */
+  /** Sent by a sole voter after a restart. The response carries swarm time as learned from the coordinator of `term`. */
   | { readonly type: 'time-request'; readonly sentMs: number }
   | { readonly type: 'time-response'; readonly sentMs: number; readonly term: number; readonly swarmMs: number }
-  /** From every node to its coordinator: acknowledges the last heartbeat heard. */
+  /** Sent by every node to the coordinator. Acknowledges the last heartbeat received. */
   | {
       readonly type: 'status-report';
       readonly term: number;
-      /** Last heartbeat of that term that this node has heard. */
+      /** The last heartbeat of that term that this node received. */
       readonly heartbeat: number;
       readonly sentMs: number;
     }
-  /** The answer: renews the owner's lease from the moment the status report was SENT, gives the time. */
+  /** Response to a status report. Renews the owner's lease from the time when the report was SENT, and carries swarm time. */
   | {
       readonly type: 'status-ack';
       readonly term: number;
       readonly heartbeat: number;
       readonly reportSentMs: number;
       readonly swarmMs: number;
-      /** Last decision of the coordinator's chain: a lease is renewed only for an owner that knows it. */
+      /** The last decision of the coordinator's chain. An owner's lease is renewed only if it has this decision. */
       readonly decision: DecisionRef | null;
-      /** False: heard, but no lease (stale echo, not in the roster, down). */
+      /** False if the report was received but no lease was granted: its heartbeat is stale, or the node is down or not in the roster. */
       readonly granted: boolean;
-      /**
-       * True once every lease of earlier terms has run out: only then may load START; running load may go on before.
-       */
+      /** True once all leases of earlier terms have expired. Load may START only then, but load that is already running may continue. */
       readonly settled: boolean;
     };
 
-/** One closed window: `payload` is opaque to the core (stats.ts encodes and merges it). */
+/** One closed window. `payload` is opaque to the core; stats.ts encodes and merges it. */
 export interface WindowFrame {
   readonly number: number;
   readonly payload: Uint8Array;

@@ -1,7 +1,7 @@
-// One node as a pure machine: step(state, event) -> effects. The order inside a step is the contract: time first (a
-// lease that lapsed while this process slept lapses before anything is believed), then the event, then what follows
-// from the new picture (election, coordination, run, owned shards, guards). State is mutated in place; the only outputs
-// are the effects, performed by the runtime in their order. Same events, same effects, anywhere.
+// The node as a deterministic state machine: step(state, event) -> effects. Each step first advances time, so that a
+// lease that expired during a pause is handled before any input is trusted. It then applies the event, and then runs
+// election, coordination, run lifecycle, shard ownership and exit conditions. State is mutated in place, and the only
+// outputs are the effects, which the runtime performs in order.
 
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
@@ -30,9 +30,9 @@ import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
 import { askMore, createSync, onSyncMessage, peerDown, peerUp, syncTick } from './sync.ts';
 import { createWindows, onWindowsHeld, restoreRunAge } from './windows.ts';
 
-/** The longest a node sleeps: bounds how late a deadline that nobody announced is noticed. */
+/** Maximum sleep between steps. Limits how late a deadline without a scheduled wakeup is noticed. */
 const TICK_MS_MAX = 250;
-/** Called so much later than it asked to be, the process stood still. */
+/** A step that is this late means that the process was suspended. */
 const STOOD_STILL_MS = 1000;
 
 function restore(state: NodeState, restored: Restored): void {
@@ -47,7 +47,7 @@ function restore(state: NodeState, restored: Restored): void {
     if (votes.has(state.config.self)) state.election.votedTerm = Math.max(state.election.votedTerm, term);
 }
 
-/** A node at its start. `restored` is what its data folder held; the first step announces it. */
+/** Creates the state of a starting node. `restored` comes from its data folder. The first step announces the node. */
 export function createNode(config: NodeConfig, nowMs: number, restored?: Restored): NodeState {
   const facts = createFacts();
   const known = restored !== undefined && restored.entries.length > 0;
@@ -93,12 +93,12 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
   };
   if (restored !== undefined) restore(state, restored);
   refreshDerived(state);
-  // The run's limit is counted from the manifest: a restart must not begin it anew.
+  // The run's time limit counts from the manifest, and a restart must not reset it.
   if (restored !== undefined && firstManifest(state) !== null) restoreRunAge(state, restored.windowLast);
   return state;
 }
 
-/** First entry, and again when this node came back changed or was counted out. */
+/** Appends a `hello` at first start and for each new incarnation. */
 function maybeHello(state: NodeState, effects: Effects): void {
   const { config, facts } = state;
   const known = facts.hellos.get(config.self);
@@ -172,7 +172,7 @@ export function exitOfSignal(mode: SignalMode, why: Departure | undefined): { ex
 }
 
 function onSignal(state: NodeState, mode: SignalMode, why: Departure | undefined): void {
-  // Before a roster there is nothing to hand over, and after the seal nobody to hand it to.
+  // There is nothing to hand over before the roster, and no node to take it after the seal.
   const isNeeded = state.chain.phase !== 'sealed' && (state.config.role === 'load' || state.chain.phase !== 'forming');
   if (mode === 'leave' && isNeeded && state.leave === 'no' && state.exitAs === null) {
     state.leave = 'wanted';
@@ -248,7 +248,7 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
   }
 }
 
-/** Asks for the scenario as soon as a manifest is known: the roster's, or the one that a roster would be sealed for. */
+/** Requests the scenario as soon as a manifest is known: the roster's, or the one that the first roster will use. */
 function maybeLoadPlan(state: NodeState, effects: Effects): void {
   const manifest = state.chain.manifest ?? firstManifest(state)?.manifest ?? null;
   if (manifest === null) return;
@@ -262,10 +262,7 @@ function maybeLoadPlan(state: NodeState, effects: Effects): void {
   effects.start.push({ what: 'load-plan', manifest, from: [...new Set(from as NodeId[])] });
 }
 
-/**
- * Advances the node by one event. Never throws for what others send; throws AssertionFailure when its own invariants
- * break.
- */
+/** Advances the node by one event. Never throws on input from peers, but throws AssertionFailure if an internal invariant is violated. */
 export function step(state: NodeState, event: NodeEvent): Effects {
   const effects = noEffects();
   if (state.exited) return effects;

@@ -1,6 +1,6 @@
-// A node's owned shards as a small state machine: claimed -> ready -> running -> stopping -> ready or finished. Shared
-// vocabulary of owner.ts (claiming and running), drain.ts (ending) and lifecycle.ts (what `ready` refers to). Stages
-// change only here and there; workers obey effects.
+// Helpers for the state machine of an owned shard: claimed -> ready -> running -> stopping -> ready or finished. They
+// are shared by owner.ts (claiming and running), drain.ts (ending) and lifecycle.ts (readiness). Only the core changes
+// stages; workers follow its effects.
 
 import type { Plan } from '../plan/plan-types.ts';
 import type { Effects } from './events.ts';
@@ -29,7 +29,7 @@ export const createOwner = (windowLast: number): OwnerState => ({
   lapsed: false,
 });
 
-/** Last decision that changes owners: `ready` refers to it, other decisions do not count. */
+/** Returns the last decision that changes shard owners, which `ready` entries refer to. */
 export function decisiveTip(state: NodeState): DecisionRef | null {
   for (let index = state.chain.decisions.length - 1; index >= 0; index--) {
     const entry = state.chain.decisions[index];
@@ -38,27 +38,27 @@ export function decisiveTip(state: NodeState): DecisionRef | null {
   return null;
 }
 
-/** Stops the load of these shards; the workers answer with load-stopped. */
+/** Stops the load of these shards. The workers respond with 'load-stopped'. */
 export function stopShards(state: NodeState, effects: Effects, shards: readonly OwnedShard[], graceMs: number, reason: string): void {
   if (shards.length === 0) return;
   for (const shard of shards) shard.stage = 'stopping';
   effects.stop.push({ what: 'load', claims: shards.map((shard) => shard.claim), graceMs, reason });
 }
 
-/** Whether the effective chain gives exactly this claim to this node and the node has not given it back. */
+/** Returns whether the effective chain assigns exactly this claim to this node, and the node has not released it. */
 export function isWanted(state: NodeState, claim: Claim): boolean {
   const { assignment, config, facts } = state;
   if (assignment === null || assignment.owners[claim.shard] !== config.self || assignment.epochs[claim.shard] !== claim.epoch) return false;
   return !facts.releases.has(`${claimKey(claim.shard, claim.epoch)}/${config.self}`) && !state.chain.down.has(config.self);
 }
 
-/** Meeting indexes of a claimed meeting shard; empty for endpoint shards. */
+/** Returns the meeting indexes of a claimed meeting shard, or none for an endpoint shard. */
 export function meetingsOf(plan: Plan, claim: Claim): number[] {
   const shard = plan.shards[claim.shard];
   return shard?.kind === 'meetings' ? Array.from({ length: shard.meetingCount }, (_, index) => shard.meetingFirst + index) : [];
 }
 
-/** First thing in every step, so that a node that was paused stops before it believes anything it is told. */
+/** Stops the load if the lease has expired. Runs first in every step, so that a paused node stops before it acts on any input. */
 export function lapseIfDue(state: NodeState, effects: Effects): void {
   const { owner } = state;
   if (owner.lapsed || state.nowMs < owner.grantUntilMs) return;
@@ -66,10 +66,10 @@ export function lapseIfDue(state: NodeState, effects: Effects): void {
   owner.isSettled = false;
   const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
   if (running.length === 0) return;
-  stopShards(state, effects, running, 0, 'the lease lapsed');
+  stopShards(state, effects, running, 0, 'the lease expired');
   effects.report.push({ event: 'lapsed', claims: running.length });
 }
 
-/** Milliseconds since T0 in swarm time; negative before, null while T0 is unknown. */
+/** Returns milliseconds since T0 in swarm time: negative before T0, and null while T0 is unknown. */
 export const sinceT0Ms = (state: NodeState): number | null =>
   state.chain.t0SwarmMs === null ? null : swarmNow(state) - state.chain.t0SwarmMs;

@@ -1,7 +1,7 @@
-// What a node does for the shards it owns: claims exactly what the assignment gives it, prepares, provisions, starts
-// load when the phase and its lease allow, stops it when the shard moves. Load that runs may go on under a new
-// coordinator; load STARTS only once that coordinator says that all leases of earlier terms have run out (P3). Leases
-// are status-report.ts, ending is drain.ts.
+// Manages the shards that a node owns: it claims what the assignment gives it, prepares, provisions meetings, starts
+// load when the phase and its lease allow, and stops load when a shard moves. Running load may continue under a new
+// coordinator, but load STARTS only after that coordinator confirms that all leases of earlier terms have expired (P3).
+// Leases are in status-report.ts, and ending is in drain.ts.
 
 import type { Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
@@ -15,18 +15,15 @@ import type { Claim, DecisionRef, MeetingFacts } from './messages.ts';
 import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
 import { type NodeState, type OwnedShard, ordersOf } from './state.ts';
 
-/**
- * A first start that is later than this is a restart: its endpoints come back through the ramp limiter instead of all
- * at once.
- */
+/** A first start that is later than this counts as a restart, so its endpoints go through the ramp limiter instead of starting together. */
 const LATE_START_MS = 2000;
 /**
- * Load is handed to the workers this long before T0 and not earlier: until then every round trip makes T0 more exact on
- * this node. Shorter, and a worker that has thousands of endpoints to lay out would be late.
+ * Load is dispatched to the workers this long before T0. It is not sent earlier, because each round trip improves the
+ * local estimate of T0, and not later, because a worker may have thousands of endpoints to schedule.
  */
 const HAND_OVER_MS = 500;
 
-/** Makes what is owned what the assignment says: drops what moved away, claims what is new. */
+/** Reconciles the owned shards with the assignment: drops those that moved away and claims new ones. */
 function reconcile(state: NodeState, effects: Effects): void {
   const { owner, assignment, config } = state;
   if (assignment === null || !state.chainComplete) return;
@@ -101,7 +98,7 @@ function mayStart(state: NodeState): boolean {
 
 function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const { owner, chain, clock } = state;
-  // A decision to start that arrives while the coordinator is silent may be void under a successor that is being elected.
+  // A start decision that arrives while the coordinator is silent may be void under a successor that is being elected.
   if (hearsCoordinator(state)) owner.heardT0SwarmMs = chain.t0SwarmMs;
   if (!mayStart(state) || chain.t0SwarmMs === null || owner.heardT0SwarmMs !== chain.t0SwarmMs) return;
   const t0Ms = chain.t0SwarmMs - clock.offsetMs;
@@ -142,7 +139,7 @@ function writeMeetings(state: NodeState, effects: Effects, facts: readonly Meeti
   }
 }
 
-/** Events from this node's own workers and spool. */
+/** Handles events from this node's workers and spool. */
 export function onLocal(state: NodeState, effects: Effects, event: NodeEvent): void {
   const { owner } = state;
   switch (event.type) {
@@ -188,18 +185,18 @@ export function onLocal(state: NodeState, effects: Effects, event: NodeEvent): v
 }
 
 /**
- * Load that runs by a T0 that is void (its coordinator's successor never heard of it) stops: the same shards start
- * again with everybody else's.
+ * Stops load that was started under a void T0, which the coordinator's successor never received. Those shards start
+ * again with all others.
  */
 function stopVoidStart(state: NodeState, effects: Effects): void {
   const { owner, chain } = state;
   if (owner.startedT0SwarmMs === null || owner.startedT0SwarmMs === chain.t0SwarmMs || !state.chainComplete) return;
   owner.startedT0SwarmMs = null;
   const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
-  stopShards(state, effects, running, 0, 'another coordinator starts the run');
+  stopShards(state, effects, running, 0, 'another coordinator is starting the run');
 }
 
-/** Periodic part for nodes that have windows. A scout owns nothing, and drains like the others. */
+/** Periodic work of nodes that produce windows. A scout owns no shards, but drains like the others. */
 export function ownerTick(state: NodeState, effects: Effects): void {
   const { phase } = state.chain;
   if (state.leave !== 'no') return leave(state, effects);

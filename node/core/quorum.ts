@@ -1,5 +1,5 @@
-// The committee of voters and its quorum. While the membership changes, a quorum is a majority of the old voters and a
-// majority of the new ones (joint consensus: Ongaro 2014, section 4.3), so that any two quorums overlap.
+// Quorum arithmetic for the committee of voters. During a membership change, a quorum is a majority of the old voters
+// and a majority of the new ones (joint consensus: Ongaro 2014, section 4.3), so that any two quorums overlap.
 
 import type { Committee, NodeId } from './messages.ts';
 
@@ -10,10 +10,10 @@ export const firstCommittee = (founder: NodeId): Committee => ({ voters: [founde
 
 export const isJoint = ({ outgoing }: Committee): boolean => outgoing.length > 0;
 
-/** In the order in which they campaign. */
+/** Returns all members in campaign order. */
 export const membersOf = ({ voters, outgoing }: Committee): Set<NodeId> => new Set([...voters, ...outgoing]);
 
-/** The highest value that a quorum has reached or exceeded. */
+/** Returns the highest value that a quorum has reached or exceeded. */
 export function quorumValue(committee: Committee, valueOfVoter: (voter: NodeId) => number): number {
   const reachedBy = (voters: readonly NodeId[]): number =>
     voters.map(valueOfVoter).sort((a, b) => (a === b ? 0 : b - a))[majority(voters.length) - 1] ?? Number.NEGATIVE_INFINITY;
@@ -21,7 +21,7 @@ export function quorumValue(committee: Committee, valueOfVoter: (voter: NodeId) 
   return isJoint(committee) ? Math.min(value, reachedBy(committee.outgoing)) : value;
 }
 
-/** Whether `node` is a quorum by itself. */
+/** Returns whether `node` alone forms a quorum. */
 export const votesAlone = (committee: Committee, node: NodeId): boolean => hasQuorum(committee, (voter) => voter === node);
 
 export const hasQuorum = (committee: Committee, agrees: (voter: NodeId) => boolean): boolean =>

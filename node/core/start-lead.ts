@@ -1,6 +1,6 @@
-// Decides how far ahead the coordinator sets T0. Every node must have received the decision and prepared its endpoints by
-// then. The coordinator measures what that takes with extra heartbeats, which travel the same way as the decision
-// will, so a swarm on one machine or one network starts at once and a distant or busy one gets the full lead.
+// Decides how far in the future the coordinator sets T0. By then, every node must have received the decision and
+// prepared its endpoints. The coordinator measures the delay with extra heartbeats, which take the same path as the
+// decision, so a local swarm starts almost immediately and a distant or busy one gets the full lead time.
 
 import type { Effects } from './events.ts';
 import { sendHeartbeat } from './leader.ts';
@@ -8,11 +8,11 @@ import type { LeaderState, NodeState } from './state.ts';
 
 /** If gossip loses the decision, anti-entropy delivers it after one sync period and one and a half round trips. */
 const ROUND_TRIPS = 2;
-/** A worker needs about a third of this to work out the start and stop times of one endpoint session. */
+/** A worker needs about a third of this to compute the start and stop times of one endpoint session. */
 const PREPARE_MS_PER_SESSION = 0.01;
 /**
- * Each round also gives every node a reading of swarm time. The first is taken while nodes are still warming up and can be
- * 20 ms off, and several nodes start only as close together as their clocks agree.
+ * Each round also gives every node a clock sample. The first can be 20 ms off because nodes are still warming up, and
+ * nodes can start only as simultaneously as their clocks agree.
  */
 const PROBE_ROUNDS = 4;
 /** The measurement is abandoned after this fraction of the full lead, because waiting longer would gain nothing. */
@@ -35,7 +35,7 @@ function haveAllEchoed({ chain, config }: NodeState, leader: LeaderState, sentMs
   return true;
 }
 
-/** Called while every node is ready. Returns the time from now to T0, or null while the measurement is under way. */
+/** Called while every node is ready. Returns the time from now to T0, or null while the measurement is in progress. */
 export function measureStartLeadMs(state: NodeState, effects: Effects, leader: LeaderState): number | null {
   const { startLeadMs, syncMs } = state.config.timing;
   // A fault is dispatched seconds before it is due, and the first one may be due at T0.

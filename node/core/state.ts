@@ -1,6 +1,5 @@
-// The state of one node's core. A record of small records, each owned by the file that is named beside it; step
-// (node.ts) mutates it in place. Nothing here is a timer: a deadline is a number that the next step compares with
-// `nowMs`.
+// The state of one node's core, which step (node.ts) mutates in place. It consists of small records, each owned by the
+// file named in its comment. It holds no timers: a deadline is a number that the next step compares with `nowMs`.
 
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
@@ -15,56 +14,56 @@ import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
 import type { Claim, Committee, DecisionRef, Manifest, MeetingFacts, NodeId } from './messages.ts';
 
-/** meetings.ts: those that exist. */
+/** meetings.ts: the provisioned and torn-down meetings. */
 export interface Meetings {
   readonly facts: ReadonlyMap<number, { readonly facts: MeetingFacts; readonly lamport: number; readonly author: NodeId }>;
   readonly torndown: ReadonlySet<number>;
 }
 
-/** What it was worked out from: compared by identity and count. */
+/** Adds the cache key: the number of entries and the identity of the roster. */
 export interface MeetingsCache extends Meetings {
   readonly entries: number;
   readonly roster: NodeState['chain']['roster'];
 }
 
-/** changes.ts: shards that one decision gave to others, until they have claimed them. */
+/** change-events.ts: the shards that one decision moved, tracked until their new owners claim them. */
 export interface Handover {
   readonly id: number;
   readonly beganMs: number;
   readonly count: number;
   readonly from: ReadonlySet<NodeId>;
-  /** Not seen claimed yet. */
+  /** Shards that are not yet claimed. */
   readonly pending: { readonly shard: ShardId; readonly epoch: number; readonly to: NodeId }[];
 }
 
-/** changes.ts: reported once each. */
+/** change-events.ts: the state as last reported, so that each change is reported once. */
 export interface ToldState {
   phase: ChainView['phase'] | null;
   endReason: ChainView['endReason'];
   assignment: Assignment | null;
   coordinator: Coordinator | null;
-  /** Since when this one is known (own clock): it cannot have been silent for longer. */
+  /** Local time at which this coordinator became known. It cannot have been silent for longer. */
   coordinatorSinceMs: number;
   isSilent: boolean;
   committee: Committee | null;
-  /** Coordinators that were not heard, and since when. */
+  /** Silent coordinators, and when their silence began. */
   readonly silentSinceMs: Map<NodeId, number>;
-  /** Null before the first picture: who comes late is told of no old losses. */
+  /** Null before the first complete chain, so that a late joiner does not report earlier losses. */
   down: ReadonlySet<NodeId> | null;
   readonly orders: Set<string>;
   handovers: number;
   readonly open: Set<Handover>;
-  /** By shard: whose it was, and when it moved (this node's clock). */
+  /** By shard: its previous owner, and the local time of the move. */
   readonly moved: Map<ShardId, { readonly from: NodeId; readonly atMs: number }>;
 }
 
-/** sync.ts: what one neighbour was told and has told us. */
+/** sync.ts: anti-entropy state for one peer. */
 export interface PeerSync {
-  /** Highest seq by author that the peer is known to hold, while that is more than this node holds. */
+  /** The highest seq by author that the peer is known to hold. Kept only while it exceeds what this node holds. */
   readonly known: Map<NodeId, number>;
-  /** Authors whose progress has not been announced to it. */
+  /** Authors whose progress has not been announced to the peer. */
   readonly unannounced: Set<NodeId>;
-  /** True while this node chose it as neighbour; others are served as long as they ask. */
+  /** True while this node has chosen the peer as a neighbor. Other peers are served as long as they send requests. */
   chosen: boolean;
   lastHeardMs: number;
   lastSentMs: number;
@@ -73,14 +72,14 @@ export interface PeerSync {
 export interface SyncState {
   readonly connected: Set<NodeId>;
   readonly peers: Map<NodeId, PeerSync>;
-  /** Ranges asked for and not yet here, by author: nobody else is asked for them until then. */
+  /** Outstanding requests by author. The same range is not requested from another peer in the meantime. */
   readonly asked: Map<NodeId, { seq: number; atMs: number }>;
   announceAtMs: number;
   idleAtMs: number;
   neighboursDirty: boolean;
-  /** Chosen, dialled and silent: others are chosen in their place until then. */
+  /** Neighbors that were dialed but stayed silent, each with the time until which it is not chosen again. */
   readonly unreachable: Map<NodeId, number>;
-  /** Nodes that asked for the log while this one was full: since when, and whether they have been told of other nodes. */
+  /** Nodes that requested the log while this node was at its peer limit: since when, and whether a referral was sent. */
   readonly referrals: Map<NodeId, { readonly atMs: number; isSent: boolean }>;
   /** Smoothed time from a request to its entries. */
   answerMs: number;
@@ -88,28 +87,28 @@ export interface SyncState {
   nextRoundMs: number;
 }
 
-/** election.ts */
+/** election.ts: the state of this node as a voter and candidate. */
 export interface ElectionState {
-  /** Voters promise nobody else their vote until then. */
+  /** A voter does not vote for another candidate until this time. */
   promisedUntilMs: number;
-  /** Of the coordinator or candidate that has this promise. */
+  /** Term of the coordinator or candidate that holds this promise. */
   promisedTerm: number;
-  /** Last heartbeat heard: of which term, its number, when. */
+  /** Term, number and arrival time of the last heartbeat received. */
   heardTerm: number;
   heardHeartbeat: number;
   heardMs: number;
-  /** When to campaign next unless a heartbeat is heard. */
+  /** When to campaign next, unless a heartbeat arrives. */
   campaignAtMs: number;
-  /** Campaigns since a heartbeat was last heard: candidates that keep colliding spread out. */
+  /** Campaigns since the last heartbeat. Scales the jitter, so that colliding candidates spread out. */
   attempts: number;
-  /** A running campaign: pre first, then real. */
+  /** The campaign in progress: first the pre-vote, then the vote. */
   campaign: { term: number; pre: boolean; sentMs: number; readonly granted: Set<NodeId> } | null;
-  /** Highest term that this node has voted in or seen refused vote responses name. */
+  /** The highest term reported in rejected vote responses. */
   termMax: number;
   votedTerm: number;
-  /** The last heartbeat of `heardTerm` that a status report has echoed. */
+  /** The last heartbeat of `heartbeatTerm` that a status report has acknowledged. */
   echoedHeartbeat: number;
-  /** committee.ts: whose members were dialed last, and when missing connections are dialed again. */
+  /** committee.ts: the committee whose members were dialed last, and when to redial missing connections. */
   dialed: { readonly committee: Committee | null; readonly againAtMs: number };
 }
 
@@ -117,32 +116,30 @@ export interface ElectionState {
 export interface LeaderState {
   readonly term: number;
   readonly sinceMs: number;
-  /** Leases of earlier terms have run out by then: from now on decisions may move shards and load may start. */
+  /** When the leases of earlier terms will have expired. From then on, decisions may move shards and load may start. */
   readonly settledAtMs: number;
-  /**
-   * Last term whose coordinator's clock this node had read (or was) when it took the lead: what it knows of swarm time.
-   */
+  /** The last term whose swarm time this node had sampled or defined when it was elected. */
   readonly clockTerm: number;
   heartbeat: number;
   nextHeartbeatMs: number;
-  /** When the last heartbeats were sent, by number; bounded. */
+  /** Send times of recent heartbeats, by number. */
   readonly heartbeatSentMs: Map<number, number>;
-  /** By node: when the heartbeat it last echoed was sent. */
+  /** By node: the send time of the last heartbeat that it acknowledged. */
   readonly echoedMs: Map<NodeId, number>;
-  /** By node: when its last status report that was granted a lease arrived. */
+  /** By node: the arrival time of its last status report that was granted a lease. */
   readonly grantedMs: Map<NodeId, number>;
   /**
-   * How many are gone, and when the last of them went or this coordinator took the lead: other voters may hold windows
-   * of theirs that have not arrived yet.
+   * The number of departed nodes, and the time of the last departure or of this election. Other voters may hold windows
+   * of those nodes that have not arrived yet.
    */
   goneCount: number;
   lostMs: number;
-  /** How many nodes have said `done`, and when the last one did. */
+  /** The number of nodes that have appended `done`, and when the last one did. */
   doneCount: number;
   doneMs: number;
   /** By node: the incarnation whose process is known to have exited, and when that became known. */
   readonly exits: Map<NodeId, { readonly incarnation: number; readonly atMs: number }>;
-  /** Acts at least until then, under this committee. */
+  /** Cached lease expiry, and the committee that it was computed for. */
   actsUntilMs: number;
   actsFor: Committee | null;
   /** committee.ts: nodes that are about to become voters, and when the current step of that change began. */
@@ -150,7 +147,7 @@ export interface LeaderState {
   committeeStepMs: number;
   /** When joiners were last admitted. */
   admittedMs: number;
-  /** lifecycle.ts looks at the whole swarm again at this time. */
+  /** When lifecycle.ts next reviews the swarm. */
   nextReviewMs: number;
   resigned: boolean;
   abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
@@ -158,23 +155,23 @@ export interface LeaderState {
   judged: { exit: ExitName; message: string } | null;
   /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
   joined: { readonly count: number; readonly sinceMs: number; unplaceable: Assignment['unplaceable'] | null };
-  /** The latest heartbeat that measures the lead before T0 (start-lead.ts); null while a node is not ready. */
+  /** The latest heartbeat that measures the lead time before T0 (start-lead.ts). Null while any node is not ready. */
   probe: { readonly sentMs: number; readonly round: number } | null;
-  /** Since when this coordinator has been waiting for everything to be ready. */
+  /** When this coordinator began waiting for all nodes to be ready. */
   claimingSinceMs: number;
   sealedMs: number;
 }
 
 export type ClaimStage = 'claimed' | 'ready' | 'running' | 'stopping' | 'finished';
 
-/** owner.ts: a shard that this node owns by the effective chain. */
+/** owner.ts: a shard that this node owns under the effective chain. */
 export interface OwnedShard {
   readonly claim: Claim;
   stage: ClaimStage;
-  /** Meeting shards: provisioning was asked for. */
+  /** For meeting shards: whether provisioning was requested. */
   provisioning: boolean;
   torndown: boolean;
-  /** Load of this claim has been started once: a further start is a restart through the ramp limiter. */
+  /** Whether this claim's load has started before. A further start is a restart through the ramp limiter. */
   started: boolean;
 }
 
@@ -182,61 +179,61 @@ export interface OwnerState {
   readonly owned: Map<ShardId, OwnedShard>;
   /** Claims whose load is still being stopped although the shard is no longer owned. */
   readonly leaving: Set<string>;
-  /** Load may run until then (own clock). */
+  /** Local time until which load may run. */
   grantUntilMs: number;
   /**
-   * A coordinator whose predecessors' leases had run out has granted the lease, and it has not lapsed since. Then no
-   * other node can be running this node's shards, also after a change of coordinator.
+   * Whether the lease was granted after all leases of earlier terms had expired, and has not expired since. If so, no
+   * other node can be running this node's shards, even after a change of coordinator.
    */
   isSettled: boolean;
   /** The last acknowledgment named a decision that this node did not have. */
   wasBehind: boolean;
   /** This node was a live member of the roster in the last step. */
   wasMember: boolean;
-  /** Assignment, phase and releases that `owned` was last made to match. */
+  /** The chain, assignment and release count that `owned` was last reconciled with. */
   reconciledFor: { readonly chain: ChainView; readonly assignment: Assignment; readonly releases: number } | null;
-  /** Decision for which `ready` was written. */
+  /** The decision for which `ready` was written. */
   readyFor: string;
   problem: string | null;
-  /** T0 by which load was started. */
+  /** The T0 under which load was started. */
   startedT0SwarmMs: number | null;
-  /** The T0 that was in force when this node last heard a coordinator. */
+  /** The T0 that was in force when this node last had contact with a coordinator. */
   heardT0SwarmMs: number | null;
-  /** Scale orders already handed to the workers. */
+  /** Number of scale commands already forwarded to the workers. */
   scalesKnown: number;
-  /** Window bookkeeping. */
+  /** Number of the last closed window. */
   windowLast: number;
   nextReportMs: number;
-  /** Draining: number of the first window that may be the last one; 0 = load has not stopped. */
+  /** While draining: the number of the first window that may be the last. 0 until the load has stopped. */
   lastWindowAfter: number;
   doneWritten: boolean;
   teardownFailures: number;
   lapsed: boolean;
 }
 
-/** windows.ts: what window delivery (node/delivery) has reported. */
+/** windows.ts: the state that window delivery (node/delivery) has reported. */
 export interface WindowsState {
-  /** The windows that count on this node, by author. */
+  /** The valid windows on this node, by author. */
   readonly held: Map<NodeId, NumberSet>;
-  /** No responding voter has a batch that this node lacks. */
+  /** True if no responsive voter has a batch that this node lacks. */
   isCaughtUp: boolean;
-  /** Since when it has not been caught up; Infinity while it is. */
+  /** When this node fell behind. Infinity while it is caught up. */
   behindSinceMs: number;
   /** The coordinator that has every batch of this node. */
   handedOverTo: NodeId | null;
-  /** This coordinator has counted this node's own windows up to this number. */
+  /** The coordinator that acknowledged this node's windows, and up to which number. */
   confirmed: { readonly by: NodeId; readonly upTo: number } | null;
-  /** The node restarted within a run and has no spool from which to tell how long it has known the manifest. */
+  /** True if the node restarted during a run and has no spool from which to derive the run's age. */
   isRunAgeUnknown: boolean;
 }
 
-/** clock.ts */
+/** clock.ts: the estimate of swarm time. */
 export interface ClockState {
-  /** swarm time = own clock + offsetMs. */
+  /** Swarm time = local clock + offsetMs. */
   offsetMs: number;
-  /** Bound of the offset's error: half the round trip of the sample in use, and drift since. */
+  /** Error bound of the offset: half the round trip of the best sample, plus drift since then. */
   errorMs: number;
-  /** Samples are against the coordinator of this term: those against another's clock are worthless. */
+  /** The term whose coordinator the samples refer to. Samples from another coordinator are discarded. */
   term: number;
   readonly samples: { rttMs: number; receivedMs: number; offsetMs: number }[];
 }
@@ -245,7 +242,7 @@ export interface NodeState {
   readonly config: NodeConfig;
   readonly rng: Rng;
   nowMs: number;
-  /** The runtime steps (tick) no later than this. */
+  /** The runtime must send a tick by this time. */
   wakeAtMs: number;
   readonly log: LogState;
   readonly facts: Facts;
@@ -255,43 +252,40 @@ export interface NodeState {
   readonly clock: ClockState;
   leader: LeaderState | null;
 
-  /** Derived from facts; refreshed when facts.chainVersion changes. */
+  /** The facts.chainVersion from which the following fields were derived. */
   derivedVersion: number;
   /** Every elected coordinator, by ascending term; `coordinator` is the last. */
   coordinators: ReadonlyMap<number, Coordinator>;
   coordinator: Coordinator | null;
   chain: ChainView;
-  /**
-   * False while part of the effective chain has not arrived: then `chain` is the last complete one and nothing new is
-   * started.
-   */
+  /** False while part of the effective chain is missing. `chain` is then the last complete one, and nothing new is started. */
   chainComplete: boolean;
   assignment: Assignment | null;
-  /** Names the decision that the assignment was last computed for, from `fold`. */
+  /** Key of the decision for which the assignment was last computed from `assignmentState`. */
   assignmentFor: string;
   fold: AssignmentFold | null;
-  /** Replaces the function of chain.ts with one that gives the same result. Simulated nodes share their results this way. */
+  /** Replaces the function in chain.ts with an equivalent one. Simulated nodes use it to share results. */
   assignmentOf?: typeof assignmentOf;
 
   plan: Plan | null;
   planRequestedHash: string;
   planFailed: string | null;
-  /** Why the load may not start although all is claimed: scouts are missing. */
+  /** Why load cannot start although all shards are claimed, such as missing scouts. */
   hold: string | null;
-  /** A node is not done before it has said how its faults ended. */
+  /** Whether an injected fault is still active. A node is not done until it has reported how its faults ended. */
   isBreaking: boolean;
   readonly bootedMs: number;
   manifestSeenMs: number;
   drainingSinceMs: number;
-  /** Without an acting coordinator since. */
+  /** The last time this node had contact with an acting coordinator. */
   orphanSinceMs: number;
   /** coordinator-loss.ts: by term, when this node learned of a later one. */
   readonly supersededMs: Map<number, number>;
   readonly windows: WindowsState;
-  /** meetings.ts */
+  /** meetings.ts: the cached result. */
   meetings: MeetingsCache | null;
   leave: 'no' | 'wanted' | 'released' | 'now';
-  /** Why this node was told to leave; null = nobody said. */
+  /** Why this node was asked to leave, or null if no reason was given. */
   departure: Departure | null;
   exitAtMs: number;
   exitAs: { exit: ExitName; message: string } | null;
@@ -302,7 +296,7 @@ export interface NodeState {
 
 export const swarmNow = (state: NodeState): number => state.nowMs + state.clock.offsetMs;
 
-/** Orders of the operator for this run, in log order. */
+/** Returns the operator's commands for this run, in log order. */
 export function ordersOf(state: NodeState, runId: string): { stop: 'no' | 'drain' | 'now'; scales: ScaleOrder[] } {
   let stop = 'no' as 'no' | 'drain' | 'now';
   const scales: ScaleOrder[] = [];
@@ -315,7 +309,7 @@ export function ordersOf(state: NodeState, runId: string): { stop: 'no' | 'drain
   return { stop, scales };
 }
 
-/** The manifest that a roster would be sealed for: the first one in log order. */
+/** Returns the manifest that the first roster will use: the first one in log order. */
 export function firstManifest(state: NodeState): { ref: DecisionRef; manifest: Manifest } | null {
   for (const { entry, signed } of state.facts.orders) {
     if (signed.order.order === 'manifest') return { ref: { author: entry.author, seq: entry.seq }, manifest: signed.order.manifest };

@@ -1,6 +1,7 @@
-// Status reports and leases from a node's side. The lease runs from the moment the acknowledged status report was SENT, so it always
-// ends before the coordinator may give a shard away (P3); workers get the same deadline and keep it also while this
-// process is paused. It is renewed only for a node that knows the coordinator's last decision.
+// The member's side of status reports and owner leases. A lease runs from the time when the acknowledged report was
+// SENT, so it always expires before the coordinator may reassign a shard (P3). Workers receive the same deadline and
+// enforce it even while this process is paused. A lease is renewed only if the node has the coordinator's last
+// decision.
 
 import { observe } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
@@ -12,28 +13,28 @@ import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
 import { countRefused, type NodeState } from './state.ts';
 import { askAuthor } from './sync.ts';
 
-/** A grant is handed to the workers only when it moved by this much: once a heartbeat, not once an event. */
+/** A grant is passed to the workers only if it advanced by this much, so about once per heartbeat instead of once per event. */
 const GRANT_STEP_MS = 400;
 
-/** Good enough to start by: timers are no better. */
+/** Sufficient clock accuracy for the start, because timers are no more precise. */
 const CLOCK_ERROR_MS_ENOUGH = 0.5;
 
 const sameRef = (a: DecisionRef | null, b: DecisionRef | null): boolean =>
   a === null ? b === null : b !== null && a.author === b.author && a.seq === b.seq;
 
 /**
- * Between the decision to start and T0 nothing else happens, and load starts as exactly together as swarm time is
- * known.
+ * Returns whether to take extra clock samples. The swarm is idle between the start decision and T0, and nodes start
+ * only as simultaneously as their clocks agree.
  */
 function isSettingClock({ chain, clock, config, nowMs }: NodeState): boolean {
-  // A large swarm has had many samples while it formed, and extra reports from every node would delay them all.
+  // A large swarm took many samples while it formed, and extra reports from every node would delay them all.
   if (isLargeSwarm(config) || chain.phase !== 'running' || chain.t0SwarmMs === null) return false;
   return nowMs + clock.offsetMs < chain.t0SwarmMs && clock.errorMs > CLOCK_ERROR_MS_ENOUGH;
 }
 
 /**
- * 100 to 200 ms, another period for each node: status reports that answer the same heartbeat wait for each other, and that wait is
- * what makes a round trip inexact.
+ * Returns 100 to 200 ms, varying by node. Reports triggered by the same heartbeat queue behind each other, which
+ * distorts their round-trip times.
  */
 const clockReportMs = ({ config }: NodeState): number => config.timing.syncMs * (1 + (config.randomSeed % 97) / 97);
 
@@ -70,18 +71,20 @@ export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ac
     owner.isSettled ||= ack.settled && !owner.lapsed;
   }
   const isLarge = isLargeSwarm(config);
-  // Gossip may have overtaken the answer. A request for an entry that does not exist yet would delay the request for it.
+  // Gossip may have overtaken the acknowledgment. Requesting an entry that does not exist yet would delay the real
+  // request for it.
   const isBehind = !state.chainComplete || (ack.decision !== null && !state.facts.decisions.has(refKey(ack.decision)));
-  // Gossip is usually just about to bring the decision. If all nodes asked for it, the coordinator would send it to each.
+  // Gossip is usually about to deliver the decision. If all nodes requested it, the coordinator would send it to each one.
   if (isBehind && (owner.wasBehind || !isLarge)) askAuthor(state, effects, from);
   owner.wasBehind = isBehind;
-  // The answer names a heartbeat that did not arrive. A voter's echo renews the coordinator's lease, so it must not wait.
+  // The acknowledgment names a heartbeat that did not arrive. A voter's report renews the coordinator's lease, so it
+  // must not wait.
   if (isNews && (!isLarge || state.chain.voters.has(config.self))) owner.nextReportMs = nowMs;
   else if (!isLarge && isMember(state) && (!ack.granted || !upToDate))
     owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + config.timing.syncMs);
 }
 
-/** A coordinator that acts has its majority's word: its own load runs under the same lease as everybody's. */
+/** An acting coordinator has a majority, so it grants itself the same owner lease as every other node. */
 function grantSelf(state: NodeState, effects: Effects): void {
   const { leader } = state;
   if (leader === null || !isActingLeader(state)) return;
@@ -95,19 +98,22 @@ export function reportStatusNow(state: NodeState): void {
   state.owner.nextReportMs = state.nowMs;
 }
 
-/** For events that reach all nodes at once: a large swarm spreads its reports, so that they do not queue at the coordinator. */
+/**
+ * Schedules a report for an event that reaches all nodes together. A large swarm spreads its reports, so that they do
+ * not queue at the coordinator.
+ */
 export function reportStatusSoon(state: NodeState): void {
   const { owner, config, nowMs, rng } = state;
   const delayMs = isLargeSwarm(config) ? rng.float() * config.timing.heartbeatMs : 0;
   owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + delayMs);
 }
 
-/** A heartbeat comes directly when the coordinator's lease depends on its echo. */
+/** Handles a heartbeat. It arrives directly if the coordinator's lease depends on this node's acknowledgment. */
 export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { term, heartbeat }: Heartbeat, isDirect: boolean): void {
   const { coordinator, config, election, owner, nowMs } = state;
-  // A voter that was away for an election compares logs with the sender now, not at the next idle round.
+  // A voter that missed an election compares logs with the sender immediately, instead of at the next idle round.
   if (isDirect && term > (coordinator?.term ?? 0)) effects.send.push({ to: from, message: { type: 'want', after: {}, full: true } });
-  // Only the coordinator that the votes in the log name is heard, whatever term another node claims.
+  // Accept heartbeats only from the coordinator that the log's votes elected, whatever term another node claims.
   if (coordinator?.node !== from || coordinator.term !== term) return countRefused(state, 'heartbeat-of-no-coordinator');
   if (!heardHeartbeat(state, term, heartbeat) || heartbeat <= election.echoedHeartbeat) return;
   const { ownerLeaseMs, statusReportMs } = config.timing;
@@ -116,10 +122,7 @@ export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { 
   else if (isRenewalOverdue) reportStatusSoon(state);
 }
 
-/**
- * Sends a status report when it is due, or renews the own lease of an acting coordinator. Returns when it wants to be called
- * next.
- */
+/** Sends a status report when due, or renews an acting coordinator's owner lease. Returns the time of the next wakeup. */
 export function statusReportTick(state: NodeState, effects: Effects): number {
   const { owner, coordinator, config } = state;
   const lapseMs = owner.lapsed ? Number.POSITIVE_INFINITY : owner.grantUntilMs;
@@ -128,7 +131,7 @@ export function statusReportTick(state: NodeState, effects: Effects): number {
     return lapseMs;
   }
   if (coordinator === null || coordinator.node === config.self) return lapseMs;
-  // A new member asks for its first lease at once, because it is not ready without one.
+  // A new member requests its first lease immediately, because it is not ready without one.
   if (isMember(state) && !owner.wasMember) reportStatusSoon(state);
   owner.wasMember = isMember(state);
   if (state.nowMs >= owner.nextReportMs) sendStatusReport(state, effects, coordinator.node, coordinator.term);

@@ -1,9 +1,11 @@
-// Anti-entropy: how the union of the authors' logs becomes the same everywhere (P2). Neighbours tell each other which
-// authors have advanced ("have", a delta of the version vector, after Demers et al. 1987 and delta-state CRDTs), ask
-// for what they miss ("want") and get it once. A digest of the whole set rides along; when digests stay apart with
-// nothing left to tell, whole vectors are exchanged. Messages per node depend on its few neighbours, not on the size of
-// the swarm. Neighbours: the ring's successor, so that the graph is connected, and the best of a rendezvous ranking.
-// A node with many peers, such as a seed, refers newcomers to other nodes instead of sending them the log (peer exchange).
+// Anti-entropy: makes the log converge on all nodes (P2). Neighbors announce which authors have advanced (`have`, a
+// delta of the version vector, after Demers et al. 1987 and delta-state CRDTs), and request missing entries (`want`).
+// Each announcement carries a digest of the whole log, and full vectors are exchanged if digests still differ when
+// there is nothing left to announce.
+//
+// A node's neighbors are its ring successor, which keeps the graph connected, and the top nodes of a rendezvous
+// ranking, so its message rate does not depend on swarm size. A node with many peers, such as a seed, refers newcomers
+// to other nodes instead of sending them the log (peer exchange).
 
 import { hashString } from '../base/rng.ts';
 import { BOUNDS } from './config.ts';
@@ -13,39 +15,36 @@ import type { Entry, Message, NodeId } from './messages.ts';
 import type { NodeState, PeerSync, SyncState } from './state.ts';
 
 /**
- * A range asked for is not asked of anybody else for this long. Shorter than an answer takes on a busy machine,
- * everything would come twice.
+ * A requested range is not requested from another peer for this long. If it were shorter than a busy machine's response
+ * time, everything would arrive twice.
  */
 const ASK_AGAIN_MS = 1500;
 /**
- * Where answers are slow, the peers are overloaded, and repeated requests and frequent rounds would slow them further.
- * So both intervals follow the measured time of an answer, up to this.
+ * Slow responses mean overloaded peers, which retries and frequent rounds would slow further. Both intervals therefore
+ * follow the measured response time, up to this limit.
  */
 const ANSWER_MS_MAX = 2000;
 /** A node with this many peers refers further ones to other nodes, so that a seed does not send the log to every joiner. */
 const PEERS_MAX = BOUNDS.neighboursMax * 3;
 /** A node with more connections than this is a seed or a voter, and leaves the greeting to the nodes that dial it. */
 const CONNECTED_GREETING_MAX = PEERS_MAX * 2;
-/** Peers told of news in one round. The others wait for the next, so that the message rate stays bounded. */
+/** Maximum number of peers that receive an announcement per round. The others wait for the next round, which limits the message rate. */
 const TOLD_PER_ROUND_MAX = BOUNDS.neighboursMax * 2;
 /**
- * Each group of this many authors adds one sync period between rounds, up to ROUND_PERIODS_MAX. In a large swarm every round has
- * news, and a message costs far more than an entry in it.
+ * Each group of this many authors adds one sync period between rounds, up to ROUND_PERIODS_MAX. In a large swarm every
+ * round has updates, and a message costs far more than an entry in it.
  */
 const AUTHORS_PER_PERIOD = 25;
 const ROUND_PERIODS_MAX = 4;
 /**
- * While a larger swarm gathers, neighbours are chosen among at least half of the expected nodes or this many: chosen at
- * once, all would choose the first few.
+ * While a large swarm forms, neighbors are chosen only once half of the expected nodes, or this many, are known.
+ * Otherwise all nodes would choose the first few.
  */
 const CHOICE_MIN = 64;
 const SMALL_SWARM = 16;
-/** A peer that has not been heard for this many idle periods is no longer told things. */
+/** A peer that has been silent for this many idle periods no longer receives announcements. */
 const FORGET_PERIODS = 4;
-/**
- * A neighbour that is neither connected nor heard for this many idle periods is replaced, and tried again after that
- * many.
- */
+/** A neighbor that is disconnected and silent for UNREACHABLE_PERIODS idle periods is replaced, and retried after TRY_AGAIN_PERIODS. */
 const UNREACHABLE_PERIODS = 2;
 const TRY_AGAIN_PERIODS = 12;
 
@@ -71,7 +70,7 @@ function peerOf(state: NodeState, peer: NodeId): PeerSync {
   return sync;
 }
 
-/** An author's log has grown: neighbours will be told, except whoever told us. */
+/** Records that an author's log has grown, and schedules announcements to all peers except the source. */
 export function noteProgress(state: NodeState, author: NodeId, from: NodeId | null): void {
   const seq = heldSeq(state.log, author);
   const source = from === null ? undefined : state.sync.peers.get(from);
@@ -80,7 +79,7 @@ export function noteProgress(state: NodeState, author: NodeId, from: NodeId | nu
   state.sync.announceAtMs = Math.min(state.sync.announceAtMs, dueMs);
 }
 
-/** Without a prototype an object starts as a hash table. Otherwise V8 makes a hidden class for every order of authors. */
+/** An object without a prototype starts as a hash table. Otherwise V8 creates a hidden class for every order of authors. */
 const emptyVector = (): Record<NodeId, number> => Object.create(null);
 
 function vectorOf(state: NodeState, authors: Iterable<NodeId>): Record<NodeId, number> {
@@ -96,24 +95,24 @@ function announce(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSy
   sync.lastSentMs = state.nowMs;
 }
 
-/** Sends the digest alone and keeps no state: the receiver answers if it has room for another peer. */
+/** Sends only the digest and keeps no state. The receiver responds if it has room for another peer. */
 function greet(state: NodeState, effects: Effects, peer: NodeId): void {
   effects.send.push({ to: peer, message: { type: 'have', have: {}, digest: state.log.digest, full: false } });
 }
 
 const isGone = (state: NodeState, node: NodeId): boolean => state.facts.byes.has(node) || state.chain.down.has(node);
 
-/** Nodes worth exchanging logs with, sorted. */
+/** Returns the sorted candidates for neighbors. */
 function candidates(state: NodeState): NodeId[] {
   const known = [...state.facts.hellos.keys()].filter((node) => node !== state.config.self && !isGone(state, node)).sort();
-  // Machines die without a word: with only such neighbours a node would stay cut off among the living.
+  // Machines can fail silently. A node whose neighbors have all failed would otherwise stay cut off from the live ones.
   const reachable = known.filter((node) => (state.sync.unreachable.get(node) ?? 0) <= state.nowMs);
   return reachable.length > 0 ? reachable : known;
 }
 
 /**
- * The ring's successor, then those it has, then the best of the ranking: every change is a connection more, so only the
- * successor displaces anybody.
+ * Chooses the ring successor, then the current neighbors, then the top of the ranking. Every change costs a connection,
+ * so only the successor displaces a neighbor.
  */
 function chooseNeighbours(state: NodeState, others: readonly NodeId[]): Set<NodeId> {
   const self = state.config.self;
@@ -131,15 +130,12 @@ function chooseNeighbours(state: NodeState, others: readonly NodeId[]): Set<Node
   return chosen;
 }
 
-/**
- * Whether the choice can wait for the next idle round: the swarm is still gathering, or there are as many live
- * neighbours as there should be.
- */
+/** Returns whether the choice can wait for the next idle round: the swarm is still forming, or there are enough live neighbors. */
 function canChooseLater(state: NodeState): boolean {
   const { config, sync, facts, chain } = state;
   const expected = config.expectNodes + config.expectWitnesses;
   const isGathering = chain.roster.size === 0 && facts.hellos.size < Math.min(CHOICE_MIN, expected / 2);
-  // A node that was referred has nobody to learn more from until it chooses.
+  // A referred node has no peer to learn from until it chooses neighbors.
   if (expected > SMALL_SWARM && isGathering && sync.peers.size > 0) return true;
   let live = 0;
   for (const [peer, { chosen }] of sync.peers) if (chosen && !facts.byes.has(peer) && !chain.down.has(peer)) live += 1;
@@ -172,9 +168,9 @@ function replace(state: NodeState, peer: NodeId): void {
 export function peerUp(state: NodeState, effects: Effects, peer: NodeId): void {
   state.sync.connected.add(peer);
   if (state.sync.unreachable.delete(peer)) state.sync.neighboursDirty = true;
-  // Whoever dialled us, or whom we dialled before knowing anybody (a seed): one digest tells whether there is anything
-  // to say. A peer whose hello is not here may belong to a part of the swarm that has filled its neighbours among
-  // itself, as we have: without a word now the two parts would never meet.
+  // One digest shows whether there is anything to exchange with an inbound peer or a seed. A peer whose hello is
+  // unknown may belong to a partition whose nodes, like ours, already have enough neighbors. Without a greeting now,
+  // the two partitions would never merge.
   const isStranger = !state.facts.hellos.has(peer);
   const sync = state.sync.peers.get(peer);
   if (sync !== undefined) announce(state, effects, peer, sync, false);
@@ -190,10 +186,13 @@ export function peerDown(state: NodeState, peer: NodeId): void {
   state.sync.neighboursDirty = true;
 }
 
-/** Whether the answer to a request is still expected. */
+/** Returns whether the response to a request is still expected. */
 const isAwaited = ({ sync, nowMs }: NodeState, askedAtMs: number): boolean => nowMs - askedAtMs < Math.max(ASK_AGAIN_MS, 4 * sync.answerMs);
 
-/** Asks `peer` for everything it is known to hold beyond ours that nobody else was just asked for. Returns whether it asked. */
+/**
+ * Requests from `peer` all entries that it is known to hold, that are missing here, and that are not already requested.
+ * Returns whether a request was sent.
+ */
 function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
   if (sync.known.size === 0 && !full) return false;
   const after = emptyVector();
@@ -201,12 +200,12 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
   for (const [author, seq] of sync.known) {
     const held = heldSeq(state.log, author);
     if (seq <= held) {
-      // Otherwise every message would cost a look at every author.
+      // Otherwise every message would require a scan of all authors.
       sync.known.delete(author);
       continue;
     }
     const asked = state.sync.asked.get(author);
-    // What is on its way already is not asked for twice, also when more has been written since.
+    // Do not request in-flight entries again, even if more have been written since.
     const comingSeq = asked !== undefined && isAwaited(state, asked.atMs) ? asked.seq : 0;
     if (comingSeq >= seq) continue;
     state.sync.asked.set(author, { seq, atMs: state.nowMs });
@@ -217,7 +216,7 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
   return any;
 }
 
-/** Asks `author` itself for what follows its entries here, unless that was just asked for. */
+/** Requests an author's newer entries directly from that author, unless they were just requested. */
 export function askAuthor(state: NodeState, effects: Effects, author: NodeId): void {
   const held = heldSeq(state.log, author);
   const asked = state.sync.asked.get(author);
@@ -227,8 +226,8 @@ export function askAuthor(state: NodeState, effects: Effects, author: NodeId): v
 }
 
 /**
- * Sends `peer` the hellos of a few connected nodes, once. They come from the half that connected last,
- * because otherwise the first joiners would become the neighbors of everybody.
+ * Sends `peer` the hellos of a few connected nodes, once. They are taken from the half that connected last, because
+ * otherwise the first joiners would become the neighbors of every node.
  */
 function refer(state: NodeState, effects: Effects, peer: NodeId): void {
   const referral = state.sync.referrals.get(peer);
@@ -251,8 +250,9 @@ function sample<T>(state: NodeState, items: T[]): T[] {
 }
 
 /**
- * Whether this node exchanges logs with `peer`. A node that still asks an idle period after its referral has reached
- * nobody else or has chosen this one, and is accepted beyond the limit: convergence never depends on a referral.
+ * Returns whether this node exchanges logs with `peer`. A node that still sends requests one idle period after its
+ * referral has reached no other node or has chosen this one. It is accepted beyond the limit, so that convergence never
+ * depends on a referral.
  */
 function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
   const { peers, referrals } = state.sync;
@@ -261,7 +261,8 @@ function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
   if (referral !== undefined) return state.nowMs - referral.atMs >= state.config.timing.syncIdleMs;
   if (referrals.size >= BOUNDS.authorsMax) referrals.clear();
   referrals.set(peer, { atMs: state.nowMs, isSent: false });
-  // The referral follows the joiner's hello. When many join at once, the hellos of the others have arrived by then.
+  // The referral is sent after the joiner's hello arrives. When many nodes join together, the hellos of the others have
+  // arrived by then.
   if (state.facts.hellos.has(peer)) refer(state, effects, peer);
   else askAuthor(state, effects, peer);
   return false;
@@ -282,17 +283,17 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
   const quiet = authors.length === 0;
   const differs = message.digest !== state.log.digest;
   const hasAsked = ask(state, effects, from, sync, differs && quiet && !message.full);
-  // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have nothing to say would take
-  // itself for cut off and turn to the seed.
+  // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have no updates would
+  // consider itself cut off and turn to the seed.
   if (!hasAsked && quiet && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
   if (!message.full || !differs) return;
-  // The peer told all it has: whatever of ours it lacks has to be announced.
+  // The peer sent its full vector, so announce every author for which it is behind.
   for (const [author, entries] of state.log.authors) if ((message.have[author] ?? 0) < entries.length) sync.unannounced.add(author);
   if (sync.unannounced.size > 0) announce(state, effects, from, sync, false);
 }
 
 function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'want' }>): void {
-  // A request for single authors is answered without making the sender a peer, because every node may send one to the
+  // A request for specific authors is served without making the sender a peer, because every node may send one to the
   // coordinator.
   const sync = message.full && admit(state, effects, from) ? peerOf(state, from) : state.sync.peers.get(from);
   if (sync !== undefined) sync.lastHeardMs = state.nowMs;
@@ -308,7 +309,7 @@ function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extra
   if (entries.length > 0) effects.send.push({ to: from, message: { type: 'entries', entries } });
 }
 
-/** have, want; `entries` is handled by append.receive, followed by `askMore`. */
+/** Handles `have` and `want`. `entries` is handled by receiveEntries, followed by `requestMore`. */
 export function onSyncMessage(
   state: NodeState,
   effects: Effects,
@@ -320,9 +321,8 @@ export function onSyncMessage(
 }
 
 /**
- * After a batch that brought `news` entries: what was bounded away is asked for again. A batch without news is not: the
- * same would come back at once and be refused again, as fast as the network carries it (an author whose log exists in
- * two versions).
+ * After a batch with `newCount` new entries, requests what the message limit cut off. A batch without new entries
+ * triggers no request, because the same entries would be returned and rejected in a tight loop (as with a forked log).
  */
 export function askMore(state: NodeState, effects: Effects, from: NodeId, news: number, received: number): void {
   const sync = state.sync.peers.get(from);
@@ -340,7 +340,7 @@ export function askMore(state: NodeState, effects: Effects, from: NodeId, news: 
   ask(state, effects, from, sync, false);
 }
 
-/** Tells peers of news, those first who have waited longest. */
+/** Announces updates to peers, starting with those that have waited longest. */
 function tellNews(state: NodeState, effects: Effects): void {
   const { sync, nowMs, config } = state;
   let waiting = [...sync.peers].filter(([, peerSync]) => peerSync.unannounced.size > 0);
@@ -355,8 +355,8 @@ function tellNews(state: NodeState, effects: Effects): void {
 }
 
 /**
- * After most of a swarm went without a word, the ring and the ranking name the dead for minutes. Whoever is connected is
- * alive, so a node that no neighbour answers talks to those.
+ * After most of a swarm fails silently, the ring and the ranking point to dead nodes for minutes. A connected peer is
+ * alive, so a node without a responsive neighbor greets its connected peers.
  */
 function greetConnected(state: NodeState, effects: Effects): void {
   const { sync, config } = state;
@@ -364,7 +364,7 @@ function greetConnected(state: NodeState, effects: Effects): void {
   for (const peer of sample(state, others)) greet(state, effects, peer);
 }
 
-/** Periodic part: neighbours, announcements, idle digests. Returns when it wants to be called next. */
+/** Periodic work: neighbors, announcements and idle digests. Returns the time of the next wakeup. */
 export function syncTick(state: NodeState, effects: Effects): number {
   const { sync, nowMs, config } = state;
   if (sync.announceAtMs <= nowMs) {
@@ -383,15 +383,15 @@ export function syncTick(state: NodeState, effects: Effects): number {
     for (const [peer, peerSync] of sync.peers) {
       const silentMs = nowMs - peerSync.lastHeardMs;
       if (!peerSync.chosen && silentMs > config.timing.syncIdleMs * FORGET_PERIODS) sync.peers.delete(peer);
-      // One digest of a pair is enough, and none when neither chose the other and neighbours answer: a seed's would
-      // grow with the swarm.
+      // Only the choosing side sends idle digests, unless no neighbor responds. Otherwise a seed's traffic would grow
+      // with the swarm.
       else if ((peerSync.chosen || !isHeard) && nowMs - peerSync.lastSentMs >= config.timing.syncIdleMs / 2)
         announce(state, effects, peer, peerSync, false);
       if (peerSync.chosen && !sync.connected.has(peer)) {
         dial(state, effects, peer);
         if (silentMs > recentMs) replace(state, peer);
       }
-      // A question to somebody who is gone would keep it from being asked of the living.
+      // A request to a disconnected peer would block the same request to a live one.
       if (sync.connected.has(peer)) ask(state, effects, peer, peerSync, false);
     }
     if (sync.neighboursDirty) refreshNeighbours(state, effects);

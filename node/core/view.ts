@@ -1,6 +1,5 @@
-// Read-only questions about a node's picture of the swarm, for the runtime, the scoreboard and the simulator's
-// checkers. Nothing here changes state. The two digests are how P2 is checked: nodes with equal sets of entries must
-// give equal views.
+// Read-only queries on a node's view of the swarm, for the runtime, the Scoreboard and the simulator's checkers. The
+// two digests are used to check P2: nodes with equal sets of entries must have equal views.
 
 import type { ShardId } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
@@ -11,16 +10,16 @@ import type { NodeState } from './state.ts';
 
 export const coordinatorOf = (state: NodeState): { node: NodeId; term: number } | null => state.coordinator;
 
-/** How long no coordinator has been heard; 0 while one is, or none is expected yet. */
+/** Returns how long the coordinator has been silent. 0 while it is responsive or none is expected. */
 export function coordinatorSilentMs(state: NodeState, nowMs: number): number {
   const { chain, election, config } = state;
   if (chain.phase === 'forming' || chain.phase === 'sealed' || isActing(state, nowMs)) return 0;
-  // A former coordinator has heard no heartbeat, but it had a majority until one lease before it was orphaned.
+  // A former coordinator received no heartbeats, but it had a majority until one lease before it lost contact.
   const silentMs = nowMs - Math.max(election.heardMs, state.bootedMs, state.orphanSinceMs - config.timing.leaseMs);
   return silentMs < config.timing.leaseMs ? 0 : silentMs;
 }
 
-/** P1: whether this node may act as coordinator at `nowMs` of its own clock. */
+/** Returns whether this node may act as coordinator at local time `nowMs` (P1). */
 export function isActing(state: NodeState, nowMs: number): boolean {
   const remembered = state.nowMs;
   state.nowMs = Math.max(remembered, nowMs);
@@ -31,36 +30,36 @@ export function isActing(state: NodeState, nowMs: number): boolean {
 
 const ID_TAIL_LENGTH = 6;
 
-/** For people: what --label name=... said, a scout's host, else the end of the id, which is where PeerIds differ. */
+/** Returns a display name: the `name` label, a scout's host, or else the end of the ID, where PeerIds differ. */
 export function nodeName(state: NodeState, node: NodeId): string {
   const hello = state.facts.hellos.get(node)?.body;
   const { name, host } = hello?.capabilities.labels ?? {};
   return name ?? (hello?.role === 'scout' ? host : undefined) ?? node.slice(-ID_TAIL_LENGTH);
 }
 
-/** Whether the voters that are up have a majority without these nodes. */
+/** Returns whether the live voters have a majority without these nodes. */
 export function areDispensable({ chain }: NodeState, nodes: readonly NodeId[]): boolean {
   return hasQuorum(chain.committee, (voter) => !nodes.includes(voter) && !chain.down.has(voter));
 }
 
-/** Whether the roster has enough possible voters for a committee that survives the loss of one. */
+/** Returns whether the roster has enough eligible voters for a committee that survives the loss of one. */
 export const canElectSuccessor = ({ chain }: NodeState): boolean => [...chain.roster.values()].filter(({ voter }) => voter).length >= 3;
 
-/** Faults end this long after the last acknowledged status report, however long the lease for load is. */
+/** Faults end this long after the last acknowledged status report, regardless of the length of the owner lease. */
 const FAULT_LEASE_MS = 5500;
 
-/** Asked of the coordinator: whether that node has been silent for so long that it would refuse a fault. */
+/** On the coordinator: returns whether a node has been silent for so long that it would reject a fault. */
 export const hasLostFaultLease = ({ config, leader, nowMs }: NodeState, node: NodeId): boolean =>
   leader !== null && node !== config.self && nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs) > FAULT_LEASE_MS;
 
-/** Until when this node may keep a fault applied. A fault that cuts a node off must heal soon. */
+/** Returns until when this node may keep a fault applied. A fault that isolates the node must heal quickly. */
 export const faultLeaseUntilMs = ({ owner, config }: NodeState): number =>
   owner.grantUntilMs - Math.max(0, config.timing.ownerLeaseMs - FAULT_LEASE_MS);
 
 export const phaseOf = (state: NodeState): Phase => state.chain.phase;
 export const manifestOf = (state: NodeState): Manifest | null => state.chain.manifest;
 
-/** Owners by shard under the effective chain; empty until the plan is loaded and the roster sealed. */
+/** Returns the owners by shard under the effective chain. Empty until the plan is loaded and the roster is sealed. */
 export function ownersOf(state: NodeState): Map<ShardId, { owner: NodeId; epoch: number }> {
   const owners = new Map<ShardId, { owner: NodeId; epoch: number }>();
   state.assignment?.owners.forEach((owner, shard) => {
@@ -80,7 +79,7 @@ export interface NodeView {
   readonly capabilities: Capabilities;
 }
 
-/** Every node that ever said hello, by id. */
+/** Returns every node that has appended a hello, sorted by ID. */
 export function nodesOf(state: NodeState): NodeView[] {
   const shards = new Map<NodeId, number>();
   for (const owner of state.assignment?.owners ?? []) if (owner !== null) shards.set(owner, (shards.get(owner) ?? 0) + 1);
@@ -103,7 +102,7 @@ export function nodesOf(state: NodeState): NodeView[] {
 
 export const meetingFactsOf = (state: NodeState): MeetingFacts[] => [...meetingsIn(state).facts.values()].map(({ facts }) => facts);
 
-/** Canonical text of everything that follows from the log. */
+/** Returns a canonical serialization of all state derived from the log. */
 export function viewDigest(state: NodeState): string {
   const { chain, coordinator, facts } = state;
   const meetings = meetingsIn(state);
@@ -127,5 +126,5 @@ export function viewDigest(state: NodeState): string {
   ]);
 }
 
-/** Equal sets of entries give equal text. */
+/** Returns a digest that is equal for equal sets of entries. */
 export const entrySetDigest = (state: NodeState): string => `${state.log.size}:${state.log.digest >>> 0}`;

@@ -1,5 +1,5 @@
-// What the core knows of windows (P6). They travel outside it (node/delivery); it hears only which of them this node
-// holds, and decides from that when the coordinator has waited long enough to judge the run.
+// Tracks window delivery for the core (P6). Windows travel outside the core (node/delivery), which learns only their
+// numbers and uses them to decide when the coordinator has waited long enough to evaluate the run.
 
 import { contiguousUpTo, createNumberSet, highestNumber, holesUpTo } from '../base/number-set.ts';
 import type { HeldWindows, MissingWindows } from './events.ts';
@@ -8,7 +8,7 @@ import type { NodeId } from './messages.ts';
 import type { LeaderState, NodeState, WindowsState } from './state.ts';
 
 const WINDOW_MS = 1000;
-/** Within this many heartbeats, every responding voter has told the coordinator which batches it holds. */
+/** Within this many heartbeats, every responsive voter has reported its batches to the coordinator. */
 const GATHER_HEARTBEATS = 3;
 
 export const createWindows = (): WindowsState => ({
@@ -20,7 +20,7 @@ export const createWindows = (): WindowsState => ({
   isRunAgeUnknown: false,
 });
 
-/** A node closes one window a second from the moment at which it knows the manifest, so its spool dates that moment. */
+/** A node closes one window per second from when it learns of the manifest, so the length of its spool gives the run's age. */
 export function restoreRunAge(state: NodeState, windowLast: number): void {
   state.manifestSeenMs = state.nowMs - WINDOW_MS * windowLast;
   state.windows.isRunAgeUnknown = windowLast === 0;
@@ -34,19 +34,19 @@ export function onWindowsHeld(state: NodeState, { held, isCaughtUp, handedOverTo
   windows.handedOverTo = handedOverTo;
   if (!windows.isRunAgeUnknown) return;
   windows.isRunAgeUnknown = false;
-  // The median, so that no single node can shorten the run.
+  // Use the median, so that no single node can shorten the run.
   const counts = [...held.values()].map(contiguousUpTo).sort((a, b) => a - b);
   state.manifestSeenMs = Math.min(state.manifestSeenMs, state.bootedMs - WINDOW_MS * (counts[(counts.length - 1) >> 1] ?? 0));
 }
 
-/** The windows of `node` that this node lacks. `last` is the number of its last window, or null if that is unknown. */
+/** Returns the windows of `node` that this node lacks. `last` is the number of its last window, or null if unknown. */
 export function missingOf({ windows }: NodeState, node: NodeId, last: number | null): MissingWindows[] {
   const held = windows.held.get(node) ?? createNumberSet();
   const holes = holesUpTo(held, last ?? highestNumber(held)).map((hole) => ({ node, from: hole.first, to: hole.last }));
   return last === null ? [...holes, { node, from: highestNumber(held) + 1, to: null }] : holes;
 }
 
-/** Notes when a node last finished or went, because its windows may still be on their way, from itself or from other voters. */
+/** Records when a node last finished or departed, because its windows may still be in transit from it or from other voters. */
 export function noteDepartures(state: NodeState, leader: LeaderState): void {
   if (state.facts.done.size !== leader.doneCount) [leader.doneCount, leader.doneMs] = [state.facts.done.size, state.nowMs];
   const count = goneNodes(state).size;
@@ -55,11 +55,11 @@ export function noteDepartures(state: NodeState, leader: LeaderState): void {
   leader.lostMs = state.nowMs;
 }
 
-/** Windows that will not come, by node; null while some still may. */
+/** Returns the windows that will never arrive, or null while some still may. */
 export function windowsMissing(state: NodeState, leader: LeaderState): MissingWindows[] | null {
   const { flushMs, stopMs } = state.config.timing;
   const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
-  // The drain's clock runs across terms. A successor, and a node that finishes late, still get half of the flush time.
+  // The drain deadline spans terms. A new coordinator, and a node that finishes late, still get half of the flush time.
   const deadlineMs = state.drainingSinceMs + waitMs;
   const late = state.nowMs > Math.max(deadlineMs, Math.max(leader.sinceMs, Math.min(leader.doneMs, deadlineMs)) + flushMs / 2);
   const isGathered = state.windows.isCaughtUp && state.nowMs - leader.lostMs >= state.config.timing.heartbeatMs * GATHER_HEARTBEATS;
@@ -74,7 +74,7 @@ export function windowsMissing(state: NodeState, leader: LeaderState): MissingWi
   return [...missing, ...strandedNodes(state).flatMap((node) => missingOf(state, node, null))];
 }
 
-/** Joiners that only a deposed coordinator admitted. They claimed load by a void decision, and nobody waits for them. */
+/** Returns the joiners that only a deposed coordinator admitted. They claimed load under a void decision, and are not waited for. */
 function strandedNodes({ facts, chain }: NodeState): NodeId[] {
   const stranded = new Set<NodeId>();
   for (const authors of facts.claims.values()) for (const node of authors) if (!chain.roster.has(node)) stranded.add(node);

@@ -1,5 +1,5 @@
-// How much of each author's windows the log of each voter holds (P7). The accounts are kept by voter, so a voter that
-// floods the others can use up only its own, and an author that floods the voters cannot block their logs for others.
+// Accounts for the bytes that each voter's log holds of each author's windows (P7). Accounts are per voter and author,
+// so a flooding voter exhausts only its own budget, and a flooding author cannot block the logs for others.
 
 import type { NodeId } from '../core/messages.ts';
 import { type Batch, groupBytes, type Origin, voterOf } from './messages.ts';
@@ -7,11 +7,11 @@ import type { ReplicaState } from './replica-state.ts';
 
 /** A tiny window costs as much CPU time as one of this size. */
 export const CHARGE_BYTES_MIN = 4096;
-/** A voter learns the charge for a merged window only after it has taken the window, so its log may exceed the budget. */
+/** A voter learns the cost of a merged window only after accepting it, so its log may exceed the budget by this factor. */
 const COPY_TOLERANCE = 2;
-/** Restarts of one voter. Without this limit, one voter could use up the origins of all. */
+/** Maximum restarts of one voter. Without this limit, one voter could use up the origins of all. */
 const VOTER_ORIGINS_MAX = 128;
-/** Keys cost nothing to make, so all names without a hello share one account. */
+/** Keys are free to generate, so all node IDs without a hello share one account. */
 const STRANGERS = '';
 
 /** Bytes by author. */
@@ -21,7 +21,7 @@ const accountOf = ({ config }: ReplicaState, node: NodeId): NodeId => (config.is
 
 export const storedBytes = ({ accounts }: ReplicaState, voter: NodeId, author: NodeId): number => accounts.get(voter)?.get(author) ?? 0;
 
-/** The windows of a group share its size equally, because one of them carries the sums of all. */
+/** The windows of a group are charged equal parts of its size, because one of them carries the sums of all. */
 export function chargesOf({ groups }: Batch, nameOf = (node: NodeId): NodeId => node): Charges {
   const charges: Charges = new Map();
   for (const group of groups) {
@@ -45,7 +45,7 @@ function hasRoomFor(state: ReplicaState, voter: NodeId, origin: Origin): boolean
   return [...state.logs.keys()].filter((known) => accountOf(state, voterOf(known)) === voter).length < VOTER_ORIGINS_MAX;
 }
 
-/** What a batch of another voter would add to the accounts. Null if it does not fit in them. */
+/** Returns what a batch from another voter would add to the accounts, or null if it exceeds the budget. */
 export function priceCopy(state: ReplicaState, batch: Batch): { readonly voter: NodeId; readonly charges: Charges } | null {
   const voter = accountOf(state, voterOf(batch.origin));
   const charges = chargesOf(batch, (node) => accountOf(state, node));

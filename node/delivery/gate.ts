@@ -1,26 +1,27 @@
-// Decides from a message's type and size alone whether it may go on to be decoded (P7). This is all that a flood costs
-// the event loop that holds the lease, and a token bucket for each sender bounds what it costs the statistics thread.
+// Admission control for delivery messages, based only on their type and size, before they are decoded (P7). This check
+// is all that a flood costs the event loop that holds the lease. A token bucket per sender limits what it costs the
+// statistics thread.
 
 import { TokenBucket } from '../base/token-bucket.ts';
 import type { NodeId, NodeRole } from '../core/messages.ts';
 import type { DeliveryMessage, DeliveryView } from './messages.ts';
 
 const MIB = 1024 * 1024;
-/** Above the speed at which windows can be folded, so that catching up is not slowed. */
+/** Higher than the rate at which windows can be aggregated, so that catching up is not slowed. */
 const BYTES_PER_S = 64 * MIB;
 const BURST_BYTES = 32 * MIB;
-/** Limits a sender to 512 messages a second, and 256 at once. */
+/** Limits a sender to 512 messages per second, with a burst of 256. */
 const CHARGE_BYTES_MIN = MIB / 8;
 
 const NON_MEMBER = 'delivery-of-a-non-member';
 const OVER_LIMIT = 'delivery-over-limit';
 
-/** By member. */
+/** One token bucket per member. */
 export type Gate = Map<NodeId, TokenBucket>;
 
 export interface Arrival {
   readonly from: NodeId;
-  /** From the sender's hello; null if the log has none. The log bounds the number of members. */
+  /** From the sender's hello, or null if the log has none. The log limits the number of members. */
   readonly role: NodeRole | null;
   readonly type: DeliveryMessage['type'] | undefined;
   readonly bytes: number;

@@ -1,6 +1,7 @@
-// How a voter takes windows from their authors: it checks their proofs, bounds what each author can cost (P7), merges
-// entrusted windows, closes batches, and acknowledges what is on disk. Only the coordinator takes retransmissions, and only
-// of windows that it lacks, so a retransmission cannot displace a merged group that the coordinator has counted.
+// A voter's intake of windows from their authors: verifies proofs, limits the cost of each author (P7), merges
+// entrusted windows, closes batches, and acknowledges them once they are on disk. Only the coordinator accepts
+// retransmissions, and only of windows that it lacks, so a retransmission cannot displace a merged group that it has
+// already counted.
 
 import { contiguousUpTo, createNumberSet, hasNumber, holesUpTo } from '../base/number-set.ts';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
@@ -30,15 +31,15 @@ const MIB = 1024 * 1024;
 
 /** Every node closes one window in this time. A shorter wait merges less, and a longer one delays thresholds. */
 const MERGE_WAIT_MS = 1000;
-/** Windows that wait for the disk, of one author and of all. Dropped windows are retransmitted later. */
+/** Limits on windows waiting for the disk, per author and in total. Dropped windows are retransmitted later. */
 const AUTHOR_PENDING_BYTES_MAX = 8 * MIB;
 const PENDING_BYTES_MAX = 64 * MIB;
-/** An author may store 100 times the usual rate, and at once six hours of usual windows. */
+/** An author may store at 100 times the typical rate, with a burst of six hours of typical windows. */
 const ALLOWANCE_BYTES_PER_MS = MIB / 1000;
 const ALLOWANCE_BYTES_MAX = 256 * MIB;
-/** Separate ranges of one author. Beyond this, only a window that extends a range is taken. */
+/** Maximum number of disjoint ranges per author. Beyond it, only a window that extends a range is accepted. */
 const RANGES_MAX = 256;
-/** Retransmissions in flight, of one author and of all. 4 MiB is about what TCP keeps in flight on one connection. */
+/** Limits on retransmissions in flight, per author and in total. 4 MiB is about what TCP keeps in flight on one connection. */
 const AUTHOR_CREDIT_BYTES_MAX = 4 * MIB;
 const CREDIT_BYTES_MAX = 16 * MIB;
 const GRANT_MS = 2000;
@@ -75,7 +76,7 @@ function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): Author {
 const chargeOf = (frame: WindowFrame): number => Math.max(CHARGE_BYTES_MIN, frameBytes(frame));
 
 function budgetLeftBytes(state: ReplicaState, node: NodeId, author: Author): number {
-  // The log also knows what an earlier process took.
+  // The log also accounts for what earlier incarnations accepted.
   author.spentBytes = Math.max(author.spentBytes, storedBytes(state, state.config.self, node));
   return state.config.budgetBytes() - author.spentBytes;
 }
@@ -87,7 +88,7 @@ function refuseOverBudget(effects: ReplicaEffects, node: NodeId, author: Author,
   author.windowBytes = bytes;
 }
 
-/** Returns false for a window that is dropped. */
+/** Returns false if the window must be dropped. */
 function hasRoom(state: ReplicaState, effects: ReplicaEffects, node: NodeId, author: Author, frame: WindowFrame): boolean {
   const { intake } = state;
   const held = state.held.get(node) ?? createNumberSet();
@@ -130,7 +131,7 @@ export function onWindows(state: ReplicaState, effects: ReplicaEffects, from: No
   for (const frame of message.frames) {
     if (!hasRoom(state, effects, from, author, frame)) continue;
     const window = { node: from, frame };
-    // The other replicas would take a batch with an invalid proof for a forgery of this voter.
+    // The other replicas would treat a batch with an invalid proof as a forgery by this voter.
     const kind = state.config.proofs.checkWindow(window, state.config.self);
     if (kind === null) {
       effects.refused.push('windows-without-proof');
@@ -168,11 +169,11 @@ function sealBatch(state: ReplicaState, groups: readonly WindowGroup[]): Batch {
   return batch;
 }
 
-/** Turns the waiting windows into batches of this replica's own log. No other write may be under way. */
+/** Turns the waiting windows into batches of this replica's log. No other write may be in progress. */
 export function closeBatches(state: ReplicaState): { batches: Batch[]; acksDue: ReadonlyMap<NodeId, AckDue> } {
   const { intake } = state;
   const { acksDue } = intake;
-  // A window that arrived by another path during the wait would spoil its whole group.
+  // A window that arrived by another path during the wait would invalidate its whole group.
   const isNew = ({ node, frame }: NodeWindow): boolean => !hasNumber(state.held.get(node) ?? createNumberSet(), frame.number);
   const groups = [...intake.raw.filter(isNew).map((window) => [window]), ...mergedGroups(state, intake.mergeable.filter(isNew))];
   for (const { node, frame } of [...intake.raw, ...intake.mergeable])
@@ -184,7 +185,7 @@ export function closeBatches(state: ReplicaState): { batches: Batch[]; acksDue: 
   return { batches: splitBySize(groups, groupBytes).map((part) => sealBatch(state, part)), acksDue };
 }
 
-/** The closed batches are on disk and counted. */
+/** Called once the closed batches are on disk and counted. Sends the pending acknowledgments. */
 export function finishBatches(state: ReplicaState, effects: ReplicaEffects, acksDue: ReadonlyMap<NodeId, AckDue>): void {
   const { intake } = state;
   for (const { node, number, bytes } of intake.closed.splice(0)) {
@@ -196,7 +197,7 @@ export function finishBatches(state: ReplicaState, effects: ReplicaEffects, acks
   for (const [node, due] of acksDue) acknowledge(state, effects, node, due);
 }
 
-/** Shares the credit among the authors that are retransmitting. Each gets at least one window, so none starves. */
+/** Divides the credit among the authors that are retransmitting. Each gets at least one window, so none starves. */
 function grantCredit(state: ReplicaState, node: NodeId, missingCount: number): number {
   const { intake, nowMs } = state;
   const release = (holder: NodeId): void => {
@@ -211,7 +212,7 @@ function grantCredit(state: ReplicaState, node: NodeId, missingCount: number): n
   if (missingCount === 0 || nowMs < state.catchingUpUntilMs) return 0;
   const author = authorOf(state, node);
   const { windowBytes, allowanceBytes } = author;
-  // An author at its limit would otherwise retransmit in a tight loop what is dropped each time.
+  // Otherwise an author at its limit would retransmit the same dropped windows in a tight loop.
   const isAtLimit =
     allowanceBytes < AUTHOR_CREDIT_BYTES_MAX || (author.hasExceededBudget && windowBytes > budgetLeftBytes(state, node, author));
   if (isAtLimit || intake.pendingBytes > PENDING_BYTES_MAX / 2) return 0;

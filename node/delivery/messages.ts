@@ -1,5 +1,5 @@
-// The messages of window delivery (P6), which travel on a stream of their own and never pass through the core.
-// Nodes send windows to voters (sender.ts, intake.ts), and voters replicate each other's batch logs (replication.ts).
+// Defines the messages of window delivery (P6), which use a dedicated stream and never pass through the core. Nodes
+// send windows to voters (sender.ts, intake.ts), and voters replicate each other's batch logs (replication.ts).
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 
@@ -13,18 +13,18 @@ export interface NodeWindow {
   readonly frame: ProvenFrame;
 }
 
-/** Counts completely or not at all (report/merge-windows.ts). */
+/** Windows that count either all together or not at all (report/merge-windows.ts). */
 export type WindowGroup = readonly NodeWindow[];
 
 /** A signed window is exactly what its author wrote. An entrusted one may have been changed by its aggregator. */
 export type ProofKind = 'signed' | 'entrusted';
 
-/** Every replica must get the same answers, because it distrusts a voter whose batch fails these checks. */
+/** Must give the same results on every replica, because a replica distrusts a voter whose batch fails these checks. */
 export interface Proofs {
-  /** Null if the window's author did not allow `voter` to store it. */
+  /** Returns the kind of proof, or null if the window's author did not authorize `voter` to store it. */
   checkWindow(window: NodeWindow, voter: NodeId): ProofKind | null;
   signBatch(batch: Omit<Batch, 'signature'>): Uint8Array;
-  /** Whether the voter of its origin signed it. */
+  /** Returns whether the batch was signed by the voter of its origin. */
   isBatchSigned(batch: Batch): boolean;
 }
 
@@ -34,7 +34,7 @@ export interface Range {
   readonly last: number;
 }
 
-/** Names one batch log: a voter and its incarnation. A voter that lost the tail of its log never reuses a batch number. */
+/** Identifies one batch log by voter and incarnation, so that a voter that lost the tail of its log never reuses a batch number. */
 export type Origin = string;
 
 export const voterOf = (origin: Origin): NodeId => origin.split('/', 1)[0]!;
@@ -49,10 +49,10 @@ export interface Batch {
   readonly signature: Uint8Array;
 }
 
-/** A node's own windows. A message without frames only asks for an acknowledgement. */
+/** A node's own windows. A message without frames only requests an acknowledgment. */
 export interface WindowsMessage {
   readonly type: 'windows';
-  /** Rises with each message of the sender. */
+  /** Increases with each message from the sender. */
   readonly serial: number;
   /** The highest number in the sender's spool. */
   readonly last: number;
@@ -73,7 +73,7 @@ export interface AckMessage {
   readonly credit: number;
 }
 
-/** Between replicas: an acknowledgement, a subscription and a sign of life in one. */
+/** Exchanged between replicas. Serves as acknowledgment, subscription and heartbeat. */
 export interface ProgressMessage {
   readonly type: 'progress';
   /** The log to which the sender appends. */
@@ -81,12 +81,12 @@ export interface ProgressMessage {
   readonly have: BatchVector;
   /** The origins whose batches the receiver should send. */
   readonly want: readonly Origin[];
-  /** A new value makes the receiver start again from `have`. */
+  /** A new value makes the receiver restart from `have`. */
   readonly request: number;
   /** The receiver's `request` that is being served, and the batches that were sent for it before this message. */
   readonly serving: number;
   readonly sent: BatchVector;
-  /** Nodes whose windows keep spoiling merged groups. Aggregators obey the coordinator's list. */
+  /** Nodes whose windows repeatedly invalidate merged groups. Aggregators follow the coordinator's list. */
   readonly unmergeable: readonly NodeId[];
 }
 
@@ -98,17 +98,17 @@ export interface BatchesMessage {
 export type ReplicaMessage = WindowsMessage | ProgressMessage | BatchesMessage;
 export type DeliveryMessage = ReplicaMessage | AckMessage;
 
-/** What delivery needs to know of the swarm; view.ts derives it from the core's state. */
+/** The swarm state that delivery needs. view.ts derives it from the core's state. */
 export interface DeliveryView {
   readonly coordinator: NodeId | null;
   /** The voters to which this node offers new windows, in order of preference. */
   readonly aggregators: readonly NodeId[];
   /** The nodes that keep a copy of every batch: the voters, and the witnesses of a small swarm. */
   readonly replicas: readonly NodeId[];
-  /** Present and former voters. Batches of other nodes are refused (P7). */
+  /** Current and former voters. Batches from other nodes are rejected (P7). */
   readonly sources: readonly NodeId[];
   readonly isMerging: boolean;
-  /** Senders keep their windows for now, and offer them together later. */
+  /** While set, senders hold their windows back and offer them together later. */
   readonly isDeferring?: boolean;
 }
 
@@ -124,7 +124,7 @@ export const DELIVERY_BOUNDS = {
   framesPerMessageMax: 256,
   /** A message or a batch is closed at this size, unless it holds only one group. Larger ones would delay heartbeats. */
   messageBytes: 256 * KIB,
-  /** Windows in one group, one batch or one credit. */
+  /** Maximum number of windows in one group, batch or credit. */
   windowsMax: 4096,
   rangesPerAckMax: 32,
   /** Voters times their restarts. */
@@ -132,7 +132,7 @@ export const DELIVERY_BOUNDS = {
   unmergeableMax: 256,
 } as const;
 
-/** An upper bound of what a node id, a number, a proof and their framing add to a payload. */
+/** An upper bound on the bytes that a node ID, number, proof and framing add to a payload. */
 const WINDOW_OVERHEAD_BYTES = 176;
 
 export const frameBytes = ({ payload }: WindowFrame): number => payload.byteLength + WINDOW_OVERHEAD_BYTES;

@@ -1,5 +1,5 @@
-// The state and the effects of a replica: a voter, or a witness that keeps a copy of the voters' batch logs.
-// replica.ts steps it; intake.ts and replication.ts each own the part that is named after them.
+// The state and effects of a replica, which is a voter or a witness that keeps a copy of the voters' batch logs.
+// replica.ts steps it, and intake.ts and replication.ts each own their part.
 
 import type { NumberSet } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -14,20 +14,20 @@ export interface ReplicaConfig {
   readonly proofs: Proofs;
   /** Whether the log has the node's hello. */
   readonly isMember: (node: NodeId) => boolean;
-  /** How much one voter takes from one author in the whole run. */
+  /** Maximum bytes that one voter accepts from one author over the whole run. */
   readonly budgetBytes: () => number;
 }
 
 export interface OriginLog {
   /** `endBytes[n]` is the size of the first n batches. It covers the batches that are on disk. */
   readonly endBytes: number[];
-  /** Includes the batches that wait for the disk. */
+  /** Number of batches, including those waiting for the disk. */
   received: number;
 }
 
 /** A node that sends its windows to this replica. */
 export interface Author {
-  /** The windows that wait for the disk, by number, and their size. */
+  /** Numbers and total size of the windows waiting for the disk. */
   readonly pending: Set<number>;
   pendingBytes: number;
   /** The size of its latest window, which converts a credit in bytes to windows. */
@@ -35,7 +35,7 @@ export interface Author {
   /** A token bucket in bytes. */
   allowanceBytes: number;
   refilledMs: number;
-  /** Everything that it has stored here, at the size before merging. */
+  /** Total bytes that it has stored here, measured before merging. */
   spentBytes: number;
   hasExceededBudget: boolean;
 }
@@ -49,7 +49,7 @@ export interface Intake {
   readonly authors: Map<NodeId, Author>;
   mergeable: NodeWindow[];
   raw: NodeWindow[];
-  /** The windows of the write that is under way. */
+  /** The windows of the write in progress. */
   readonly closed: { readonly node: NodeId; readonly number: number; readonly bytes: number }[];
   acksDue: Map<NodeId, AckDue>;
   pendingBytes: number;
@@ -64,15 +64,15 @@ export interface Peer {
   heardMs: number;
   /** Its latest progress message; null before the first. */
   progress: ProgressMessage | null;
-  /** By origin, the last batch that was sent for its present request. */
+  /** By origin, the last batch that was sent for its current request. */
   readonly sent: Map<Origin, number>;
   pushAtMs: number;
-  /** What this replica asks of it. */
+  /** The origins that this replica requests from the peer. */
   want: readonly Origin[];
   request: number;
   unacknowledgedBytes: number;
   progressAtMs: number;
-  /** It sent a forged batch, so nothing more is copied from it. */
+  /** Set once the peer has sent a forged batch. Nothing more is copied from it. */
   isDistrusted: boolean;
 }
 
@@ -82,21 +82,21 @@ export interface ReplicaState {
   view: DeliveryView;
   nowMs: number;
   wakeAtMs: number;
-  /** The windows that count, by author. */
+  /** The counted windows, by author. */
   readonly held: Map<NodeId, NumberSet>;
   readonly logs: Map<Origin, OriginLog>;
   /** By voter and author, the bytes in the logs (budget.ts). */
   readonly accounts: Map<NodeId, Map<NodeId, number>>;
   readonly intake: Intake;
   readonly peers: Map<NodeId, Peer>;
-  /** Batches of other origins that wait for the next write, and the size of all that are not on disk. */
+  /** Batches of other origins waiting for the next write, and the size of all copies not yet on disk. */
   copies: Batch[];
   copyBytes: number;
-  /** The one write that is under way, with the acknowledgements that wait for it. */
+  /** The single write in progress, with the acknowledgments that wait for it. */
   writing: { readonly batches: readonly Batch[]; readonly acksDue: ReadonlyMap<NodeId, AckDue> } | null;
-  /** Until then other replicas may still supply what is missing, so no node is asked to retransmit it. */
+  /** Until this time, other replicas may still supply missing windows, so no retransmission is requested. */
   catchingUpUntilMs: number;
-  /** By node, how often a window that was already held spoiled a merged group. */
+  /** By node, how often a duplicate window invalidated a merged group. */
   readonly conflicts: Map<NodeId, { readonly count: number; readonly atMs: number }>;
 }
 
@@ -108,14 +108,14 @@ export interface Offense {
 export interface ReplicaEffects {
   /** Append these to the log with one sync, then send the event 'written'. */
   write: readonly Batch[];
-  /** Windows for the statistics. Each (node, number) appears once in the life of the log. */
+  /** Windows to add to the statistics. Each (node, number) appears once in the lifetime of the log. */
   readonly count: WindowGroup[];
   readonly send: { readonly to: NodeId; readonly message: AckMessage | ProgressMessage }[];
   /** Read these batches from the log and send them as one message, before `send`. */
   readonly sendBatches: { readonly to: NodeId; readonly origin: Origin; readonly first: number; readonly last: number }[];
   /** Reasons for which input was dropped. */
   readonly refused: string[];
-  /** What the run's report should say, once for each node. */
+  /** Misbehavior to mention in the run's report, once per node. */
   readonly offenses: Offense[];
 }
 

@@ -1,6 +1,6 @@
 // The receiving side of window delivery, as a pure state machine. A replica appends its own batches (intake.ts) and
-// those of other voters (replication.ts) to one log, with one sync for all that are waiting. It counts a group of
-// windows only if it holds none of them, so each window counts once whatever paths it took (P6).
+// those of other voters (replication.ts) to one log, with group commit. It counts a group of windows only if it holds
+// none of them, so each window counts exactly once, whichever paths it took (P6).
 
 import { addNumber, createNumberSet, hasNumber } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -10,7 +10,7 @@ import { type Batch, batchBytes, type DeliveryView, EMPTY_VIEW, type ReplicaMess
 import { logOf, type ReplicaConfig, type ReplicaEffects, type ReplicaState, storedCount } from './replica-state.ts';
 import { acknowledgeCopies, CATCH_UP_MS, onBatches, onProgress, replicationTick, subscribe } from './replication.ts';
 
-/** Conflicts of one node within this time count as one occasion. */
+/** Conflicts of one node within this time count as one incident. */
 const OCCASION_MS = 10_000;
 
 export type ReplicaEvent =
@@ -32,7 +32,7 @@ export function createReplica(config: ReplicaConfig, nowMs: number): ReplicaStat
     nowMs,
     wakeAtMs: Number.POSITIVE_INFINITY,
     held: new Map(),
-    // Peers subscribe to the empty log, so its first batch is pushed at once.
+    // Peers subscribe to the empty log, so that its first batch is pushed immediately.
     logs: new Map([[origin, { endBytes: [0], received: 0 }]]),
     accounts: new Map(),
     intake: createIntake(),
@@ -51,8 +51,8 @@ function noteConflict({ conflicts, nowMs }: ReplicaState, node: NodeId): void {
 }
 
 /**
- * Takes in a batch that is on disk and returns its groups that count. After a restart, the caller passes every batch
- * of the log in the order of the file, which repeats the earlier decisions.
+ * Applies a batch that is on disk and returns the groups that count. After a restart, the caller replays every batch in
+ * file order, which reproduces the earlier decisions.
  */
 export function applyBatch(state: ReplicaState, batch: Batch): WindowGroup[] {
   const log = logOf(state, batch.origin);

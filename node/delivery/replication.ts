@@ -1,7 +1,7 @@
-// Replicas copy each other's batch logs by version vector, so that a successor already has the history. A replica
-// subscribes to each origin at one peer: the origin itself while it responds, otherwise a peer that has more of
-// it. That peer pushes batches within a window of unacknowledged bytes, as a Raft leader does for a follower.
-// A batch is stored only if its voter signed it and the author of each window allowed that voter to store it (P7).
+// Replicates batch logs by version vector, so that a new coordinator already has the run's history. A replica
+// subscribes to each origin at one peer: the origin itself while it responds, otherwise a peer that has more of its
+// log. That peer pushes batches within a window of unacknowledged bytes, as a Raft leader does for a follower. A batch
+// is stored only if its voter signed it and the author of each window authorized that voter to store it (P7).
 
 import type { NodeId } from '../core/messages.ts';
 import { charge, priceCopy } from './budget.ts';
@@ -20,17 +20,17 @@ import {
 const MIB = 1024 * 1024;
 
 const PROGRESS_MS = 1000;
-/** A peer that was not heard for this long is no longer a source, and nobody waits for it. */
+/** A peer that has been silent for this long is no longer a source and is not waited for. */
 const SILENT_MS = 2500;
 /** Batches that are written within this time share one message. */
 const PUSH_MS = 100;
-/** To one peer. More would not be faster over TCP, and would delay the heartbeats on the same connection. */
+/** Per peer. More would not be faster over TCP, and would delay heartbeats on the same connection. */
 const IN_FLIGHT_BYTES_MAX = 4 * MIB;
-/** Copies that wait for the disk: more than all honest peers can have in flight. */
+/** Limit on copies waiting for the disk. It exceeds what all honest peers can have in flight. */
 const COPY_BYTES_MAX = 64 * MIB;
-/** The time that a replica needs to hear from its peers and receive what they have. */
+/** Time for a replica to contact its peers and receive their batches. */
 export const CATCH_UP_MS = 2000;
-/** A node is no longer merged after it spoiled groups on this many occasions. One stalled aggregator is one occasion. */
+/** A node's windows are no longer merged after they invalidated groups in this many incidents. One stalled aggregator is one incident. */
 export const CONFLICTS_MAX = 3;
 
 const isHeard = ({ nowMs }: ReplicaState, peer: Peer): boolean => nowMs - peer.heardMs < SILENT_MS;
@@ -43,7 +43,7 @@ function peerOf(state: ReplicaState, node: NodeId): Peer {
     sent: new Map(),
     pushAtMs: state.nowMs,
     want: [],
-    // Differs from every request of an earlier process of this node.
+    // Differs from every request of earlier incarnations of this node.
     request: state.config.incarnation * 2 ** 32,
     unacknowledgedBytes: 0,
     progressAtMs: state.nowMs,
@@ -59,14 +59,14 @@ const isSource = (state: ReplicaState, node: NodeId, peer: Peer): boolean =>
 const heardSources = (state: ReplicaState): Peer[] =>
   [...state.peers].filter(([node, peer]) => isSource(state, node, peer)).map(([, peer]) => peer);
 
-/** Chooses the peer from which each origin is copied, and tells the peers whose part changed. */
+/** Chooses the source peer for each origin, and notifies the peers whose subscription changed. */
 export function subscribe(state: ReplicaState): void {
   const chosen = new Map<Origin, { peer: Peer; rank: number }>();
   for (const peer of isReplica(state) ? heardSources(state) : []) {
     for (const [origin, count] of Object.entries(peer.progress?.have ?? {})) {
       if (origin === state.origin) continue;
       const isAhead = count > (state.logs.get(origin)?.received ?? 0);
-      // The present source is preferred among equals, because a change repeats what is in flight.
+      // The current source wins ties, because switching repeats the batches in flight.
       const rank = origin === peer.progress?.origin ? 4 : 2 * Number(isAhead) + Number(peer.want.includes(origin));
       if (rank > (chosen.get(origin)?.rank ?? -1)) chosen.set(origin, { peer, rank });
     }
@@ -92,7 +92,7 @@ export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: N
   peer.progress = progress;
   peer.heardMs = state.nowMs;
   peer.pushAtMs = Math.min(peer.pushAtMs, state.nowMs);
-  // The stream keeps its order, so a batch that was sent before this message and is not here was lost.
+  // The stream is ordered, so a batch that was sent before this message and has not arrived was lost.
   const isLost = (origin: Origin): boolean => (progress.sent[origin] ?? 0) > (state.logs.get(origin)?.received ?? 0);
   if (progress.serving === peer.request && peer.want.some(isLost)) {
     peer.request += 1;
@@ -141,12 +141,12 @@ export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: No
   }
 }
 
-/** More batches are on disk: peers whose window is filling get their acknowledgement early. */
+/** Called after a write. Acknowledges early to peers whose flow control window is filling up. */
 export function acknowledgeCopies(state: ReplicaState): void {
   for (const peer of state.peers.values()) if (peer.unacknowledgedBytes >= IN_FLIGHT_BYTES_MAX / 8) peer.progressAtMs = state.nowMs;
 }
 
-/** Sends what the peer wants and its window allows. Returns whether there was anything to send. */
+/** Sends the batches that the peer subscribed to, as far as its window allows. Returns whether any were sent. */
 function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: Peer): boolean {
   const cursors = (peer.progress?.want ?? [])
     .filter((origin) => countAt(peer, origin) < storedCount(state, origin))
@@ -182,7 +182,7 @@ function progressFor(state: ReplicaState, peer: Peer): ProgressMessage {
   };
 }
 
-/** Whether no responding voter has a batch that this replica lacks. */
+/** Returns true if no responsive voter has a batch that this replica lacks. */
 export function isCaughtUp(state: ReplicaState): boolean {
   // This runs after every window, so it allocates nothing.
   for (const [node, peer] of state.peers) {
@@ -192,7 +192,7 @@ export function isCaughtUp(state: ReplicaState): boolean {
   return true;
 }
 
-/** Whether the coordinator is another node and has everything that this one holds, so that this one may leave. */
+/** Returns whether another node is coordinator and has all of this replica's batches, so that this one may leave. */
 export function isHandedOver(state: ReplicaState): boolean {
   const { coordinator } = state.view;
   const peer = coordinator === null ? undefined : state.peers.get(coordinator);
@@ -201,10 +201,10 @@ export function isHandedOver(state: ReplicaState): boolean {
   return true;
 }
 
-/** Pushes batches and sends progress messages that are due. Returns when it wants to be called next. */
+/** Pushes batches and sends progress messages that are due. Returns the time of the next wakeup. */
 export function replicationTick(state: ReplicaState, effects: ReplicaEffects): number {
   const { view, config, nowMs } = state;
-  // A former voter copies nothing, and stays in touch only until the coordinator has its batches.
+  // A former voter copies nothing, and stays in contact only until the coordinator has its batches.
   const isActive = isReplica(state) || !isHandedOver(state);
   if (isActive) for (const node of view.replicas) if (node !== config.self) peerOf(state, node);
   let wakeAtMs = Number.POSITIVE_INFINITY;

@@ -1,17 +1,17 @@
 // The sending side of window delivery, as a pure state machine. A node offers each window once to its aggregator, which
-// may merge it. The coordinator's holdings are the authority: the node polls it and retransmits, unmerged and within
-// the credit that it grants, whatever it lacks. A window is therefore part of at most one merged group (P6).
+// may merge it. The coordinator is authoritative: the node polls it and retransmits missing windows unmerged, within
+// the credit that it grants. A window is therefore part of at most one merged group (P6).
 
 import type { NodeId } from '../core/messages.ts';
 import { type AckMessage, type DeliveryView, EMPTY_VIEW, type Range, type WindowsMessage } from './messages.ts';
 
-/** An aggregator that has not acknowledged an offer for this long is avoided. This also bounds unacknowledged offers. */
+/** An aggregator that has not acknowledged an offer for this long is avoided. This also limits unacknowledged offers. */
 const ACK_TIMEOUT_MS = 3000;
 /** Long enough for the coordinator to declare a dead aggregator down, which removes it from the view. */
 const AVOID_MS = 15_000;
-/** The time that a window may take through an aggregator. An earlier retransmission would spoil its merged group. */
+/** Time allowed for a window to pass through an aggregator. An earlier retransmission would invalidate its merged group. */
 const TRANSIT_MS = 4000;
-/** The polling interval while nothing seems wrong. At 1,000 nodes the coordinator answers 100 polls a second. */
+/** Polling interval while no loss is suspected. At 1,000 nodes, the coordinator handles 100 polls per second. */
 const POLL_IDLE_MS = 10_000;
 const POLL_MS = 1000;
 /** A node that has closed no window for this long has finished, and the verdict waits for its last windows. */
@@ -46,12 +46,12 @@ export interface SenderState {
   serial: number;
   last: number;
   closedMs: number;
-  /** The first window that was closed while the view said to defer, and has not been sent. */
+  /** The first unsent window that was closed while the view was deferring. */
   deferredFrom: number | null;
   /** Offers of the last TRANSIT_MS, oldest first. */
   offers: Offer[];
   readonly avoidedUntilMs: Map<NodeId, number>;
-  /** The present coordinator has counted every window up to this number. */
+  /** The current coordinator has counted every window up to this number. */
   confirmed: number;
   /** Windows up to this number may be lost, so the node polls often until they are confirmed. */
   doubtful: number;
@@ -62,7 +62,7 @@ export interface SenderState {
   wakeAtMs: number;
 }
 
-/** `last` is the highest number in the spool. An earlier process may have offered those windows, so this one does not. */
+/** `last` is the highest number in the spool. An earlier incarnation may have offered those windows, so this one does not. */
 export const createSender = (last: number, nowMs: number): SenderState => ({
   view: EMPTY_VIEW,
   serial: 0,
@@ -111,14 +111,14 @@ function offer(state: SenderState, number: number, nowMs: number): Transmission[
   return [transmission];
 }
 
-/** The highest number below every window that may still be on its way to the coordinator. */
+/** Returns the highest window number before any window that may still be in transit to the coordinator. */
 function lastOverdue({ offers, view, last, confirmed }: SenderState): number {
   const inTransit = offers.find(({ number, to, isAcknowledged }) => number > confirmed && !(to === view.coordinator && isAcknowledged));
   return inTransit === undefined ? last : inTransit.number - 1;
 }
 
 function retransmit(state: SenderState, to: NodeId, { serial, missing, credit }: AckMessage): Transmission[] {
-  // The stream keeps its order, so whatever is still missing after this serial was lost.
+  // The stream is ordered, so any window that is still missing after this serial was lost.
   if (serial >= state.resentSerial) state.resentUpTo = 0;
   const overdue = lastOverdue(state);
   const ranges: Range[] = [];
@@ -134,7 +134,7 @@ function retransmit(state: SenderState, to: NodeId, { serial, missing, credit }:
   const newest = ranges.at(-1);
   if (newest === undefined) return [];
   const transmission = transmit(state, to, ranges, false);
-  // A window that has been sent raw must not be offered for merging.
+  // A window that has been sent unmerged must not be offered for merging.
   if (newest.last >= (state.deferredFrom ?? Number.POSITIVE_INFINITY)) state.deferredFrom = null;
   state.resentUpTo = newest.last;
   state.resentSerial = state.serial;

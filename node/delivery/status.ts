@@ -1,4 +1,5 @@
-// What a replica reports to the core: numbers only, and only when they change.
+// Builds the status that a replica reports to the core. It contains only window numbers and flags, and is reported only
+// on change.
 
 import type { NumberSet } from '../base/number-set.ts';
 import type { HeldWindows } from '../core/events.ts';

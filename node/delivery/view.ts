@@ -1,5 +1,5 @@
-// Derives from the core's state what window delivery needs to know: the coordinator, the replicas, and this node's
-// aggregators. In a large swarm the coordinator aggregates nothing, so that its event loop is free for the lease.
+// Derives the delivery view from the core's state: the coordinator, the replicas, and this node's aggregators. In a
+// large swarm the coordinator does not aggregate, so that its event loop is free to maintain the lease.
 
 import { hashString } from '../base/rng.ts';
 import { isLargeSwarm } from '../core/config.ts';
@@ -8,10 +8,10 @@ import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import type { DeliveryView } from './messages.ts';
 
-/** The voters of a region take this much more than their even share before its nodes go elsewhere. */
+/** A region's voters take up to this multiple of an even split before its nodes use other regions. */
 const LOCAL_SHARE_MAX = 1.25;
 
-/** Prefers the voters of this node's region, as far as that keeps the shares about even. */
+/** Prefers the voters in this node's region, as long as the load stays roughly even. */
 function orderAggregators({ chain, config, facts }: NodeState, voters: readonly NodeId[]): NodeId[] {
   const { region } = config.capabilities.labels;
   const isLocal = (voter: NodeId): boolean => facts.hellos.get(voter)?.body.capabilities.labels.region === region;
@@ -43,10 +43,10 @@ export function deliveryViewOf(state: NodeState, isMerging: boolean): DeliveryVi
   };
 }
 
-/** Whether `self` keeps a batch log: as a replica, or as a former voter whose batches others may lack. */
+/** Returns whether `self` keeps a batch log: as a replica, or as a former voter whose batches others may lack. */
 export const keepsLog = ({ replicas, sources }: DeliveryView, self: NodeId): boolean => replicas.includes(self) || sources.includes(self);
 
-/** Returns a function to call after each step. It is cheap, and returns the view only when that has changed. */
+/** Returns a cheap function to call after each step, which returns the view only if it has changed. */
 export function watchDeliveryView(state: NodeState, isMerging = isLargeSwarm(state.config)): () => DeliveryView | null {
   let chain: NodeState['chain'] | null = null;
   let coordinator: NodeState['coordinator'] = null;
@@ -55,7 +55,7 @@ export function watchDeliveryView(state: NodeState, isMerging = isLargeSwarm(sta
     const { facts } = state;
     if (chain === state.chain && coordinator === state.coordinator && leaving === facts.leaving.size && byes === facts.byes.size)
       return null;
-    // After the seal every node says bye, and no window matters any more.
+    // After the seal, every node appends `bye` and windows no longer matter.
     if (state.chain.phase === 'sealed' && chain !== null) return null;
     [chain, coordinator, leaving, byes] = [state.chain, state.coordinator, facts.leaving.size, facts.byes.size];
     const view = deliveryViewOf(state, isMerging);

@@ -1,23 +1,20 @@
-// The open model: arrivals per second, whatever the target does with them. The i-th arrival starts when the cumulative
-// rate passes i ('even'), or passes the i-th point of a unit-rate Poisson process ('poisson': an inhomogeneous process
-// by inversion, Cinlar 1975), so every node computes the same times from the seed alone. Rates are per second, times in
-// milliseconds.
+// Computes arrival times for the open model, in which the arrival rate is independent of the target's responses. The
+// i-th arrival starts when the cumulative rate passes i ('even') or the i-th point of a unit-rate Poisson process
+// ('poisson': an inhomogeneous process by inversion, Cinlar 1975). Every node therefore computes the same times from
+// the seed alone. Rates are per second, and times are in milliseconds.
 
 import { unreachable } from '../base/assert.ts';
 import { hashInts, mix32 } from '../base/rng.ts';
 import type { Spread } from './option-shapes.ts';
 import type { Segment } from './scenario-types.ts';
 
-/**
- * One more integer into a key: the same step as hashInts, without its list of arguments, for the millions of draws of a
- * large plan.
- */
+/** Mixes one integer into a key. The same step as hashInts but without rest arguments, because a large plan makes millions of draws. */
 export const mixKey = (key: number, value: number): number => mix32((Math.imul(key, 0x01000193) ^ value) | 0);
 
-/** Uniform in (0, 1), addressed by key: the same on every node, in whatever order it is asked for. */
+/** Returns a uniform number in (0, 1) that depends only on the key, so it is the same on every node and in any order. */
 export const uniformOf = (key: number): number => (mix32(key) + 0.5) / 4294967296;
 
-/** Arrivals expected over the whole curve: the integral of the rate. */
+/** Returns the expected number of arrivals over the whole curve, which is the integral of the rate. */
 export function cumulativeTotal(segments: readonly Segment[]): number {
   let total = 0;
   for (const segment of segments) total += areaOf(segment);
@@ -27,8 +24,8 @@ export function cumulativeTotal(segments: readonly Segment[]): number {
 const areaOf = ({ fromMs, toMs, fromLevel, toLevel }: Segment): number => ((fromLevel + toLevel) / 2) * ((toMs - fromMs) / 1000);
 
 /**
- * Calls `visit(index, startMs)` for each arrival in order. `points` gives the operational time of arrival i (not
- * decreasing in i).
+ * Calls `visit(index, startMs)` for each arrival in order. `points` returns the operational time of arrival i, and must
+ * be non-decreasing.
  */
 export function forEachArrival(
   segments: readonly Segment[],
@@ -51,8 +48,8 @@ export function forEachArrival(
 }
 
 /**
- * Milliseconds into the segment at which its area reaches `area`: the root of a t + (b - a) t^2 / 2T, in the form that
- * does not cancel.
+ * Returns the milliseconds into the segment at which its area reaches `area`. Solves a t + (b - a) t^2 / 2T in the form
+ * that avoids catastrophic cancellation.
  */
 function timeOfArea({ fromMs, toMs, fromLevel, toLevel }: Segment, area: number): number {
   const lengthS = (toMs - fromMs) / 1000;
@@ -65,9 +62,7 @@ function timeOfArea({ fromMs, toMs, fromLevel, toLevel }: Segment, area: number)
 /** Operational times of even arrivals: 0, 1, 2, ... */
 export const evenPoints = (index: number): number => index;
 
-/**
- * Operational times of a Poisson process: sums of Exp(1) gaps, each keyed by its index; grown as far as anyone asked.
- */
+/** Operational times of a Poisson process: sums of Exp(1) gaps, each keyed by its index and generated on demand. */
 export function poissonPoints(seed: number, groupIndex: number): (index: number) => number {
   const key = hashInts(seed, groupIndex, 0x706f6973);
   const points: number[] = [];
@@ -81,7 +76,7 @@ export function poissonPoints(seed: number, groupIndex: number): (index: number)
   };
 }
 
-/** A length drawn from its distribution by one or two uniform numbers of this key, ms. Never negative. */
+/** Draws a duration in milliseconds from a distribution, using one or two uniform numbers derived from the key. Never negative. */
 export function drawSpread(spread: Spread, key: number): number {
   const first = spread.distribution === 'fixed' ? 0 : uniformOf(mixKey(key, 1));
   switch (spread.distribution) {
@@ -106,10 +101,10 @@ export function drawSpread(spread: Spread, key: number): number {
 
 const within = (value: number, min: number, max: number): number => Math.min(max, Math.max(min, value));
 
-/** Box and Muller, 1958: one of the pair. */
+/** The Box-Muller transform (1958). Returns one value of the pair. */
 const standardNormal = (first: number, second: number): number => Math.sqrt(-2 * Math.log(first)) * Math.cos(2 * Math.PI * second);
 
-/** Expected length before clipping, ms: for estimates shown to a person. */
+/** Returns the mean duration in milliseconds before clamping, for estimates shown to the user. */
 export function meanOf(spread: Spread): number {
   switch (spread.distribution) {
     case 'fixed':

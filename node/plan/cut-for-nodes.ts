@@ -1,5 +1,5 @@
-// Cuts a plan into enough shards for the expected number of nodes, so that every node gets load. The operator's process
-// chooses the numbers and signs them in the manifest, and every node applies them with `withStripes`.
+// Splits a plan into enough shards for the expected number of nodes, so that every node gets load. The operator's
+// process chooses the shard counts and signs them in the manifest, and every node applies them with `withStripes`.
 
 import { canonicalJson } from '../base/canonical.ts';
 import { activeMaxOf, SHARDS_MAX, stripeCounts, withStripes } from './plan.ts';
@@ -59,7 +59,7 @@ function groupCuts({ scenario, plan }: Planned, stripesWanted: number): GroupCut
   });
 }
 
-/** Checks numbers from a manifest: each group has at least one shard, and the total stays within SHARDS_MAX. */
+/** Validates shard counts from a manifest: each group has at least one shard, and the total stays within SHARDS_MAX. */
 export function isValidCut(plan: Plan, counts: readonly number[]): boolean {
   const meetingShards = plan.shards.filter(({ kind }) => kind === 'meetings').length;
   const total = counts.reduce((sum, count) => sum + count, meetingShards);

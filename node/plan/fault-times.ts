@@ -1,9 +1,9 @@
-// When the faults of a timetable are due at the earliest. Only `at` is certain: a fault after another also waits for the
-// steady state, and one after a threshold may never come.
+// Computes the earliest time at which each fault of a schedule can be due. Only `at` is exact: a fault that follows
+// another also waits for the steady state, and one that follows a threshold may never start.
 
 import type { PlannedFault } from './fault-types.ts';
 
-/** From the start of the load. Null when it follows a fault that is not among these, or in a circle. */
+/** Returns milliseconds from the start of load, or null if the fault follows an unknown fault or is part of a cycle. */
 export function earliestMsOf(fault: PlannedFault, all: readonly PlannedFault[]): number | null {
   let { when } = fault;
   let laterMs = 0;

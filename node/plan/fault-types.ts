@@ -1,42 +1,42 @@
-// The faults of a scenario after validation. All of it is plain data without `undefined`: the operator signs a fault as it
-// stands here, and a scout, which never sees the scenario, reads it from the log.
+// Types of a scenario's faults after validation. They are plain data without `undefined`, because the operator signs a
+// fault in this form, and a scout, which never sees the scenario, reads it from the log.
 
 import type { Threshold } from '../report/threshold-syntax.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Who carries a fault out: scouts, nodes that carry load, or whoever coordinates at that moment. */
+/** The kind of node that executes a fault: a scout, a load node, or the current coordinator. */
 export type FaultActor = 'scout' | 'load' | 'coordinator';
 
-/** How many of those that match. A share is from 0 to 1, and rounded up. */
+/** How many of the matching hosts to select. `share` is a fraction from 0 to 1, and the result is rounded up. */
 export type HostPick = { readonly count: number } | { readonly share: number };
 
-/** What is broken, where, and how long. */
+/** A fault: its type, its hosts and its duration. */
 export interface Fault {
   readonly name: string;
   readonly type: string;
-  /** As they were written, not as the type's schema returns them: who carries the fault out parses them again. */
+  /** The options as written, not as parsed by the type's schema. The executor parses them again. */
   readonly options: unknown;
-  /** The type's sentence about these options. */
+  /** A description of these options, produced by the fault type. */
   readonly text: string;
   readonly actor: FaultActor;
-  /** A node matches when it has all labels of any of these; `[{}]` = all do. */
+  /** A node matches if it has all labels of any one element. `[{}]` matches every node. */
   readonly where: readonly Labels[];
   readonly pick: HostPick;
-  /** 0 for what happens once and has nothing to put back. */
+  /** Duration, or 0 for a one-time action that has nothing to revert. */
   readonly forMs: number;
 }
 
 export type FaultTime =
   | { readonly kind: 'at'; readonly atMs: number }
-  /** So long after that one is healed, and the steady state is back or was given up. */
+  /** `waitMs` after that fault is healed, and the steady state has recovered or timed out. */
   | { readonly kind: 'after-fault'; readonly fault: string; readonly waitMs: number }
-  /** So long after all of these first held over the last `steadyOverMs`. */
+  /** `waitMs` after all of these thresholds first held over the last `steadyOverMs`. */
   | { readonly kind: 'after-thresholds'; readonly thresholds: readonly Threshold[]; readonly waitMs: number };
 
-/** The same fault again and worse, until the steady state does not come back or the bound is reached. */
+/** Repeats a fault with increasing severity, until the steady state does not recover or the limit is reached. */
 export type FaultSearch =
-  /** Twice as long each round. */
+  /** Doubles the duration each round. */
   | { readonly grow: 'for'; readonly forMsMax: number }
   /** One more host each round. */
   | { readonly grow: 'hosts'; readonly pickMax: HostPick };
@@ -44,24 +44,24 @@ export type FaultSearch =
 export interface PlannedFault extends Fault {
   readonly when: FaultTime;
   readonly search: FaultSearch | null;
-  /** From the healing: the steady state must be back by then. */
+  /** Time after healing within which the steady state must recover. */
   readonly recoverMsMax: number;
 }
 
 export interface Timetable {
   readonly faults: readonly PlannedFault[];
-  /** Must hold before each fault, and again after it. */
+  /** Thresholds that must hold before each fault, and again after it. */
   readonly steady: readonly Threshold[];
-  /** They are judged on so many of the last seconds. */
+  /** Length of the trailing interval over which the steady state is evaluated. */
   readonly steadyOverMs: number;
-  /** The load waits for so many scouts, and in any case for one for each fault that needs one. */
+  /** Number of scouts that the load waits for. It also waits for a matching scout for each fault that needs one. */
   readonly scoutsExpected: number;
 }
 
 export const FAULT_BOUNDS = {
-  /** Of a scenario. */
+  /** Per scenario. */
   faultsMax: 100,
-  /** Of one search. */
+  /** Per search. */
   roundsMax: 20,
 } as const;
 

@@ -1,4 +1,4 @@
-// When and where a fault is, in the few words that timetables have for it in the terminal and in the console.
+// Formats the timing and location of a fault, for fault schedules in the terminal and the web console.
 
 import { formatDuration } from '../base/duration.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
@@ -30,7 +30,7 @@ export function whereText({ actor, where, pick }: Fault): string {
 }
 
 export function searchText(search: FaultSearch): string {
-  if (search.grow === 'for') return `twice as long each round, up to ${formatDuration(search.forMsMax)}`;
+  if (search.grow === 'for') return `doubling the duration each round, up to ${formatDuration(search.forMsMax)}`;
   return `one more host each round, up to ${pickText(search.pickMax, 'host')}`;
 }
 
@@ -39,9 +39,9 @@ export function timetableText(fault: PlannedFault): string {
   return `${whenText(fault)}${length}: ${fault.text}`;
 }
 
-/** What a person asks to have broken, as it was typed. */
+/** A request to inject a fault, as the user typed it. */
 export interface BreakWish {
-  /** A fault of the scenario, or a type. */
+  /** The name of a scenario fault, or a fault type. */
   readonly fault: string;
   /** YAML. */
   readonly options?: string | undefined;
@@ -50,7 +50,7 @@ export interface BreakWish {
   readonly pick?: string | undefined;
 }
 
-/** The command line that asks for it. */
+/** Returns the equivalent `break` command line. */
 export const breakWords = (wish: BreakWish): string[] => [
   ...['quilt-swarm', 'break', wish.fault],
   ...(wish.options === undefined ? [] : [wish.options]),

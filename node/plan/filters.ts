@@ -1,13 +1,13 @@
-// What stands behind the bar in `${name | url}`: the value, written so that it can stand where it is put.
+// Template filters, as in `${name | url}`. Each one encodes or decodes a value for the context in which it is inserted.
 
 export type Filter = (value: string) => string;
 
 export const filters: Readonly<Record<string, Filter>> = {
   url: (value) => encodeURIComponent(value.toWellFormed()),
   base64: (value) => Buffer.from(value, 'utf8').toString('base64'),
-  /** What a page says in an attribute or text, as a browser reads it. */
+  /** Decodes the HTML entities in an attribute or text, as a browser does. */
   html: (value) => value.replace(ENTITY, characterOf),
-  /** As it stands in JSON: a number without quotes, a text with them. */
+  /** Formats the value as JSON: valid JSON such as a number stays as it is, and other text is quoted. */
   json: (value) => (isJson(value) ? value : JSON.stringify(value)),
 };
 
@@ -29,12 +29,15 @@ function isJson(text: string): boolean {
   }
 }
 
-/** Behind `?name=` and `&name=` of a URL nothing but a value can stand. */
+/** Matches a URL prefix that ends in a query value, after `?name=` or `&name=`. */
 const AT_QUERY_VALUE = /[?&][^=&?/#]*=[^&#]*$/;
-/** Sequences such as %2F stay: whoever encoded a value meant that. */
+/** Existing escapes such as %2F are preserved, on the assumption that the value is already encoded. */
 const NOT_IN_QUERY = /%(?![0-9A-Fa-f]{2})|[^\w%\-.~!'()*]/gu;
 
 const encodeQueryValue: Filter = (value) => value.toWellFormed().replace(NOT_IN_QUERY, encodeURIComponent);
 
-/** How a value must be written that is put into a URL behind this text. At its beginning and in paths it may be a URL. */
+/**
+ * Returns the encoding for a value that follows `before` in a URL. Values at the start or in the path are not encoded,
+ * because they may be URLs.
+ */
 export const urlEscape = (before: string): Filter | undefined => (AT_QUERY_VALUE.test(before) ? encodeQueryValue : undefined);
