@@ -1,7 +1,7 @@
-// The part of the boot script that only committee instances run. They start before any ticket exists and cannot reach the
-// launcher, so they wait for two uploads from it (committee-upload.ts): the program, and the encrypted start message with
-// the ticket. The receiver is Python, as spread.py is, because Node arrives with the program. Afterward the instance
-// serves the program to the load instances (node/commands/parts/mirror-main.ts).
+// The part of the boot script that only committee instances run. They start before any ticket exists and cannot reach
+// the launcher, so they wait for two uploads from it (committee-upload.ts): the program, and the encrypted start
+// message with the ticket. The receiver is written in Python, like spread.py, because Node arrives with the program.
+// Afterward the instance serves the program to the load instances (mirror-main.ts).
 
 import { words } from '../node/base/shell-words.ts';
 
@@ -20,7 +20,7 @@ export interface CommitteeBoot {
 
 const { key, program, start, announce } = COMMITTEE_FILES;
 
-/** Reads no body without a valid HMAC over its name, size and hash, and keeps no body that has another hash. */
+/** Reads a body only with a valid HMAC over its name, size and hash, and discards a body whose hash differs. */
 const RECEIVER = `import hashlib, hmac, http.server, os, socketserver, sys, threading
 NAMES = ('${program}', '${start}')
 KEY = bytes.fromhex(open('${key}').read())
@@ -48,7 +48,7 @@ socketserver.ThreadingTCPServer.allow_reuse_address = True
 socketserver.ThreadingTCPServer((sys.argv[1], int(sys.argv[2])), Receiver).serve_forever()
 `;
 
-/** Shell lines that leave the program and the start message in the folder, or exit. The caller checks the program's hash. */
+/** Returns shell commands that store the program and the start message in the folder, or exit. The caller verifies the program's hash. */
 export const receiveSteps = ({ uploadKey, host, port, waitS }: CommitteeBoot): string => `printf %s ${words(uploadKey)} >${key}
 cat >receive.py <<'END'
 ${RECEIVER}END
@@ -59,7 +59,10 @@ trap 'kill -TERM "$receiver"; exit 143' TERM INT HUP
 wait "$receiver" || { say "the launcher did not upload the program (code $?)"; exit 1; }
 trap 'exit 143' TERM INT HUP`;
 
-/** Shell lines for after the program is unpacked. They leave the ticket, the node's key, and words for `join` in $announce. */
+/**
+ * Returns shell commands that run after the program is extracted. They write the ticket and the node's key, and set
+ * $announce to arguments for `join`.
+ */
 export const mirrorSteps = ({ host, port }: CommitteeBoot): string => `./runtime/node dist/mirror.mjs unseal || exit 1
 ./runtime/node dist/mirror.mjs serve ${words(host)} ${port} "$wanted" &
 announce="--announce $(cat ${announce})"

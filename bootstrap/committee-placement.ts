@@ -18,7 +18,7 @@ export interface PlacementInit {
   readonly tables: ReadonlyMap<string, PriceTable>;
 }
 
-/** One on-demand request for each region that gets members. Of equally good regions, the one with more load is chosen. */
+/** Returns one on-demand request for each region that gets members. Ties go to the region with more load. */
 export function placeCommittee({ load, size, vcpusMin, tables }: PlacementInit): LaunchRequest[] {
   const regions = [...Map.groupBy(load, regionName).values()]
     .map((requests) => ({
@@ -48,8 +48,8 @@ export function placeCommittee({ load, size, vcpusMin, tables }: PlacementInit):
 const familyOf = (machineType: string): string => machineType.replace(/[.-][^.-]*$/, '');
 
 /**
- * The cheapest sufficient type of the load instances' family, which has their architecture and counts against the same
- * quota. Without prices, the type of the load instances.
+ * Returns the cheapest sufficient type in the load instances' family, which has their architecture and counts against
+ * the same quota. Without prices, returns the type of the load instances.
  */
 function typeFor(
   { cloud, region, machineTypes: [loadType = ''] }: LaunchRequest,
@@ -62,7 +62,7 @@ function typeFor(
   return cheapest?.machineType ?? loadType;
 }
 
-/** A warning if one region, or else one provider, holds a majority of the committee. */
+/** Returns a warning if one region, or else one provider, holds a majority of the committee. */
 export function concentrationWarning(committee: readonly LaunchRequest[]): string | null {
   const members = committee.flatMap((request) => Array<LaunchRequest>(request.count).fill(request));
   if (members.length === 1) return 'with one member, load instances vote too; use --committee 3 or 5 to keep them free of that work';

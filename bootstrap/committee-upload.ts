@@ -9,29 +9,29 @@ import { pipeline, Readable } from 'node:stream';
 import { COMMITTEE_FILES } from './committee-boot.ts';
 import type { ProgramBundle } from './program-bundle.ts';
 
-/** What an instance needs to join, and what is known only after the whole committee has been created. */
+/** The data that an instance needs to join, which is known only after the whole committee has been created. */
 export interface StartMessage {
   readonly ticket: string;
-  /** Hex: the seed of the node's key, whose peer id is in the ticket. */
+  /** Hex-encoded seed of the node's key, whose peer ID is in the ticket. */
   readonly nodeSeed: string;
   /** The multiaddr at which the launcher reached the instance. */
   readonly announce: string;
   /** The path under which the instance serves the program. */
   readonly token: string;
-  /** Load instances that use this instance as their tracker. */
+  /** Number of load instances that use this instance as their tracker. */
   readonly machines: number;
 }
 
 export interface UploadTarget {
   readonly host: string;
   readonly port: number;
-  /** Hex. */
+  /** Hex-encoded. */
   readonly uploadKey: string;
 }
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-/** A firewall drops packets silently, and so does an instance that is still booting. */
+/** Needed because a firewall drops packets silently, as does an instance that is still booting. */
 const IDLE_MS_MAX = 15_000;
 
 const hmacOf = (uploadKey: string, text: string): Buffer => createHmac('sha256', Buffer.from(uploadKey, 'hex')).update(text).digest();
@@ -57,7 +57,7 @@ interface Upload {
   readonly body: Readable;
 }
 
-/** One attempt. Resolves to null if the instance has stored the upload, and otherwise to the reason. */
+/** Makes one attempt. Resolves to null if the instance stored the upload, and otherwise to the reason for the failure. */
 function put(
   { host, port, uploadKey }: UploadTarget,
   { name, sizeBytes, sha256, body }: Upload,
@@ -66,7 +66,7 @@ function put(
   const mac = hmacOf(uploadKey, `${name} ${sizeBytes} ${sha256}`).toString('hex');
   const headers = { 'content-length': sizeBytes, 'x-sha256': sha256, 'x-hmac': mac };
   return new Promise((resolve) => {
-    // Without the global agent, so that the proxy for calls to providers is not used.
+    // Bypass the global agent, so that the proxy for provider APIs is not used.
     const sent = request({ host, port, method: 'PUT', path: `/${name}`, headers, agent: false, timeout: IDLE_MS_MAX, signal });
     sent.on('response', ({ statusCode }) => {
       resolve(statusCode === 204 ? null : `HTTP status ${statusCode}`);

@@ -1,8 +1,8 @@
-// How large an instance's disk must be for the data of a run (LaunchOrder.dataGB), for orders and for prices alike.
+// Computes the disk size that a run's data needs (CloudLaunchRequest.dataGB), for both launch requests and cost estimates.
 
-/** The operating system, the program and its archive. */
+/** Space for the operating system, the program and its archive. */
 const SYSTEM_GB = 4;
 
-/** The size of a boot disk that holds `dataGB` of run data; never less than the provider's `defaultGB`. */
+/** Returns the size of a boot disk that holds `dataGB` of run data, and at least the provider's `defaultGB`. */
 export const bootDiskGB = (dataGB: number | undefined, defaultGB: number): number =>
   dataGB === undefined ? defaultGB : Math.max(defaultGB, SYSTEM_GB + dataGB);

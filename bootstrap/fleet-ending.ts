@@ -1,33 +1,34 @@
-// The end of a fleet: everything of a run at every place is ended, and called ended only when it is known to be. Vendors
-// list a new machine late, so machines are ended by the ids that the launch got, listed or not; and where nobody knows
-// all of them, a place is looked at for as long as one may still turn up. One deadline bounds it all, whatever a vendor
-// waits for. What is left then is told, and stays in the record for `reap`.
+// Tears down a fleet: terminates all resources of a run in every region, and reports success only once that is confirmed.
+//
+// Provider lists are eventually consistent, so instances are terminated by the IDs from the launch, whether listed or
+// not. If those IDs may be incomplete, the region is polled for as long as an instance could still appear. One deadline
+// limits the whole teardown. Anything left is reported and stays in the record for `reap`.
 
 import type { Problem } from '../node/base/errors.ts';
 import type { Cloud, InstanceFilter, Refusal } from './cloud.ts';
 import { cloudOf, type FleetComponents, type FleetPlace, type FleetRecord, isAlive } from './fleet-record.ts';
 
-/** Vendors that list late are looked at this often in a row, empty each time, before their places count as clean. */
+/** Number of consecutive empty lists before a region of an eventually consistent provider counts as clean. */
 const EMPTY_LOOKS = 3;
-/** Between looks; a longer wait only makes a rollback slower. What takes more than a few is looked at less often. */
+/** Poll interval; a longer one would only slow a rollback. After the first few polls, the slow interval applies. */
 const LOOK_MS = 2_000;
 const QUICK_LOOKS = 10;
 const SLOW_LOOK_MS = 10_000;
-/** Seconds as a rule; EC2 does not promise more than minutes ("Eventual consistency in the Amazon EC2 API"). */
+/**
+ * Maximum time until a new instance is listed. Usually seconds, but EC2 only promises minutes ("Eventual consistency in
+ * the Amazon EC2 API").
+ */
 export const LISTED_MS_MAX = 5 * 60_000;
-/** Machines take two minutes to go, seldom more. Longer than that it is somebody's to look at. */
+/** Deadline for the teardown. Instances rarely take more than two minutes to terminate, so beyond this the operator must investigate. */
 export const END_MS_MAX = 10 * 60_000;
 const LOOKS_MAX = 300;
-/** Also how long a vendor may wait for what is on its way out, before it says what that is. */
+/** Interval between progress messages, and the time that a provider may wait for pending deletions before it reports them. */
 const WORDS_MS = 30_000;
-/** Credentials and rights do not come back by themselves; a login service that cannot be reached does. */
+/** Credential and permission errors do not resolve on their own, unlike an unreachable login service. */
 const HOPELESS: readonly Refusal['cause'][] = ['credentials', 'permission'];
 const HOPELESS_MS = 20_000;
 
-/**
- * Ends every machine of the run at every place, and forgets the run when nothing is left. Answers what could not be
- * ended.
- */
+/** Terminates all instances of the run, and deletes its record if nothing is left. Returns the problems with whatever remains. */
 export async function endFleet(components: FleetComponents, record: FleetRecord): Promise<readonly Problem[]> {
   const left = (await Promise.all(record.places.map((place) => endPlace(components, place, record)))).flat();
   if (left.length === 0) components.journal.forget(record.runId);
@@ -35,14 +36,15 @@ export async function endFleet(components: FleetComponents, record: FleetRecord)
 }
 
 /**
- * Machines end by themselves when their nodes have left; this gives them the time. True when none is listed any more,
- * false after `looksMax` looks: then `endFleet` ends them. Either way `endFleet` gives back what was made around them.
+ * Waits for instances to terminate on their own after their nodes leave. Returns true once none is listed, or false
+ * after `pollsMax` polls. In both cases the caller then runs `terminateFleet`, which terminates the rest and releases
+ * their network resources.
  */
 export async function awaitEnds(components: FleetComponents, { runId, places }: FleetRecord, looksMax: number): Promise<boolean> {
   const beganMs = components.wallNowMs();
   for (let look = 0; look < looksMax; look++) {
     if (look > 0) await components.sleep(LOOK_MS);
-    // A vendor that does not answer has taken the time of all looks with the first.
+    // An unresponsive provider can use up the time of all polls in the first one.
     if (components.wallNowMs() - beganMs >= looksMax * LOOK_MS) return false;
     const listed = await Promise.all(places.map(({ cloud, region }) => cloudOf(components, cloud).list({ region, runId })));
     if (listed.every((result) => result.ok && !result.value.some(isAlive))) return true;
@@ -50,7 +52,7 @@ export async function awaitEnds(components: FleetComponents, { runId, places }: 
   return false;
 }
 
-/** From when on the vendors' lists have all that was launched. */
+/** Returns the time from which the providers' lists include everything that was launched. */
 function listedWallMs({ launched, expiresWallMs }: FleetRecord, nowMs: number): number {
   if (launched !== undefined) return Math.min(launched.wallMs, nowMs) + LISTED_MS_MAX;
   return expiresWallMs <= nowMs ? nowMs : nowMs + LISTED_MS_MAX;
@@ -83,10 +85,13 @@ async function endPlace(components: FleetComponents, { cloud, region }: FleetPla
     if (hopelessMs !== null && wallNowMs() - hopelessMs >= HOPELESS_MS) break;
     if (wallNowMs() - saidMs < WORDS_MS) continue;
     saidMs = wallNowMs();
-    say?.(`${cloud} ${region}: still ending run ${runId}: ${reasonOf(seen, allListedMs - saidMs)}`);
+    say?.(`${cloud} ${region}: still terminating run ${runId}: ${reasonOf(seen, allListedMs - saidMs)}`);
   }
-  const message = `${cloud} ${region}: machines, disks or addresses of run ${runId} may be left`;
-  return [{ code: 'QUILT_FLEET_LEFT', message, hint: `quilt-swarm reap ${runId}, or end them in the vendor's console` }, ...problems];
+  const message = `${cloud} ${region}: instances, disks or addresses of run ${runId} may remain`;
+  return [
+    { code: 'QUILT_FLEET_LEFT', message, hint: `run quilt-swarm reap ${runId}, or delete them in the provider's console` },
+    ...problems,
+  ];
 }
 
 interface Seen {
@@ -94,7 +99,7 @@ interface Seen {
   readonly problems: readonly Problem[];
 }
 
-/** `lateIds`: machines that were launched, and may not be listed yet. */
+/** `lateIds` holds instances that were launched but may not be listed yet. */
 async function lookAndEnd(
   vendor: Cloud,
   filter: InstanceFilter & { readonly runId: string },
@@ -114,6 +119,6 @@ const isHopeless = (problems: readonly (Problem & Partial<Refusal>)[]): boolean 
 
 function reasonOf({ alive, problems: [first] }: Seen, lateMs: number): string {
   if (first !== undefined) return first.message;
-  if (alive > 0) return `${alive} machines are on their way out`;
-  return `its launch was cut off, and a machine may be listed late: looking for ${Math.ceil(Math.max(0, lateMs) / 60_000)} more minutes`;
+  if (alive > 0) return `${alive} instances are shutting down`;
+  return `its launch was interrupted, and an instance may be listed late: polling for ${Math.ceil(Math.max(0, lateMs) / 60_000)} more minutes`;
 }

@@ -1,20 +1,20 @@
-// What there is to know of a fleet: its parts, where its machines may be, who pays for them there, and what came of the
-// launch. The record of it is on disk before the first call to a vendor (launch-journal.ts), so that somebody else can
-// end everything. What is done with it is fleet.ts (launching) and fleet-ending.ts.
+// The record of a fleet: the regions that may hold its instances, the billed accounts, and the result of the launch. It
+// is written to disk before the first provider call (launch-journal.ts), so that another process can terminate
+// everything. fleet.ts launches a fleet and fleet-teardown.ts terminates it.
 
 import type { Cloud, Instance, LaunchOrder } from './cloud.ts';
 
 export interface FleetPart {
-  /** As in `--on`. */
+  /** Provider name, as in `--on`. */
   readonly cloud: string;
   readonly order: LaunchOrder;
 }
 
-/** Where machines of a run may be. */
+/** A provider region that may hold instances of a run. */
 export interface FleetPlace {
   readonly cloud: string;
   readonly region: string;
-  /** Who pays for them, as the vendor calls it (Cloud.account). Left out: nobody does, or the vendor did not tell. */
+  /** The billed account (Cloud.account). Absent if nothing is billed or the provider did not report it. */
   readonly account?: string;
 }
 
@@ -23,38 +23,38 @@ export interface FleetMachine extends Pick<FleetPlace, 'cloud' | 'region'> {
 }
 
 export interface Launched {
-  /** When the last vendor had answered. */
+  /** Time of the last provider's response. */
   readonly wallMs: number;
   readonly machines: readonly FleetMachine[];
-  /** An answer was lost: there may be machines that nobody knows of. */
+  /** True if a response was lost, so unrecorded instances may exist. */
   readonly isUnclear?: boolean;
 }
 
-/** What must be on disk before the first call: enough to find and end everything. */
+/** Enough information to find and terminate everything. It must be on disk before the first provider call. */
 export interface FleetRecord {
   readonly runId: string;
   readonly expiresWallMs: number;
   readonly places: readonly FleetPlace[];
-  /** The swarm elects another coordinator and goes on when its launcher dies. */
+  /** True if the swarm elects another coordinator and continues when its launcher dies. */
   readonly outlivesLauncher?: boolean;
-  /** Left out: the launcher died before all vendors had answered, or the record is of a release that did not tell. */
+  /** Absent if the launcher died before all providers responded, or if an older release wrote the record. */
   readonly launched?: Launched;
 }
 
 export interface FleetJournal {
-  /** Returns when it is on disk; throws when it cannot be written: then nothing is launched. */
+  /** Returns once the record is on disk. Throws if it cannot be written, in which case nothing is launched. */
   write(record: FleetRecord): void;
-  /** Nothing of the run is left at any vendor. */
+  /** Deletes the record, once no provider has any resource of the run. */
   forget(runId: string): void;
 }
 
 export interface FleetComponents {
-  /** By the name in FleetPart. */
+  /** Providers by the name in FleetPart. */
   readonly clouds: ReadonlyMap<string, Cloud>;
   readonly journal: FleetJournal;
   readonly sleep: (ms: number) => Promise<void>;
   readonly wallNowMs: () => number;
-  /** Hears a sentence for people now and then, while something takes long. */
+  /** Receives occasional progress messages for the user during long operations. */
   readonly say?: (sentence: string) => void;
 }
 

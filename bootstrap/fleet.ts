@@ -1,8 +1,7 @@
-// All machines of one run, over all vendors: validated together before money is spent, launched at once, rolled back
-// when they do not suffice (fleet-ending.ts). Before the first call to a vendor the journal knows where machines of the
-// run may be, and after the last one which they are, so that a launcher that dies at any moment leaves enough behind for
-// `reap`. What one vendor does is its own file (cloud.ts is the contract); what the machines do after they booted is not
-// known here.
+// Launches all instances of a run across providers: validates them together before anything is billed, launches them
+// concurrently, and rolls back if too few start (fleet-teardown.ts). The journal records the regions before the first
+// provider call and the instance IDs after the last, so `reap` can clean up whenever the launcher dies. cloud.ts
+// defines the provider interface.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Cloud, Instance, LaunchOutcome, Refusal } from './cloud.ts';
@@ -14,16 +13,16 @@ import { wrongClock } from './vendor-clock.ts';
 export interface Fleet {
   readonly record: FleetRecord;
   readonly instances: readonly Instance[];
-  /** Why there are fewer than ordered; empty when there are not. */
+  /** The reasons why there are fewer instances than requested. Empty if none is missing. */
   readonly refusals: readonly Refusal[];
-  /** Set if the launch went on before all providers had answered. The other fields are then incomplete. */
+  /** Set if the launch continued before all providers had responded. The other fields are then incomplete. */
   readonly open?: OpenOrders;
 }
 
 export interface OpenOrders {
-  /** The complete fleet, once it is in the journal. It may be too small: nothing is rolled back. */
+  /** Resolves to the complete fleet once it is in the journal. It may be too small, and is not rolled back. */
   readonly answered: Promise<Fleet>;
-  /** Stops ordering and waiting. Instances that were created by then are in `answered`. */
+  /** Stops launching and waiting. Instances that were created until then are in `completed`. */
   cancel(): void;
 }
 
@@ -32,17 +31,17 @@ const PROCEED_POLL_MS = 1000;
 export interface FleetOptions {
   /** The record of an earlier stage of the same run. The result includes its instances, and a rollback ends them too. */
   readonly earlier?: FleetRecord;
-  /** Why the run cannot start on these instances although there are enough of them, or null. */
+  /** Returns the reason why the run cannot start on these instances although their count suffices, or null. */
   readonly misfit?: (instances: readonly Instance[]) => string | null;
-  /** Added to the hint when too few instances came. */
+  /** Appended to the hint when too few instances start. */
   readonly hint?: string;
-  /** Asked every second while orders are open: whether to return without waiting for them. */
+  /** Called every second while requests are pending. Returns whether to continue without waiting for them. */
   readonly mayProceed?: (open: readonly FleetPart[], instances: readonly Instance[]) => boolean;
 }
 
 /**
- * Launches all parts at once. `instancesMin`: fewer are rolled back, and so is everything when `signal` aborts; the
- * problems then say why, and what could not be ended. Problems of validation mean that nothing was asked for.
+ * Launches all parts concurrently. Rolls back if fewer than `instancesMin` start or `signal` aborts; the problems then
+ * give the reason and list whatever could not be terminated. After a validation problem, nothing was requested.
  */
 export async function launchFleet(
   components: FleetComponents,
@@ -88,7 +87,7 @@ export async function launchFleet(
   const isEnded = left.length === 0;
   const why = signal.aborted
     ? interrupted(record.runId, isEnded)
-    : tooFew(`run ${record.runId} got ${instances.length} machines and ${shortfall}; ${ending(isEnded)}`, refusals, hint);
+    : tooFew(`run ${record.runId} got ${instances.length} instances but ${shortfall}; ${ending(isEnded)}`, refusals, hint);
   return fail(why, ...refusals, ...left);
 }
 
@@ -98,7 +97,7 @@ interface OrdersInit {
   readonly signal: AbortSignal;
 }
 
-/** `open` and `instances` change as the providers answer. */
+/** `open` and `instances` change as the providers respond. */
 function placeOrders(components: FleetComponents, parts: readonly FleetPart[], { record, earlier, signal }: OrdersInit) {
   const cancelled = new AbortController();
   const stopped = AbortSignal.any([signal, cancelled.signal]);
@@ -118,7 +117,7 @@ function placeOrders(components: FleetComponents, parts: readonly FleetPart[], {
   return { open, instances, answered, cancel: () => cancelled.abort() };
 }
 
-/** Validates all orders at once. Each provider also sees its earlier orders, because they share its quotas. */
+/** Validates all requests concurrently. Each provider also gets its earlier requests, because they share its quotas. */
 export async function validateParts(cloudNamed: (name: string) => Cloud, parts: readonly FleetPart[]): Promise<Refusal[]> {
   const refusals = parts.map(({ cloud, order }, index) => {
     const earlier = parts.slice(0, index).flatMap((part) => (part.cloud === cloud ? [part.order] : []));
@@ -136,19 +135,16 @@ function launchedOf(parts: readonly FleetPart[], outcomes: readonly LaunchOutcom
   return { ...earlier, wallMs, machines: [...(earlier?.machines ?? []), ...machines], ...(isUnclear ? { isUnclear } : {}) };
 }
 
-/** Without it somebody else has to look for longer; the machines are there, and not to be lost for a full disk. */
+/** A failed write only makes a later teardown poll longer. The instances exist, so a full disk must not fail the launch. */
 export function writeAgain({ journal, say }: Pick<FleetComponents, 'journal' | 'say'>, record: FleetRecord): void {
   try {
     journal.write(record);
   } catch (error) {
-    say?.(`the machines of run ${record.runId} are not in its record: ${(error as Error).message}`);
+    say?.(`cannot add the instances of run ${record.runId} to its record: ${(error as Error).message}`);
   }
 }
 
-/**
- * A vendor file never throws for what a vendor does; if it does throw, its machines must still be rolled back with the
- * others.
- */
+/** A provider module should never throw. If it does, its instances must still be rolled back with the others. */
 async function launchPart(components: FleetComponents, { cloud, order }: FleetPart, signal: AbortSignal): Promise<LaunchOutcome> {
   try {
     return await cloudOf(components, cloud).launch(order, signal);
@@ -157,12 +153,12 @@ async function launchPart(components: FleetComponents, { cloud, order }: FleetPa
     return {
       instances: [],
       isUnclear: true,
-      refusals: [{ code: 'QUILT_CLOUD_BROKE', message, cause: 'vendor', hint: 'this is a fault of the cloud file' }],
+      refusals: [{ code: 'QUILT_CLOUD_BROKE', message, cause: 'vendor', hint: 'this is a bug in the provider module' }],
     };
   }
 }
 
-/** A second launch of the same run id would share marks with the first, and the end of one would be the end of both. */
+/** A second launch with the same run ID would share the first one's tags, so terminating one would terminate both. */
 async function alreadyThere(components: FleetComponents, { runId, places }: FleetRecord): Promise<Problem[]> {
   const looked = await Promise.all(
     places.map(async ({ cloud, region }) => {
@@ -170,24 +166,24 @@ async function alreadyThere(components: FleetComponents, { runId, places }: Flee
       if (!listed.ok) return listed.problems;
       const alive = listed.value.filter(isAlive);
       if (alive.length === 0) return [];
-      const message = `${cloud} ${region} has ${alive.length} machines of run ${runId} already`;
-      return [{ code: 'QUILT_RUN_LAUNCHED' as const, message, hint: `quilt-swarm reap ${runId} ends them` }];
+      const message = `${cloud} ${region} already has ${alive.length} instances of run ${runId}`;
+      return [{ code: 'QUILT_RUN_LAUNCHED' as const, message, hint: `terminate them with quilt-swarm reap ${runId}` }];
     }),
   );
   return looked.flat();
 }
 
 const ending = (isEnded: boolean): string =>
-  isEnded ? 'what had been launched was ended again' : 'not all that had been launched is known to have ended';
+  isEnded ? 'all launched instances were terminated' : 'some launched instances may not have been terminated';
 const interrupted = (runId: string, isEnded: boolean): Problem => ({
   code: 'QUILT_LAUNCH_INTERRUPTED',
   message: `the launch of run ${runId} was interrupted; ${ending(isEnded)}`,
 });
-/** Other places help only against what is a matter of the place; the refusals beside this have advice of their own. */
+/** Suggests other zones and types only for capacity and quota errors. Other errors carry their own hints. */
 function tooFew(message: string, refusals: readonly Refusal[], hint?: string): Problem {
   const isOfPlace = refusals.every(({ cause }) => cause === 'capacity' || cause === 'quota');
   const hints = [
-    ...(isOfPlace ? ['add zones or machine types to --on, or ask for fewer machines'] : []),
+    ...(isOfPlace ? ['add zones or instance types to --on, or launch fewer instances'] : []),
     ...(hint === undefined ? [] : [hint]),
   ];
   return { code: 'QUILT_LAUNCH_SHORT', message, ...(hints.length === 0 ? {} : { hint: hints.join('; ') }) };

@@ -1,24 +1,24 @@
-// What ends a machine when nothing else does: a timer of the operating system, which needs nothing of ours to work and
-// nothing of ours can forget, and an end for machines that boot again. cloud-init's `bootcmd` sets the timer in every
-// boot; the deadline is on disk, so that a reboot wins no time. What `runcmd` starts, the node, is started once in a
-// machine's life: after a reboot it is gone from its swarm, and the machine would be billed for nothing.
+// The last-resort shutdown of an instance: an operating system timer that works without any quilt-swarm process.
+// cloud-init's `bootcmd` arms it on every boot, and the deadline is stored on disk, so a reboot does not extend it. A
+// rebooted instance also shuts down, because `runcmd` starts the node only once and the instance would be billed for
+// nothing.
 
 import { words } from '../node/base/shell-words.ts';
 
-/** The machine's own folder; /opt is on the disk, also where /tmp and /run are small memory disks. */
+/** The instance's working folder. /opt is on disk even where /tmp and /run are small tmpfs mounts. */
 export const BOOT_FOLDER = '/opt/quilt-swarm';
 
 /**
- * Where powering off does not end a machine for good, its vendor's part of the user data leaves a program of this name in
- * the folder that does. It is run before the plug is pulled.
+ * Where powering off does not terminate an instance, the provider's user data puts a script with this name in the
+ * folder. It runs before the power-off.
  */
 export const END_PROGRAM = 'end';
 const END_S_MAX = 60;
 
-/** For a machine that boots again after its deadline: its network comes, and it ends as it should. */
+/** Minimum time for an instance that reboots after its deadline, so that its network comes up and it can terminate properly. */
 const LEFT_S_MIN = 180;
 
-/** A machine whose kernel has panicked stands still, and is billed, unless it boots again. */
+/** Reboot delay after a kernel panic. A hung instance would be billed indefinitely. */
 const PANIC_S = 10;
 
 /** /run is empty after each boot. */
@@ -27,17 +27,16 @@ export const AGAIN_UNIT = 'quilt-again.service';
 
 /**
  * By default a timer and its service wait for sysinit.target (systemd.timer(5)), which waits for cloud-init's
- * `bootcmd`, which waits for systemd-run: the boot would hang for ever, and the timer never fire. Hence neither waits
- * for anything.
+ * `bootcmd`, which waits for systemd-run. That would deadlock the boot, so default dependencies are disabled.
  */
 const WITHOUT_WAITING = '--timer-property=DefaultDependencies=no --property=DefaultDependencies=no';
 
 /**
- * Sets the timer three ways, the best that the machine has: systemd's is exact and survives this shell; shutdown's
- * counts minutes. `seconds` is a word of the shell.
+ * Returns shell commands that arm the best available timer: systemd (exact, and survives this shell), shutdown (whole
+ * minutes), or sleep. `seconds` is a shell word.
  */
 export function killTimer(seconds: string, folder: string): string {
-  // Without a semicolon, which systemd-run hands on with a backslash before it.
+  // No semicolon, because systemd-run would pass it on with a backslash.
   const end = `timeout ${END_S_MAX} ${words(`${folder}/${END_PROGRAM}`)} || :`;
   const timer = `--unit=quilt-kill-timer --on-active=${seconds} --timer-property=AccuracySec=1s ${WITHOUT_WAITING}`;
   return [
@@ -48,8 +47,8 @@ export function killTimer(seconds: string, folder: string): string {
 }
 
 /**
- * For `bootcmd`. An image that was made of a machine has that one's deadline on its disk, so the deadline is the
- * instance's (cloud-init sets INSTANCE_ID).
+ * Returns the `bootcmd` script. An image taken from an instance contains that instance's deadline, so the deadline is
+ * stored with cloud-init's INSTANCE_ID.
  */
 export function everyBoot(killAfterS: number, folder: string): string {
   const deadline = words(`${folder}/deadline`);
@@ -68,8 +67,8 @@ sysctl -q kernel.panic=${PANIC_S}
 }
 
 /**
- * Enabled by the first boot and started by the next one, whether cloud-init finds its user data then or not. Once the
- * boot is through, so that nothing of it waits for this.
+ * A systemd unit that powers off after a reboot. The first boot enables it, so it runs even if cloud-init no longer
+ * finds its user data. It starts late, so that it does not delay the boot.
  */
 export const againUnit = (folder: string): string => `[Unit]
 Description=quilt-swarm: this machine has booted again and its node is gone, it ends

@@ -1,6 +1,6 @@
-// Where launches are written down before their first call to a vendor: one JSON file a run, in a folder that `reap`
-// reads. A file is written beside its name, synced and renamed, so that a launcher that dies while writing leaves the
-// old state or the new one. What is in it is fleet-record.ts's; no secret is.
+// Stores launch records (fleet-record.ts) before the first provider call: one JSON file per run, in a folder that
+// `reap` reads. Files are written atomically (write, sync, rename), so a crash leaves either the old or the new state.
+// They hold no secrets.
 
 import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,17 +9,17 @@ import type { FleetJournal, FleetPlace, FleetRecord, Launched } from './fleet-re
 import { isLauncher, type Launcher } from './launcher.ts';
 
 export interface LaunchRecord extends FleetRecord {
-  /** Release 0.1 wrote none of these. */
+  /** Absent in records of release 0.1. */
   readonly launcher?: Launcher;
-  /** Of its clouds (cloud.ts), in place of the environment. */
+  /** The providers' inventory variables (CloudType.inventoryVariables), which override the environment. */
   readonly whereabouts?: Readonly<Record<string, string>>;
-  /** Its clouds' variables of the account, as they were; empty = not set. */
+  /** The providers' account variables at launch. An empty value means unset. */
   readonly account?: Readonly<Record<string, string>>;
 }
 
 export interface LaunchJournal extends FleetJournal {
   write(record: LaunchRecord): void;
-  /** Sorted by run id. A file that cannot be read is a Problem beside the others: machines may stand behind it. */
+  /** Returns the records sorted by run ID. An unreadable file is reported as a Problem, because its instances may still be running. */
   read(): { readonly records: readonly LaunchRecord[]; readonly problems: readonly Problem[] };
 }
 
@@ -28,7 +28,7 @@ const SUFFIX = '.json';
 
 export function createLaunchJournal(folder: string): LaunchJournal {
   const pathOf = (runId: string): string => {
-    if (!RUN_ID.test(runId)) throw new Error(`'${runId}' is no run id`);
+    if (!RUN_ID.test(runId)) throw new Error(`'${runId}' is not a valid run ID`);
     return join(folder, runId + SUFFIX);
   };
   return {
@@ -60,7 +60,7 @@ export function createLaunchJournal(folder: string): LaunchJournal {
   };
 }
 
-/** A rename is on disk only when its folder is. */
+/** A rename is durable only after its folder is synced. */
 function syncFolder(folder: string): void {
   const handle = openSync(folder, 'r');
   try {
@@ -77,7 +77,11 @@ function namesIn(folder: string): Result<readonly string[]> {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ok([]);
     const message = `cannot read the launch records in ${folder}: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_LAUNCH_RECORD', message, hint: 'make the folder readable: machines may stand behind its records' });
+    return fail({
+      code: 'QUILT_LAUNCH_RECORD',
+      message,
+      hint: 'make the folder readable, because its records may describe running instances',
+    });
   }
 }
 
@@ -85,13 +89,13 @@ function readRecord(path: string): Result<LaunchRecord> {
   try {
     const record: unknown = JSON.parse(readFileSync(path, 'utf8'));
     if (isRecord(record)) return ok(withoutStrange(record));
-    return fail(unreadable(path, 'it is no launch record'));
+    return fail(unreadable(path, 'it is not a launch record'));
   } catch (error) {
     return fail(unreadable(path, (error as Error).message));
   }
 }
 
-/** What a later release writes otherwise must not hide the run. */
+/** Drops optional fields with an unknown format, so that a record from a later release is still usable. */
 function withoutStrange({ launcher, whereabouts, account, launched, places, ...record }: LaunchRecord): LaunchRecord {
   return {
     ...record,
@@ -133,5 +137,5 @@ const isPlace = (value: unknown): boolean => {
 const unreadable = (path: string, reason: string): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `cannot read the launch record ${path}: ${reason}`,
-  hint: 'look for machines of that run with quilt-swarm reap RUN --on CLOUD:REGION, then delete the file',
+  hint: 'check for instances of that run with quilt-swarm reap RUN --on CLOUD:REGION, then delete the file',
 });

@@ -1,15 +1,15 @@
-// The launch journals that one launcher or `reap` has to do with, as one: that of the user, which is found from any
-// folder, and that of the working folder, which release 0.1 wrote alone and which stays where the home of a container
-// does not. A launch is written to both, and is on disk when one of them took it.
+// Combines two launch journals: the user's, which is found from any folder, and the working folder's, which is the only
+// one that release 0.1 wrote and which survives a container's home folder. A launch is written to both, and counts as
+// recorded if either write succeeds.
 
 import { join } from 'node:path';
 import type { Problem } from '../node/base/errors.ts';
 import { createLaunchJournal, type LaunchJournal, type LaunchRecord } from './launch-journal.ts';
 
-/** Within a working folder. */
+/** Relative to a working folder. */
 export const LAUNCHES_FOLDER = '.quilt/launches';
 
-/** No folder took the record of a launch: nothing may be rented then, since `reap` would not find it. */
+/** No folder accepted the launch record. Nothing may be launched, because `reap` could not find it. */
 export class NotRecorded extends Error {
   readonly problem: Problem;
   constructor(problem: Problem) {
@@ -23,7 +23,7 @@ export interface LaunchJournals extends LaunchJournal {
   readonly folders: readonly string[];
 }
 
-/** `warn` hears of a folder that did not take a record, or did not let it go, while another did. */
+/** `warn` is called for a folder in which a record could not be written or deleted, unless all writes fail. */
 export function joinJournals(folders: readonly string[], warn: (problem: Problem) => void): LaunchJournals {
   const journals = folders.map((folder) => ({ folder, ...createLaunchJournal(folder) }));
   const read = (): ReturnType<LaunchJournal['read']> => {
@@ -42,7 +42,7 @@ export function joinJournals(folders: readonly string[], warn: (problem: Problem
       for (const { folder, error } of errors) warn(notWritten(folder, record.runId, error));
     },
     forget(runId) {
-      // It may have been launched from another folder, whose journal has it too.
+      // The run may have been launched from another folder, whose journal also has the record.
       const launchedIn = read().records.find((record) => record.runId === runId)?.launcher?.folder;
       const elsewhere = launchedIn === undefined ? [] : [join(launchedIn, LAUNCHES_FOLDER)];
       for (const folder of new Set([...folders, ...elsewhere]))
@@ -63,15 +63,15 @@ function refusalOf(folder: string, work: () => void): { folder: string; error: E
 
 const nowhere = (errors: readonly { readonly folder: string; readonly error: Error }[]): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
-  message: `nothing is rented, for no folder takes the launch's record: ${errors.map(({ error }) => error.message).join('; ')}`,
-  hint: 'set XDG_STATE_HOME to a folder that can be written and stays, so that quilt-swarm reap finds the launch',
+  message: `nothing was launched, because the launch record could not be written to any folder: ${errors.map(({ error }) => error.message).join('; ')}`,
+  hint: 'set XDG_STATE_HOME to a writable, persistent folder, so that quilt-swarm reap can find the launch',
 });
 const notWritten = (folder: string, runId: string, { message }: Error): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `the launch of run ${runId} is not recorded in ${folder}: ${message}`,
-  hint: 'quilt-swarm reap finds it from this folder only',
+  hint: 'quilt-swarm reap can find it only from this folder',
 });
 const notForgotten = (folder: string, runId: string, { message }: Error): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
-  message: `run ${runId} has ended, and its record in ${folder} could not be removed: ${message}`,
+  message: `run ${runId} has ended, but its record in ${folder} could not be removed: ${message}`,
 });

@@ -1,8 +1,7 @@
-// What `--on NAME:REGION:TYPE=COUNT` means: some machines of one vendor in one region. Zones and machine types may be
-// lists in the order of preference, which is how far a plan B may go: nothing else is ever rented.
-// `aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+` reads: ten machines, these two zones, the second
-// type when the first has no capacity, spot with on-demand as fall-back. Whether a vendor knows the words is the
-// vendor's file.
+// Parses `--on NAME:REGION:TYPE=COUNT`: a number of instances at one provider in one region. Zones and types may be
+// lists in order of preference, and fallback never goes beyond them. For example,
+// `aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+` means ten instances in these two zones, the second
+// type if the first has no capacity, and spot with fallback to on-demand. The provider module validates the names.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Market } from './cloud.ts';
@@ -16,7 +15,7 @@ export interface LaunchRequest {
   readonly markets: readonly Market[];
 }
 
-/** A request with the role and the disk that the launch gave it. */
+/** A request with the role and disk size that the launch assigned to it. */
 export type MachineRequest = LaunchRequest & {
   /** Generates no load. */
   readonly isSeed?: boolean;
@@ -24,11 +23,11 @@ export type MachineRequest = LaunchRequest & {
   readonly isCommittee?: boolean;
   /** A load instance that never votes, because its disk could not hold the run's history. */
   readonly isSpare?: boolean;
-  /** See LaunchOrder. */
+  /** See CloudLaunchRequest. */
   readonly dataGB?: number;
 };
 
-/** More would be a typing error before it is a plan; a swarm's ticket allows as many. */
+/** The most members that a swarm's ticket allows. A larger count is probably a typo. */
 export const INSTANCES_MAX = 4096;
 
 const FORM = /^([a-z][a-z0-9-]*):([^:=@]+):([^:=@]+)=(\d+)(?:@([a-z-]+\+?))?$/;
@@ -41,26 +40,28 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
   'on-demand': ['on-demand'],
 };
 
-/** Problem: QUILT_LAUNCH_REQUEST, naming the part that cannot be read. */
+/** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
   const parts = FORM.exec(text);
-  if (parts === null) return wrong(text, 'it is not NAME:REGION:TYPE=COUNT');
+  if (parts === null) return wrong(text, 'expected NAME:REGION:TYPE=COUNT');
   const [, cloud, place, types, countText, marketText] = parts as unknown as [string, string, string, string, string, string?];
   const [region, zoneText, ...more] = place.split('/') as [string, string?, ...string[]];
   const zones = zoneText === undefined ? [] : zoneText.split(',');
   const machineTypes = types.split(',');
   const strange = [region, ...zones, ...machineTypes].find((word) => !WORD.test(word));
-  if (more.length > 0 || strange !== undefined) return wrong(text, `'${more[0] ?? strange}' is no name of a region, zone or machine type`);
+  if (more.length > 0 || strange !== undefined) return wrong(text, `'${more[0] ?? strange}' is not a valid region, zone or instance type`);
   const count = Number(countText);
-  if (count < 1 || count > INSTANCES_MAX) return wrong(text, `${countText} machines: 1 to ${INSTANCES_MAX} are possible`);
+  if (count < 1 || count > INSTANCES_MAX)
+    return wrong(text, `cannot launch ${countText} instances: use a count from 1 to ${INSTANCES_MAX}`);
   const markets = MARKETS[marketText ?? 'on-demand'];
-  if (markets === undefined) return wrong(text, `'@${marketText}' is no market: @spot, @spot+ (falls back to on-demand) or @on-demand`);
+  if (markets === undefined)
+    return wrong(text, `'@${marketText}' is not a valid market: use @spot, @spot+ (falls back to on-demand) or @on-demand`);
   return ok({ cloud, region, zones, machineTypes, count, markets });
 }
 
 /**
- * All of them, with every mistake at once. Two requests that name the same vendor, region and type are one mistake in
- * two places.
+ * Parses all values and reports all errors together. Two requests with the same provider, region, zones, types and
+ * markets are an error.
  */
 export function parseLaunchRequests(texts: readonly string[]): Result<readonly LaunchRequest[]> {
   const problems: Problem[] = [];
@@ -74,15 +75,15 @@ export function parseLaunchRequests(texts: readonly string[]): Result<readonly L
     }
     const { cloud, region, zones, machineTypes, markets } = parsed.value;
     const key = [cloud, region, zones, machineTypes, markets].join(' ');
-    if (seen.has(key)) problems.push(...wrong(text, 'the same machines are asked for twice: add up the counts').problems);
+    if (seen.has(key)) problems.push(...wrong(text, 'the same instances are requested twice: add up the counts').problems);
     seen.add(key);
     requests.push(parsed.value);
   }
-  if (texts.length === 0) problems.push({ code: 'QUILT_LAUNCH_REQUEST', message: 'where? At least one --on is needed', hint: EXAMPLE });
+  if (texts.length === 0) problems.push({ code: 'QUILT_LAUNCH_REQUEST', message: 'at least one --on is required', hint: EXAMPLE });
   const total = requests.reduce((sum, { count }) => sum + count, 0);
   if (total > INSTANCES_MAX) {
-    const message = `${total} machines are more than the ${INSTANCES_MAX} that a swarm can have`;
-    problems.push({ code: 'QUILT_LAUNCH_REQUEST', message, hint: 'ask for fewer, larger machines' });
+    const message = `${total} instances exceed the swarm limit of ${INSTANCES_MAX}`;
+    problems.push({ code: 'QUILT_LAUNCH_REQUEST', message, hint: 'use fewer, larger instances' });
   }
   return problems.length === 0 ? ok(requests) : fail(...problems);
 }

@@ -1,29 +1,29 @@
-// Who launched a run, so that a run is known to have lost its launcher. A process is known by its number, its start and
-// the boot of its computer, because numbers are used again; containers count their processes for themselves. Where that
-// cannot be told for certain, the answer is `unknown`: a run that somebody still conducts must not be ended.
+// Identifies the process that launched a run, to detect runs that have lost their launcher. PIDs are reused and
+// containers have their own PID namespaces, so the identity includes the start time, boot ID and namespace. In doubt
+// the state is `unknown`, because a run that is still being controlled must not be terminated.
 
 import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { isProcessAlive, startTicksOf } from '../node/programs/process-facts.ts';
 
-/** Where processes are counted. */
+/** The scope within which a PID is meaningful. */
 export interface Computer {
-  /** For people. */
+  /** Host name, for display. */
   readonly host: string;
-  /** The same after a restart; empty where the system has no such thing. */
+  /** Machine identity that survives a reboot. Empty if the system has none. */
   readonly machine: string;
-  /** Of its last start; the name of the host where the system does not tell. */
+  /** Boot ID, or the host name if the system has none. */
   readonly boot: string;
-  /** Containers have their own. */
+  /** PID namespace, which differs in a container. */
   readonly processSpace: string;
 }
 
 export interface Launcher extends Computer {
   readonly pid: number;
-  /** Empty where the system does not tell. */
+  /** Process start time in clock ticks. Empty if the system does not report it. */
   readonly startTicks: string;
-  /** Its working folder. */
+  /** The launcher's working folder. */
   readonly folder: string;
 }
 
@@ -39,7 +39,7 @@ function readIfThere(read: () => string): string {
 
 export function thisComputer(): Computer {
   const host = hostname();
-  // machine-id(5) asks not to hand the id itself around.
+  // machine-id(5) says that the ID must not be exposed, so it is hashed.
   const id = readIfThere(() => readFileSync('/etc/machine-id', 'utf8'));
   return {
     host,

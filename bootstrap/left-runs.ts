@@ -1,48 +1,45 @@
-// Which runs may be ended by somebody who did not launch them: a pure decision from what is recorded on this computer
-// and what is marked at a vendor. Times are points in time, so a computer that slept or a `reap` that was started anew
-// decides the same. Marks are by the clock of the computer that launched, which may differ from this one's.
+// Decides which runs a process other than their launcher may terminate, from the local records and the tags at the
+// providers. Deadlines are absolute times, so the decision is the same after a suspend or a restart of `reap`. Tags use
+// the launching computer's clock, which may differ from this one's.
 
 import type { Instance, Surrounding } from './cloud.ts';
 import type { FleetPlace } from './fleet-record.ts';
 import type { LauncherState } from './launcher.ts';
 
-/** What is at one place of one run. */
+/** The resources of one run in one region. */
 export interface MarkedRun {
   readonly runId: string;
   readonly place: FleetPlace;
-  /** The latest of all its marks; null when none of them says an end. */
+  /** The latest expiry among its tags, or null if none has one. */
   readonly expiresWallMs: number | null;
   readonly machines: number;
   readonly addresses: number;
   readonly groups: number;
-  /** That no machine has any more. */
+  /** Number of unattached disks. */
   readonly disks: number;
 }
 
 export interface RunFacts {
-  /** Null without a record here. */
+  /** Expiry in the local record, or null if there is no record. */
   readonly recordedEndMs: number | null;
-  /** Null when nothing was found, or nothing that says an end. */
+  /** Expiry in the tags, or null if no resource with an expiry was found. */
   readonly markedEndMs: number | null;
-  /** `unknown` also for a swarm that goes on without its launcher. */
+  /** Also `unknown` for a swarm that continues without its launcher. */
   readonly launcher: LauncherState;
 }
 
-/**
- * `over`: past its time. `abandoned`: within it, but nobody is left who would end it. `within`: somebody's running run.
- * `unmarked`: nothing says until when it may live.
- */
+/** `over`: expired. `abandoned`: not expired, but its launcher is dead. `within`: still running. `unmarked`: no expiry is known. */
 export type Judgement = 'over' | 'abandoned' | 'within' | 'unmarked';
 
 /**
- * A shorter one would end runs of computers whose clocks are slow; a longer one costs machines that ended by themselves
- * nothing, and others this much more. Neither who launches nor who reaps may be further from the vendor's clock than
- * vendor-clock.ts says, which together is less.
+ * Allowance for clock skew. Less would terminate runs from computers with slow clocks; more would add cost for
+ * instances that failed to terminate on their own. provider-clock.ts limits the skew of both the launcher and `reap`,
+ * and the sum is below this.
  */
 export const CLOCK_SLACK_MS = 5 * 60_000;
 
 export function judgeRun({ recordedEndMs, markedEndMs, launcher }: RunFacts, nowMs: number): Judgement {
-  // It ends its run itself, and late endings take long: by the clock alone it would look as if nobody did.
+  // A live launcher terminates its own run. A slow teardown would otherwise look expired.
   if (launcher === 'alive') return 'within';
   if (recordedEndMs !== null && recordedEndMs <= nowMs) return 'over';
   if (markedEndMs !== null && markedEndMs + CLOCK_SLACK_MS <= nowMs) return 'over';
@@ -50,7 +47,7 @@ export function judgeRun({ recordedEndMs, markedEndMs, launcher }: RunFacts, now
   return recordedEndMs === null && markedEndMs === null ? 'unmarked' : 'within';
 }
 
-/** Machines that are gone are nobody's any more. */
+/** Groups resources by run, ignoring terminated instances. */
 export function markedRuns(place: FleetPlace, instances: readonly Instance[], around: readonly Surrounding[]): readonly MarkedRun[] {
   const things = [
     ...instances.filter(({ state }) => state !== 'gone').map((instance) => ({ ...instance, kind: 'machine' as const })),

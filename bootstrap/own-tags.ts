@@ -1,5 +1,5 @@
-// Tags of the operator's own, as a variable says them (`CostCenter=42,Owner=load team`): companies sort their bills by
-// them, and some refuse what has none. What a vendor takes as names and values is the vendor's to say.
+// Parses the operator's custom tags from an environment variable (`CostCenter=42,Owner=load team`). Organizations use
+// them for cost allocation, and some reject untagged resources. Each provider supplies its rules for names and values.
 
 import { MARKS } from './cloud.ts';
 
@@ -9,7 +9,7 @@ export interface TagRules {
   readonly countMax: number;
 }
 
-/** Names with their values; null when it cannot be read. The marks of this program are its own. */
+/** Returns name-value pairs, or null if the text is invalid or uses one of quilt-swarm's tag keys. */
 export function readOwnTags(
   text: string,
   { name: nameForm, value: valueForm, countMax }: TagRules,

@@ -1,10 +1,11 @@
-// What a launch would cost, from price tables (prices/table.ts): what is expected, and what it comes to at worst.
-// Machines are billed by the second with a minimum, disks with them, public addresses by the hour, and what leaves a
-// vendor by the gigabyte, which at media rates is more than the machines. Each figure is a ceiling of its kind: the
-// dearest type of a plan B, on demand where a spot price is not known, the first and dearest egress tier. Spot machines
-// cost what the market asks, up to the price on demand: that is what counts at worst, and for a limit. A price that no
-// table has is never guessed and never a zero: the estimate names it, its sums are null, and a limit on cost refuses.
-// What has been spent during a run is node/report/spending.ts.
+// Estimates the expected and worst-case cost of a launch from price tables (prices/table.ts). Instances and disks are
+// billed per second with a minimum, public addresses per hour, and egress per gigabyte, which dominates at media
+// bitrates. node/report/spending.ts tracks the cost during a run.
+//
+// Every value is an upper bound: the most expensive fallback type, the on-demand price where no spot price is known,
+// and the first egress tier. The worst case and cost limits count spot instances at the on-demand price. A missing
+// price is never guessed or treated as zero: the estimate names it, its totals are null, and a cost limit rejects the
+// launch.
 
 import type { Problem } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
@@ -18,21 +19,21 @@ const HOUR_S = 3600;
 const HOURS_A_MONTH = 730;
 const MONTH_MS = 30.44 * 86_400_000;
 
-/** One order, and for how long and how busily its machines run. */
+/** One launch request, with the duration and traffic of its instances. */
 export interface CostQuestion {
   readonly cloud: string;
   readonly order: Pick<LaunchOrder, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'> & {
     readonly isCommittee?: boolean;
   };
-  /** Seconds from start to end of each machine, as expected. */
+  /** Expected lifetime of each instance, in seconds. */
   readonly runS: number;
-  /** The same when the run begins as late as it may. Default: `runS`. */
+  /** Lifetime if the run starts as late as allowed. Default: `runS`. */
   readonly lateS?: number;
-  /** The longest that a machine can be there, whatever fails. Default: `lateS`. */
+  /** Maximum lifetime of an instance, whatever fails. Default: `lateS`. */
   readonly lifeS?: number;
   /** Added to `lateS` and `lifeS` for instances that start before the others or stay after them. */
   readonly extraS?: number;
-  /** Over all machines of the order: each sends `egressBps` for `sendS`. */
+  /** Total across the request's instances. Each endpoint sends `egressBps` for `sendS`. */
   readonly endpoints: number;
   readonly egressBps?: number;
   /** Default: all of `runS`. */
@@ -42,44 +43,44 @@ export interface CostQuestion {
 export interface CostLine {
   readonly cloud: string;
   readonly region: string;
-  /** The dearest of those that the order allows. */
+  /** The most expensive type that the request allows. */
   readonly machineType: string;
   readonly count: number;
-  /** Left out for all other instances. */
+  /** Absent for all other instances. */
   readonly isCommittee?: true;
   readonly machinesUsd: number;
   readonly disksUsd: number;
   readonly addressesUsd: number;
   readonly egressUsd: number;
-  /** All of it, when the machines are there for `lifeS`. */
+  /** Total cost if the instances run for `lifeS`. */
   readonly worstUsd: number;
   readonly asOf: string;
 }
 
 export interface CostEstimate {
   readonly lines: readonly CostLine[];
-  /** Of `lines`; what is in `missing` comes on top. */
+  /** Sum of `lines`, without the items in `missing`. */
   readonly totalUsd: number;
-  /** As `totalUsd`, when the run begins as late as it may and spot machines cost what others do. */
+  /** Like `totalUsd`, but with the latest allowed start and spot instances at on-demand prices. */
   readonly lateUsd: number;
-  /** What the launch will cost; null = something in it has no price. */
+  /** Expected cost, or null if a price is missing. */
   readonly expectedUsd: number | null;
-  /** What it costs when every machine stays as long as it can; null = something in it has no price. */
+  /** Cost if every instance runs for its maximum lifetime, or null if a price is missing. */
   readonly worstUsd: number | null;
-  /** Sentences: what has no price. */
+  /** Messages that name each missing price. */
   readonly missing: readonly string[];
-  /** What costs something and is in no figure here. */
+  /** Billed items that no total includes. */
   readonly excluded: readonly string[];
-  /** Of them, what every machine there has: without its price no limit can be kept. */
+  /** The excluded items that every instance has. A cost limit cannot be enforced without their price. */
   readonly unpriced: readonly string[];
-  /** Sentences for the operator: the age of the tables, and what was assumed. */
+  /** Notes for the operator on the age of the tables and on assumptions. */
   readonly notes: readonly string[];
 }
 
-/** To the millionth of a dollar: below it there is only binary dust. */
+/** Rounds to a millionth of a dollar, which removes floating-point noise. */
 const roundUsd = (value: number): number => Math.round(value * 1e6) / 1e6;
 
-/** What leaves, in bytes. */
+/** Returns the total egress in bytes. */
 export const egressBytes = (endpoints: number, sendS: number, egressBps = UPLINK_BPS_DEFAULT): number =>
   (endpoints * egressBps * sendS) / 8;
 
@@ -88,12 +89,12 @@ const billedS = (runS: number): number => Math.max(BILLED_S_MIN, Math.ceil(runS)
 export const diskUsdPerHour = ({ diskGB = 0 }: PriceTable, { diskUsdPerGBMonth = 0 }: RegionPrice, dataGB?: number): number =>
   (bootDiskGB(dataGB, diskGB) * diskUsdPerGBMonth) / HOURS_A_MONTH;
 
-/** Of one machine for so long. */
+/** Returns the cost of one instance's address for `runS` seconds. */
 export const addressUsd = ({ addressUsdPerHour }: RegionPrice, runS: number): number =>
   addressUsdPerHour * Math.ceil(billedS(runS) / HOUR_S);
 export const hoursUsd = (usdPerHour: number, runS: number): number => (usdPerHour * billedS(runS)) / HOUR_S;
 
-/** With the wall clock the notes tell how old the prices are. */
+/** If `wallNowMs` is given, the notes include the age of the prices. */
 export function estimateCost(
   tables: ReadonlyMap<string, PriceTable>,
   questions: readonly CostQuestion[],
@@ -147,7 +148,7 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
   const prices = found.filter((each) => each !== undefined);
   const [first] = prices;
   if (first === undefined || place === undefined || missing.length > 0) {
-    const remedy = `what ${cloud} asks there today: quilt-swarm prices --refresh ${cloud}:${region}`;
+    const remedy = `to fetch the current ${cloud} prices: quilt-swarm prices --refresh ${cloud}:${region}`;
     return { ...UNPRICED, missing, notes: table.hasPublicList ? [remedy] : [] };
   }
   const dearest = prices.reduce((most, each) => (hourlyUsd(each, markets) > hourlyUsd(most, markets) ? each : most), first);
@@ -173,20 +174,20 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
   if (markets.includes('spot'))
     notes.push(
       hourlyUsd(dearest, markets) < dearest.onDemandUsdPerHour
-        ? `spot machines of ${cloud} cost what the market asks: at worst the on-demand price, which they do not exceed`
-        : `spot machines of ${cloud} are counted at the on-demand price, which they do not exceed`,
+        ? `${cloud} spot instances are billed at the market price, which is at most the on-demand price`
+        : `${cloud} spot instances are estimated at the on-demand price, which is their maximum`,
     );
   const creditsUsd = creditsUsdPerHour(table, dearest);
   if (creditsUsd > 0)
-    notes.push(`CPU credits of ${dearest.machineType} are in it at their most: ${formatUsd(creditsUsd)} an hour with all cores busy`);
+    notes.push(`includes the maximum CPU credit charge for ${dearest.machineType}: ${formatUsd(creditsUsd)} per hour with all cores busy`);
   const excluded = place.diskUsdPerGBMonth === undefined ? [`disks of ${cloud} ${region}`] : [];
   const unpriced = (table.diskGB ?? 0) > 0 ? excluded : [];
   if (unpriced.length > 0 && table.hasPublicList)
-    notes.push(`${unpriced.join()}: quilt-swarm prices --refresh ${cloud}:${region} reads the price`);
+    notes.push(`${unpriced.join()}: fetch the price with quilt-swarm prices --refresh ${cloud}:${region}`);
   return { line, lateUsd: allUsd(lateS + extraS), missing, excluded, unpriced, notes };
 }
 
-/** Whole months since a day; 0 in the first. */
+/** Returns the number of whole months since a date. */
 export const monthsSince = (asOf: string, wallNowMs: number): number => Math.max(0, Math.floor((wallNowMs - Date.parse(asOf)) / MONTH_MS));
 
 export const ageWords = (months: number): string => `${plural(months, 'month')} old`;
@@ -195,13 +196,13 @@ function ageNote({ provider, hasPublicList }: PriceTable, region: string, asOf: 
   const months = wallNowMs === null ? 0 : monthsSince(asOf, wallNowMs);
   const said = `prices of ${provider} ${region} as of ${asOf}`;
   if (months === 0) return said;
-  const remedy = hasPublicList ? `; for today's: quilt-swarm prices --refresh ${provider}:${region}` : '';
+  const remedy = hasPublicList ? `; to update them: quilt-swarm prices --refresh ${provider}:${region}` : '';
   return `${said}, ${ageWords(months)}${remedy}`;
 }
 
 /**
- * How long the machines may be there before the launch has cost `usdMax`, if they sent all that is planned. Whole
- * seconds, at most `lifeSMax`; 0 = they may not be there at all.
+ * Returns the longest instance lifetime that keeps the launch within `usdMax`, assuming all planned traffic. The result
+ * is in whole seconds and at most `lifeSMax`; 0 means that no lifetime fits.
  */
 export function lifeWithinS(
   tables: ReadonlyMap<string, PriceTable>,
@@ -226,10 +227,7 @@ export function lifeWithinS(
   return within;
 }
 
-/**
- * What each machine of an order costs while it is there; null = nobody is paid for it, or there is no price. The
- * dearest that the order allows.
- */
+/** Returns the rates of the most expensive type that a request allows, or null if its instances are free or have no price. */
 export function machineRate(
   tables: ReadonlyMap<string, PriceTable>,
   { cloud, order }: Pick<CostQuestion, 'cloud' | 'order'>,
@@ -247,8 +245,8 @@ export function machineRate(
 }
 
 /**
- * The vCPUs of the smallest type that an order allows, or null if a type is unknown. A type has the same size in every region,
- * and a type such as `c4` of an own machine names its cores.
+ * Returns the vCPUs of the smallest allowed type, or null if a type is unknown. A type has the same size in every
+ * region. For self-hosted instances, a type such as `c4` gives the core count.
  */
 export function vcpusOf(table: PriceTable | undefined, machineTypes: readonly string[]): number | null {
   const sizes = machineTypes.map((type) =>
@@ -258,11 +256,11 @@ export function vcpusOf(table: PriceTable | undefined, machineTypes: readonly st
   return Number.isFinite(vcpus) ? vcpus : null;
 }
 
-/** Of a type that has its cores in bursts, what an hour with all of them busy costs beside the machine's price. */
+/** Returns the hourly CPU credit surcharge of a burstable type with all cores busy. */
 const creditsUsdPerHour = ({ creditUsdPerVcpuHour = {} }: PriceTable, { machineType, vcpus }: MachinePrice): number =>
   (creditUsdPerVcpuHour[machineType.replace(/\..*/, '')] ?? 0) * vcpus;
 
-/** With its credits: load keeps cores busy. */
+/** Includes CPU credits, because generating load keeps the cores busy. */
 function machineIn(table: PriceTable, region: string, type: string): MachinePrice | undefined {
   const price = table.machines.find((each) => each.region === region && each.machineType === type);
   if (price === undefined) return undefined;
@@ -272,28 +270,29 @@ function machineIn(table: PriceTable, region: string, type: string): MachinePric
   return { ...price, onDemandUsdPerHour: onDemandUsdPerHour + creditsUsd, ...spot };
 }
 
-/** The dearest that the markets allow. */
+/** Returns the highest hourly price among the allowed markets. */
 const hourlyUsd = ({ onDemandUsdPerHour, spotUsdPerHour }: MachinePrice, markets: readonly Market[]): number =>
   markets.every((market) => market === 'spot') ? (spotUsdPerHour ?? onDemandUsdPerHour) : onDemandUsdPerHour;
 
 /**
- * Why a launch with `--max-cost` may not start. The limit must pay for a run that begins as late as it may; what is
- * beyond, the machines' own timers cut off. Codes: QUILT_PRICE_MISSING, QUILT_COST_OVER.
+ * Returns the reasons why a launch may not start under `--max-cost`. The limit must cover the latest allowed start; the
+ * kill timers cut off anything beyond. Codes: QUILT_PRICE_MISSING, QUILT_COST_OVER.
  */
 export function refusedByCost({ totalUsd, lateUsd, missing, unpriced }: CostEstimate, costUsdMax: number): readonly Problem[] {
   if (!(costUsdMax > 0))
-    return [{ code: 'QUILT_COST_OVER', message: `a limit of ${costUsdMax} USD pays for nothing`, hint: 'give a positive amount' }];
+    return [{ code: 'QUILT_COST_OVER', message: `invalid cost limit: ${costUsdMax} USD`, hint: 'use a positive amount' }];
   const unknown = [...missing, ...unpriced.map((what) => `no price for ${what}`)].map(
     (message): Problem => ({
       code: 'QUILT_PRICE_MISSING',
       message,
-      hint: 'read the prices there (quilt-swarm prices --refresh CLOUD:REGION), choose what has a price, or leave --max-cost away',
+      hint: 'fetch the prices (quilt-swarm prices --refresh CLOUD:REGION), choose a region and type that have prices, or omit --max-cost',
     }),
   );
   if (lateUsd <= costUsdMax) return unknown;
-  const late = totalUsd > costUsdMax ? '' : ' if its machines join as late as --join-within allows, and spot ones cost what others do';
+  const late =
+    totalUsd > costUsdMax ? '' : ' if its instances join as late as --join-within allows and spot instances cost the on-demand price';
   const usd = formatUsd(totalUsd > costUsdMax ? totalUsd : lateUsd);
-  const message = `the launch may cost ${usd}${late}, and --max-cost is ${formatUsd(costUsdMax)}`;
-  const hint = `fewer machines, a shorter ${late === '' ? '--max-wall' : '--join-within'}, or a higher --max-cost`;
+  const message = `the launch may cost ${usd}${late}, but --max-cost is ${formatUsd(costUsdMax)}`;
+  const hint = `use fewer instances, a shorter ${late === '' ? '--max-wall' : '--join-within'}, or a higher --max-cost`;
   return [...unknown, { code: 'QUILT_COST_OVER', message, hint }];
 }

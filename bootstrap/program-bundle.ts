@@ -1,9 +1,8 @@
-// The program as a rented machine needs it, in one archive: the built node (dist/, with the console's page), the
-// runtime that it runs on, and simulator builds that the operator names, each a folder or a git revision of one. Equal
-// content gives equal bytes, whoever packs it: sorted, without times and owners, so that the hash says what runs and
-// machines of a run can be told apart from strangers by it. The runtime is chosen by bundle-runtime.ts. How the
-// archive gets to a machine is bundle-server.ts or the artifact store, how it is checked and unpacked there is
-// cloud-init.ts.
+// Packs the program bundle for cloud instances: the build (dist/, including the console), the Node runtime
+// (bundle-runtime.ts), and simulator builds that the operator names, each a folder or a git revision of one.
+//
+// The archive is reproducible (sorted, without times or owners), so its hash identifies the code that a run's instances
+// execute. bundle-server.ts or the artifact store delivers it, and cloud-init.ts verifies and extracts it.
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -37,14 +36,14 @@ import { packFolder, unpackInto } from './tar-archive.ts';
 export interface BundleExtra {
   readonly name: string;
   readonly folder: string;
-  /** Packs the folder's content at this git revision instead of as it lies there. */
+  /** Git revision to pack, or null for the folder's current content. */
   readonly revision: string | null;
 }
 
 export interface PackProgramInit {
-  /** What `npm run build` wrote. */
+  /** Output of `npm run build`. */
   readonly distFolder: string;
-  /** The runtime's executable, for machines of the same kind as this one. */
+  /** The Node executable, for instances of the same platform as this computer. */
   readonly runtimePath: string;
   readonly extras: readonly BundleExtra[];
   readonly outPath: string;
@@ -52,28 +51,28 @@ export interface PackProgramInit {
 
 export interface ProgramBundle {
   readonly path: string;
-  /** Of the archive's bytes, hex. */
+  /** Hex-encoded hash of the archive. */
   readonly sha256: string;
   readonly sizeBytes: number;
 }
 
-/** NAME=FOLDER or NAME=FOLDER#REVISION. Problem: QUILT_BUNDLE_EXTRA. */
+/** Parses NAME=FOLDER or NAME=FOLDER#REVISION. Fails with QUILT_BUNDLE_EXTRA. */
 export function parseExtra(text: string): Result<BundleExtra> {
   const [, name, folder, revision] = /^([a-z0-9][a-z0-9-]{0,39})=([^#]+?)(?:#([^#\s]+))?$/.exec(text) ?? [];
   if (name === undefined || folder === undefined || revision?.startsWith('-')) {
-    const hint = 'NAME=FOLDER packs a folder as it is, NAME=FOLDER#REVISION what git has there at a revision';
-    return fail({ code: 'QUILT_BUNDLE_EXTRA', message: `--with ${text} cannot be read`, hint });
+    const hint = 'use NAME=FOLDER to pack a folder as it is, or NAME=FOLDER#REVISION to pack a git revision of it';
+    return fail({ code: 'QUILT_BUNDLE_EXTRA', message: `invalid --with ${text}`, hint });
   }
   return ok({ name, folder, revision: revision ?? null });
 }
 
-/** For people: nobody needs to know where in the archive the program and its runtime are. A link to it works too. */
+/** A wrapper script that hides the layout of the archive from users. It also works through a symbolic link. */
 const LAUNCHER = `#!/bin/sh
 here=$(dirname "$(readlink -f "$0")")
 exec "$here/runtime/node" "$here/dist/quilt-swarm.mjs" "$@"
 `;
 
-/** Problems: QUILT_BUNDLE_PART (something named is not there), _TOOL (git failed), _OUT (it cannot be written). */
+/** Fails with QUILT_BUNDLE_PART (a file is missing), QUILT_BUNDLE_TOOL (git failed) or QUILT_BUNDLE_OUT (the archive cannot be written). */
 export async function packProgram({ distFolder, runtimePath, extras, outPath }: PackProgramInit): Promise<Result<ProgramBundle>> {
   const missing = missingParts(distFolder, runtimePath, extras);
   if (missing.length > 0) return fail(...missing);
@@ -94,7 +93,7 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
   }
 }
 
-/** Puts each under its name into `folder`: links to folders as they lie, and what git has where a revision is named. */
+/** Stages each extra under its name in `folder`: as a link to its folder, or as an export of its git revision. */
 export async function stageExtras(extras: readonly BundleExtra[], folder: string): Promise<readonly Problem[]> {
   const missing = missingExtras(extras);
   if (missing.length > 0) return missing;
@@ -112,17 +111,21 @@ function linkFolder(from: string, to: string): Problem | null {
   return null;
 }
 
-const noFolder = (path: string): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `${path} is no folder`, hint: 'put the file into one' });
+const noFolder = (path: string): Problem => ({
+  code: 'QUILT_BUNDLE_PART',
+  message: `${path} is not a folder`,
+  hint: 'put the file into a folder',
+});
 
 function missingParts(distFolder: string, runtimePath: string, extras: readonly BundleExtra[]): Problem[] {
   const parts = [
-    { path: join(distFolder, 'quilt-swarm.mjs'), hint: 'npm run build makes it' },
-    { path: runtimePath, hint: 'name the Node executable that the machines shall use' },
+    { path: join(distFolder, 'quilt-swarm.mjs'), hint: 'create it with npm run build' },
+    { path: runtimePath, hint: 'specify the Node executable for the instances' },
   ];
   return [...parts.filter(({ path }) => !existsSync(path)).map(({ path, hint }) => absentPart(path, hint)), ...missingExtras(extras)];
 }
 
-const absentPart = (path: string, hint: string): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `${path} is not there`, hint });
+const absentPart = (path: string, hint: string): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `${path} does not exist`, hint });
 
 function missingExtras(extras: readonly BundleExtra[]): Problem[] {
   const twice = extras.filter(({ name }, index) => extras.findIndex((other) => other.name === name) !== index);
@@ -133,8 +136,8 @@ function missingExtras(extras: readonly BundleExtra[]): Problem[] {
 }
 
 /**
- * The addons for this kind of machine: without them media costs twice as much, and WebRTC fails. `npm run build` puts
- * them into dist/; npm installs them beside a package, where a copy of dist/ would miss them.
+ * Adds this platform's native addons, without which media costs twice the CPU and WebRTC fails. `npm run build` puts
+ * them into dist/, but npm installs them next to the package, where a copy of dist/ would miss them.
  */
 function addMediaAddons(distFolder: string, staged: string): void {
   const machine = `${process.platform}-${process.arch}`;
@@ -152,7 +155,7 @@ async function stageExtra({ folder, revision }: BundleExtra, to: string): Promis
   mkdirSync(to, { recursive: true });
   if (revision === null) {
     if (!statSync(folder).isDirectory()) return noFolder(folder);
-    // The folder itself may be a link (stageExtras); links in it stay what they are.
+    // The folder itself may be a link (stageExtras). Links inside it are preserved.
     cpSync(realpathSync(folder), to, { recursive: true, verbatimSymlinks: true });
     return null;
   }
@@ -183,8 +186,8 @@ async function archive(staging: string, outPath: string): Promise<Result<Program
       done(null, bytes);
     },
   });
-  // No time in the header: the same bytes everywhere. Level 6 would take three times as long for a tenth of the bytes,
-  // while somebody waits for the launch.
+  // The gzip header has no timestamp, so the output is reproducible. Level 6 would take three times as long to save a
+  // tenth of the size, while the user waits for the launch.
   try {
     await pipeline(await packFolder(staging), createGzip({ level: 1 }), counted, createWriteStream(part, { mode: 0o644 }));
   } catch (error) {
@@ -192,12 +195,12 @@ async function archive(staging: string, outPath: string): Promise<Result<Program
     return fail({
       code: 'QUILT_BUNDLE_OUT',
       message: `cannot write ${outPath}: ${(error as Error).message}`,
-      hint: 'choose another place',
+      hint: 'choose another output path',
     });
   }
   renameSync(part, outPath);
   return ok({ path: outPath, sha256: hash.digest('hex'), sizeBytes });
 }
 
-/** As machines ask for it. */
+/** Returns the file name under which instances request the bundle. */
 export const bundleName = ({ path, sha256 }: ProgramBundle): string => `${sha256}-${basename(path)}`;

@@ -1,6 +1,6 @@
-// The form of a price table: what a vendor's machines, disks, addresses and traffic cost, place by place, and since when
-// that is known. The tables of this build lie beside this file, one a vendor; what a vendor publishes for everybody is
-// read into the same rows. A price that has no source is left out, and whoever reckons with the table says so.
+// The schema of a price table: a provider's prices for instances, disks, addresses and egress, by region and with their
+// date. The bundled tables are next to this file, one per provider, and public price lists are converted to the same
+// rows. A price without a source is omitted, and estimates report it as missing.
 
 import { z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
@@ -15,42 +15,39 @@ export const machinePriceSchema = z.strictObject({
   machineType: z.string().min(1),
   vcpus: z.number().positive(),
   memoryGiB: z.number().positive(),
-  /** The vendor's headline; small types reach it in bursts only. Left out: the vendor has no figure. */
+  /** Advertised bandwidth, which small types reach only in bursts. Absent if the provider publishes none. */
   networkGbitS: z.number().positive().optional(),
   onDemandUsdPerHour: usd,
   spotUsdPerHour: usd.optional(),
-  /** Its cores are the machine's only in bursts: never chosen by itself to make load. */
+  /** A shared-core or burstable type. It is never chosen automatically for load. */
   isShared: z.boolean().optional(),
-  /** From the vendor's whole list, which has every oddity: has a price, and is never chosen by itself. */
+  /** A type from the provider's full list, which includes exotic ones. It has a price but is never chosen automatically. */
   isNamedOnly: z.boolean().optional(),
 });
 const regionPriceSchema = z.strictObject({
   region: z.string().min(1),
-  /** When it is another day than the table's. */
+  /** Set if it differs from the table's date. */
   asOf: z.iso.date().optional(),
   egressUsdPerGB: usd,
   addressUsdPerHour: usd,
-  /** Of the kind of disk that a launch asks for. */
+  /** Price of the disk type that a launch requests. */
   diskUsdPerGBMonth: usd.optional(),
 });
 const priceTableSchema = z.strictObject({
-  /** Name of the cloud, as in `--on`. */
+  /** Provider name, as in `--on`. */
   provider: z.string().regex(/^[a-z][a-z0-9-]*$/),
-  /** The last day for which the prices are known to have been right. */
+  /** The last date on which the prices were verified. */
   asOf: z.iso.date(),
   currency: z.literal('USD'),
   source: z.string().min(1),
   note: z.string(),
-  /** The operator's own machines: nobody is paid for them. */
+  /** True for self-hosted machines, which are free. */
   isOwn: z.boolean().optional(),
-  /** Anybody can read today's prices from the vendor: `prices --refresh` does. */
+  /** True if the provider has a public price list, which `prices --refresh` reads. */
   hasPublicList: z.boolean().optional(),
-  /** Of each machine of a launch, with the default image. */
+  /** Disk size of each instance with the default image. */
   diskGB: z.number().nonnegative().optional(),
-  /**
-   * By family (what is before the size): types that have their cores in bursts pay for each that is busy for longer, by
-   * what the vendor calls credits.
-   */
+  /** CPU credit price of burstable types, by family (the part of the name before the size). */
   creditUsdPerVcpuHour: z.record(z.string().min(1), usd).optional(),
   regions: z.array(regionPriceSchema).max(500),
   machines: z.array(machinePriceSchema).max(20_000),
@@ -60,7 +57,7 @@ export type MachinePrice = z.infer<typeof machinePriceSchema>;
 export type RegionPrice = z.infer<typeof regionPriceSchema>;
 export type PriceTable = z.infer<typeof priceTableSchema>;
 
-/** What a vendor's public list says of one region; a price that it does not have is left out. */
+/** One region of a provider's public price list. Missing prices are omitted. */
 export const publicPricesSchema = z.strictObject({
   asOf: z.iso.date(),
   egressUsdPerGB: usd.optional(),
@@ -70,7 +67,7 @@ export const publicPricesSchema = z.strictObject({
 });
 export type PublicPrices = z.infer<typeof publicPricesSchema>;
 
-/** Problem: QUILT_PRICE_TABLE, one for each thing that is wrong with it. */
+/** Fails with one QUILT_PRICE_TABLE problem per error. */
 export function parsePriceTable(value: unknown): Result<PriceTable> {
   const parsed = priceTableSchema.safeParse(value);
   if (!parsed.success) {
@@ -87,10 +84,10 @@ const wrongTable = (message: string, key: string): Problem => ({
   code: 'QUILT_PRICE_TABLE',
   message,
   key,
-  hint: 'the tables in bootstrap/prices/ show the form',
+  hint: 'see the tables in bootstrap/prices/ for the format',
 });
 
-/** The tables of this build, by provider. A broken one is a programmer's error and throws. */
+/** Returns the bundled tables by provider. Throws for an invalid table, which is a programming error. */
 export function knownPrices(): ReadonlyMap<string, PriceTable> {
   const tables = [awsTable, gceTable, localTable, sshTable].map((table) => {
     const parsed = parsePriceTable(table);
@@ -105,9 +102,8 @@ const byFamily = (left: MachinePrice, right: MachinePrice): number =>
   familyOf(left) === familyOf(right) ? left.vcpus - right.vcpus : familyOf(left) < familyOf(right) ? -1 : 1;
 
 /**
- * The table with a region's prices as the vendor has published them: all that is sold there. Where the table has newer
- * ones it stays as it is.
- * Without prices of traffic and addresses the region stays without its row, and what runs there has no price.
+ * Replaces a region's prices with the provider's published ones, for all types sold there, unless the table's are
+ * newer. Without published egress and address prices, the region's row is unchanged, so a new region stays unpriced.
  */
 export function withPublicPrices(table: PriceTable, region: string, found: PublicPrices): PriceTable {
   const before = table.regions.find((each) => each.region === region);

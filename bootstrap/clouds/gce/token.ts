@@ -1,7 +1,6 @@
-// Access tokens for Google's APIs, from where Google's own tools look, in their order ("How Application Default
-// Credentials works"): the file that GOOGLE_APPLICATION_CREDENTIALS names, the login of `gcloud auth application-default
-// login`, and only without either the metadata server of the machine that this runs on. One token serves all calls until
-// a minute before it ends; several callers wait for one exchange.
+// Provides access tokens for Google's APIs, searching in the order of "How Application Default Credentials works": the
+// file in GOOGLE_APPLICATION_CREDENTIALS, the file from `gcloud auth application-default login`, and finally the
+// metadata server. A token is cached until a minute before it expires, and concurrent callers share one exchange.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,22 +8,22 @@ import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
 import { type AccessToken, isPassingStatus, openLoginFile, UNREACHABLE } from './login-file.ts';
 
-/** A token that ends sooner is not used for another call. */
+/** A token that expires within this time is not used for another call. */
 const SLACK_MS = 60_000;
-/** Off Google's machines nobody answers there: no reason to wait for long. */
+/** Short, because the metadata server does not respond outside Google Cloud. */
 const METADATA_MS_MAX = 3_000;
 const FLAVOR = { 'Metadata-Flavor': 'Google' };
 
 export interface TokenSource {
-  /** Project of the credentials, null when they name none. */
+  /** Project of the credentials, or null if they name none. */
   readonly project: string | null;
-  /** Problem: as of login-file.ts. */
+  /** Fails with the problems of credentials-file.ts. */
   token(): Promise<Result<string>>;
-  /** The vendor refused this token: the next call gets another one. */
+  /** Discards a token that the API rejected, so that the next call gets a new one. */
   forget(token: string): void;
 }
 
-/** Problem: QUILT_GCE_CREDENTIALS. */
+/** Fails with QUILT_GCE_CREDENTIALS. */
 export async function createTokenSource(components: CloudComponents): Promise<Result<TokenSource>> {
   const path = loginFileOf(components.environment);
   if (path === null) return fromMetadata(components);
@@ -32,7 +31,7 @@ export async function createTokenSource(components: CloudComponents): Promise<Re
   return login.ok ? ok(cached(login.value.project, login.value.exchange, components)) : login;
 }
 
-/** The login of gcloud lies in its own folder: ~/.config/gcloud, or gcloud in Windows' application data. */
+/** gcloud stores its credentials in ~/.config/gcloud, or in %APPDATA%\gcloud on Windows. */
 function loginFileOf(environment: CloudComponents['environment']): string | null {
   const named = environment('GOOGLE_APPLICATION_CREDENTIALS') ?? '';
   if (named !== '') return named;
@@ -52,17 +51,17 @@ async function fromMetadata(components: CloudComponents): Promise<Result<TokenSo
     try {
       const signal = AbortSignal.timeout(METADATA_MS_MAX);
       const answer = await fetch(url, { headers: FLAVOR, redirect: 'error', signal });
-      // Whoever else answers, such as the page of a hotel's network, does not say so.
-      if (answer.headers.get('metadata-flavor') !== FLAVOR['Metadata-Flavor']) return nobody(`${host} is none of Google's`);
+      // Other servers, such as a captive portal, do not send this header.
+      if (answer.headers.get('metadata-flavor') !== FLAVOR['Metadata-Flavor']) return nobody(`${host} is not a Google metadata server`);
       if (answer.ok) return ok(await read(answer));
-      return nobody(`${host} answered ${answer.status} for ${what}`, isPassingStatus(answer.status));
+      return nobody(`${host} returned status ${answer.status} for ${what}`, isPassingStatus(answer.status));
     } catch (error) {
       const { message, cause } = error as Error;
       return nobody(`${host}: ${cause instanceof Error ? cause.message : message}`, true);
     }
   };
   const project = await ask('project/project-id', (answer) => answer.text());
-  // Nothing says that there is such a server at all.
+  // There may be no metadata server at all, so this failure is not transient.
   if (!project.ok) return fail(...project.problems.map((problem) => ({ ...problem, code: 'QUILT_GCE_CREDENTIALS' as const })));
   const exchange = (): Promise<Result<AccessToken>> =>
     ask('instance/service-accounts/default/token', async (answer) => {
@@ -75,8 +74,8 @@ async function fromMetadata(components: CloudComponents): Promise<Result<TokenSo
 const nobody = (message: string, isPassing = false) =>
   fail({
     code: isPassing ? UNREACHABLE : 'QUILT_GCE_CREDENTIALS',
-    message: `no login file, and no metadata server: ${message}`,
-    hint: 'run `gcloud auth application-default login`, set GOOGLE_APPLICATION_CREDENTIALS to a login file or a key file, or run on a Google machine that has a service account',
+    message: `found no credentials file and no metadata server: ${message}`,
+    hint: 'run `gcloud auth application-default login`, set GOOGLE_APPLICATION_CREDENTIALS to a credentials or key file, or run on a GCE instance that has a service account',
   });
 
 function cached(project: string | null, exchange: () => Promise<Result<AccessToken>>, { wallNowMs }: CloudComponents): TokenSource {

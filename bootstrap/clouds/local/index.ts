@@ -1,8 +1,7 @@
-// Machines that are process groups on this computer: the stand-in for a vendor, to try a launch for nothing and to test
-// everything around one. A machine runs the same boot script as a rented one, with its own `poweroff` (machine.ts), so
-// it ends in the same ways: with its node, at its kill timer, or when it is told. Regions are free words, which become
-// labels; a machine type c1, c2, ... is that many cores. What is known of machines lies in a folder, one file each, so
-// that another process finds them.
+// The local provider: instances are process groups on this computer, for trying a launch at no cost and for tests. An
+// instance runs the same boot script as a cloud instance, with a mock `poweroff` (instance.ts), so it terminates in the
+// same ways: with its node, at its kill timer, or on request. Regions are arbitrary labels, and the type cN has N
+// cores. Each instance has a state file, so that other processes can find it.
 
 import { existsSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -13,9 +12,9 @@ import { dropProgram, endMachine, type Machine, readMachines, startMachine } fro
 const FOLDER_VARIABLE = 'QUILT_LOCAL_MACHINES';
 const STATE_FOLDER = '.quilt/machines';
 const MACHINE_TYPE = /^c([1-9]\d?)$/;
-/** What one computer takes before it is the thing under test. */
+/** Beyond this, the computer itself becomes the bottleneck. */
 const MACHINES_MAX = 200;
-/** Told politely, a node hands over and leaves; then the power goes. */
+/** Time for a node to hand over and leave after SIGTERM, before it is killed. */
 const END_MS_MAX = 10_000;
 const LOOK_MS = 100;
 const USER_DATA_BYTES_MAX = 1024 * 1024;
@@ -38,7 +37,7 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
         const machine = known.find((each) => each.id === id) ?? startMachine(folder, id, order, environment('QUILT_SYSTEM_PATH'));
         if (!machine.isAlive()) return { instances, refusals: [notStarted(machine)] };
         instances.push(instanceOf(machine));
-        // Lets a signal in between two machines.
+        // Lets an abort be handled between two instances.
         await sleep(0);
       }
       return { instances, refusals: [] };
@@ -64,7 +63,7 @@ function createLocalCloud({ environment, sleep }: CloudComponents): Cloud {
     },
     async check() {
       try {
-        return [{ name: 'state', isOk: true, detail: `${readMachines(folder).length} machines known in ${folder}` }];
+        return [{ name: 'state', isOk: true, detail: `${readMachines(folder).length} instances recorded in ${folder}` }];
       } catch (error) {
         return [
           { name: 'state', isOk: false, detail: (error as Error).message, remedy: `make ${folder} readable, or set QUILT_LOCAL_MACHINES` },
@@ -78,17 +77,18 @@ function wrongIn({ machineTypes, markets, address, count, zones, userData }: Lau
   const wrong = (message: string, hint: string): Refusal => ({ code: 'QUILT_LOCAL_ORDER', message, hint, cause: 'invalid' });
   const refusals: Refusal[] = [];
   const strange = machineTypes.find((type) => coresOf(type) === 0);
-  if (strange !== undefined) refusals.push(wrong(`local has no machine type '${strange}'`, 'c1 is one core, c4 are four'));
-  if (!markets.includes('on-demand')) refusals.push(wrong('local has no spot market', 'leave @spot away, or write @spot+'));
-  if (address === 'reserved') refusals.push(wrong('local reserves no addresses', 'leave --reserve-addresses away'));
-  if (zones.length > 0) refusals.push(wrong('local has no zones', 'write the region alone'));
-  if (count < 1 || count > MACHINES_MAX) refusals.push(wrong(`${count} machines on one computer`, `1 to ${MACHINES_MAX} are possible`));
+  if (strange !== undefined) refusals.push(wrong(`local has no instance type '${strange}'`, 'use c1 for one core, c4 for four, and so on'));
+  if (!markets.includes('on-demand')) refusals.push(wrong('local has no spot market', 'omit @spot, or use @spot+'));
+  if (address === 'reserved') refusals.push(wrong('local cannot reserve addresses', 'omit --reserve-addresses'));
+  if (zones.length > 0) refusals.push(wrong('local has no zones', 'specify only the region'));
+  if (count < 1 || count > MACHINES_MAX)
+    refusals.push(wrong(`cannot run ${count} instances on one computer`, `use a count from 1 to ${MACHINES_MAX}`));
   if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
     refusals.push(wrong('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
   return refusals;
 }
 
-/** The instances of an order share the file system of `folder`, which may not exist yet. */
+/** The instances of a request share the file system of `folder`, which may not exist yet. */
 function smallDisk({ count, dataGB }: LaunchOrder, folder: string): Refusal[] {
   if (dataGB === undefined) return [];
   let existing = resolve(folder);
@@ -96,7 +96,7 @@ function smallDisk({ count, dataGB }: LaunchOrder, folder: string): Refusal[] {
   const { bavail, bsize } = statfsSync(existing);
   const freeGB = Math.floor((bavail * bsize) / 1e9);
   if (freeGB >= count * dataGB) return [];
-  const message = `${folder} has ${freeGB} GB free, and this run needs ${count} x ${dataGB} GB`;
+  const message = `${folder} has ${freeGB} GB free, but this run needs ${count} x ${dataGB} GB`;
   return [
     {
       code: 'QUILT_LOCAL_ORDER',
@@ -128,20 +128,20 @@ const instanceOf = (machine: Machine): Instance => {
 
 const notStarted = ({ id, folder }: Machine): Refusal => ({
   code: 'QUILT_LOCAL_START',
-  message: `machine ${id} ended as soon as it started`,
-  hint: `read ${folder}/output.log`,
+  message: `instance ${id} exited immediately after it started`,
+  hint: `see ${folder}/output.log`,
   cause: 'vendor',
 });
 const notEnded = ({ id, pid }: Machine): Refusal => ({
   code: 'QUILT_LOCAL_END',
-  message: `machine ${id} is still there: process group ${pid}`,
+  message: `instance ${id} is still running as process group ${pid}`,
   hint: `kill -9 -- -${pid}`,
   cause: 'vendor',
 });
 
 export const cloudType: CloudType = {
   name: 'local',
-  summary: 'process groups on this computer, to try a launch for nothing',
+  summary: 'process groups on this computer, for trying a launch at no cost',
   selfEnd: 'process',
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand'],

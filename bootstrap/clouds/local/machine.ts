@@ -1,8 +1,9 @@
-// One machine of the local cloud: a process group whose leader is the power: when the boot script ends, everything of
-// the group does. It must never be able to power off the computer that it runs on: the commands that would are
-// replaced, by name and first in its PATH, with one that ends the group. A machine is known by the pid and the start
-// time of its leader, so that a pid that the system gave to somebody else is never signalled. Linux only: /proc tells
-// the start time.
+// An instance of the local provider: a process group whose leader kills the whole group when the boot script exits. The
+// script must never power off the real computer, so the shutdown commands are shadowed in its PATH by mocks that only
+// kill the group.
+//
+// An instance is identified by its leader's PID and start time, so a reused PID is never signaled. Linux only, because
+// the start time comes from /proc.
 
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +19,7 @@ interface MachineFacts {
   readonly region: string;
   readonly machineType: string;
   readonly pid: number;
-  /** Clock ticks since the computer's boot; empty when the process was gone before it could be looked at. */
+  /** Start time in clock ticks since boot. Empty if the process exited before it could be read. */
   readonly startTicks: string;
 }
 
@@ -28,12 +29,12 @@ export interface Machine extends MachineFacts {
 }
 
 const FACTS_FILE = 'machine.json';
-/** As the boot script unpacks it, 150 MB, and the archive that a committee instance serves. */
+/** The extracted program (150 MB), and the archive that a committee instance serves. */
 const PROGRAM = ['machine/runtime', 'machine/dist', 'machine/bundle.tar.gz'];
 
 /**
- * The first two end the group (without `--`, which dash takes for a number). `systemd-run` and `shutdown` fail, so that
- * the kill timer is the boot script's own sleep, within the group.
+ * The first two kill the group (without `--`, which dash parses as a number). `systemd-run` and `shutdown` fail, so
+ * that the kill timer falls back to the boot script's `sleep`, inside the group.
  */
 const STAND_INS: Readonly<Record<string, string>> = {
   poweroff: 'kill -9 "-$QUILT_MACHINE"',
@@ -43,7 +44,7 @@ const STAND_INS: Readonly<Record<string, string>> = {
   sync: 'exit 0',
 };
 
-/** What the script left running has no machine to run on; `wait` comes back early for the signal that is passed on. */
+/** Kills whatever the script left running. `wait` is repeated because a forwarded signal interrupts it. */
 const POWER = `QUILT_MACHINE=$$; export QUILT_MACHINE
 /bin/sh ./boot.sh & script=$!
 trap 'kill -TERM "$script"' TERM
@@ -58,7 +59,7 @@ export function startMachine(stateFolder: string, id: string, order: LaunchOrder
   for (const [name, body] of Object.entries(STAND_INS)) writeFileSync(join(bin, name), `#!/bin/sh\n${body}\n`, { mode: 0o700 });
   writeFileSync(join(folder, 'boot.sh'), order.userData, { mode: 0o700 });
   const output = openSync(join(folder, 'output.log'), 'a', 0o600);
-  // The environment of a machine is its own: nothing of the launcher's, and no credentials.
+  // The instance gets a clean environment, without the launcher's variables or credentials.
   const child = spawn('/bin/sh', ['-c', POWER], {
     cwd: folder,
     detached: true,
@@ -67,7 +68,7 @@ export function startMachine(stateFolder: string, id: string, order: LaunchOrder
   });
   closeSync(output);
   child.on('error', () => {
-    // No shell: the facts below have no process, and the caller says that it did not start.
+    // The shell did not start. The state below has no process, so the caller reports the failure.
   });
   child.unref();
   const { runId, orderId, expiresWallMs, region } = order;
@@ -81,7 +82,7 @@ export function startMachine(stateFolder: string, id: string, order: LaunchOrder
 
 const machineOf = (facts: MachineFacts, folder: string): Machine => ({ ...facts, folder, isAlive: () => isAlive(facts) });
 
-/** Machines that were killed before their facts were written are found no more; they have their own kill timer. */
+/** Misses instances whose state file was never written. Their kill timer terminates them. */
 export function readMachines(stateFolder: string): Machine[] {
   if (!existsSync(stateFolder)) return [];
   return readdirSync(stateFolder)
@@ -91,31 +92,28 @@ export function readMachines(stateFolder: string): Machine[] {
     .map((folder) => machineOf(JSON.parse(readFileSync(join(folder, FACTS_FILE), 'utf8')) as MachineFacts, folder));
 }
 
-/** SIGTERM goes to the leader, which passes it on and ends the machine after the script; SIGKILL to the whole group. */
+/** SIGTERM goes to the leader, which forwards it and kills the group once the script exits. SIGKILL goes to the whole group. */
 export function endMachine(machine: Machine, signal: 'SIGTERM' | 'SIGKILL'): void {
   if (!machine.isAlive()) return;
   try {
     process.kill(signal === 'SIGKILL' || !isLeaderAlive(machine) ? -machine.pid : machine.pid, signal);
   } catch (error) {
-    // It ended between the look and the signal.
+    // The process exited between the check and the signal.
     if (!isGone(error)) throw error;
   }
 }
 
-/** What the machine said and stored stays: that is little, and tells why it did not come. */
+/** Deletes the program files. Logs and data are small and are kept, because they show why an instance failed to join. */
 export function dropProgram({ folder }: Machine): void {
   for (const part of PROGRAM) rmSync(join(folder, part), { recursive: true, force: true });
 }
 
-/**
- * Also without its leader, if somebody killed only that: the number of a group is not given away while the group has a
- * process.
- */
+/** Also true if only the leader was killed: a group ID is not reused while the group has a process. */
 function isAlive(facts: MachineFacts): boolean {
   const { pid, startTicks } = facts;
   if (pid <= 0 || startTicks === '') return false;
   if (isLeaderAlive(facts)) return true;
-  // Somebody else's process, so the group is somebody else's.
+  // The PID was reused, so the group belongs to another process.
   if (startTicksOf(pid) !== '') return false;
   try {
     process.kill(-pid, 0);

@@ -1,8 +1,10 @@
-// Calls of OpenStack's services over plain fetch: where a service is in a region, one call with its token, retries,
-// time limit, and lists with their pages. What passes by itself (throttling, 5xx, the network, a token that has ended)
-// is tried again with growing pauses, but not a call that makes something: Nova and Neutron have no client token, so
-// after an unclear answer the caller has to look whether the thing is there (`lookOrMake`). A call in flight is never
-// torn: an abort takes effect at the next pause.
+// A client for OpenStack's services on plain fetch: endpoint lookup, authenticated calls with retries and timeouts, and
+// pagination.
+//
+// Transient failures (throttling, 5xx, network errors, an expired token) are retried with exponential backoff, except
+// for calls that create a resource. Nova and Neutron have no client token, so after an ambiguous failure the caller
+// must check whether the resource exists (`findOrCreate`). An abort never cancels a call in flight; it takes effect at
+// the next backoff.
 
 import { retryWaits } from '../../../node/base/retry.ts';
 import { takeTurns } from '../../../node/base/turns.ts';
@@ -15,22 +17,22 @@ export type Service = 'compute' | 'network' | 'image' | 'identity';
 export interface CallInit {
   readonly service: Service;
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Below the service's versioned endpoint, with a slash at its start. */
+  /** Path relative to the service's versioned endpoint, with a leading slash. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
-  /** For messages: what is being done. */
+  /** Description of the action, for error messages. */
   readonly doing: string;
-  /** A POST that does the same again. */
+  /** Marks a POST as idempotent. */
   readonly isRepeatable?: boolean;
-  /** Asked when the call's turn comes; false = it is not made, and its answer is a refusal. */
+  /** Checked when the call leaves the queue. If it returns false, the call is skipped and yields an error. */
   readonly isWanted?: () => boolean;
 }
 
 export interface LookOrMake<T> {
   readonly look: () => Promise<Answer<T | null>>;
   readonly make: () => Promise<Answer<T>>;
-  /** The caller has looked already. */
+  /** Skips the first lookup, because the caller already did it. */
   readonly isAbsent?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -39,12 +41,12 @@ export interface Api {
   readonly vendor: string;
   readonly region: string;
   call<T>(init: CallInit): Promise<Answer<T>>;
-  /** All pages of a list, by limit and marker; `key` is where the rows are in the answer. */
+  /** Fetches all pages of a list, using limit and marker. `key` names the response field that holds the rows. */
   list<T extends { readonly id?: string }>(init: CallInit, key: string): Promise<Answer<readonly T[]>>;
   session(): Promise<Answer<Session>>;
-  /** The versioned endpoint, without a slash at its end; a refusal names the regions that there are. */
+  /** Returns the versioned endpoint without a trailing slash. The error lists the available regions. */
   endpoint(service: Service): Promise<Answer<string>>;
-  /** Makes what `look` does not find; after an unclear answer it looks again before it asks again. */
+  /** Creates the resource unless `find` returns it. After an ambiguous failure, looks it up again before retrying. */
   lookOrMake<T>(init: LookOrMake<T>): Promise<Answer<T>>;
 }
 
@@ -59,12 +61,12 @@ export interface ApiInit {
 const CALLS_AT_ONCE = 8;
 const TRIES_MAX = 6;
 /**
- * Rate limits usually count per minute, and a large order can need the allowance of several minutes. Without Retry-After
- * these tries last at least 9 minutes for a new server and 95 s for other calls.
+ * Rate limits usually count per minute, and a large launch can need the allowance of several minutes. Without
+ * Retry-After, these attempts last at least 9 minutes for a new server and 95 s for other calls.
  */
 const THROTTLED_TRIES_MAX = { create: 60, other: 14 };
 const waitMs = retryWaits({ firstMs: 1_000, maxMs: 20_000 });
-/** A provider that asks for more than this is not waited for; Rackspace's windows are a minute. */
+/** A longer Retry-After fails the call. Rackspace's rate limit windows are one minute. */
 const RETRY_AFTER_MS_MAX = 90_000;
 const CALL_MS_MAX = 60_000;
 const PAGE_ROWS = '500';
@@ -78,7 +80,7 @@ type Tried =
 export function createApi(init: ApiInit): Api {
   const { vendor, region, sessions, interface: face, components } = init;
   const turn = takeTurns(CALLS_AT_ONCE);
-  /** Null = it does not pass by itself, or has been tried often enough. */
+  /** Returns the backoff delay, or null if the error is permanent or the attempts are exhausted. */
   const pauseAfter = (error: VendorError, tries: number, mayRepeat: boolean, isCreate = false): number | null => {
     const pauseMs = error.retryAfterMs ?? waitMs(tries, components.random());
     if (causeOf(error) !== 'throttled') return tries < TRIES_MAX && isUnclear(error) && mayRepeat ? pauseMs : null;
@@ -95,7 +97,7 @@ export function createApi(init: ApiInit): Api {
       const refused = isLogin ? refusedLogin(vendor, error) : refusalOf(vendor, ask.doing, error);
       const failed = { ok: false as const, refusal: refused, isUnclear: isUnclear(error) && !isLogin, status: error.status };
       const mayRepeat = isLogin || ask.method !== 'POST' || ask.isRepeatable === true;
-      // Only the creation of a server waits that long: it can be given up (`isWanted`), and a clean-up has its own deadline.
+      // Only server creation waits that long, because it can be canceled (`isWanted`), whereas teardown has a deadline.
       const pauseMs = isOldToken ? 0 : pauseAfter(error, tries, mayRepeat, ask.isWanted !== undefined);
       if (pauseMs === null) return failed;
       if (!isOldToken) await components.sleep(pauseMs);
@@ -128,7 +130,7 @@ export function createApi(init: ApiInit): Api {
 
 async function once({ vendor, region, sessions, interface: face }: ApiInit, ask: CallInit): Promise<Tried> {
   const { service, method = 'GET', path, query, body, doing, isWanted } = ask;
-  if (isWanted?.() === false) return { refusal: refusal(vendor, 'vendor', `${doing}: given up`) };
+  if (isWanted?.() === false) return { refusal: refusal(vendor, 'vendor', `${doing}: canceled`) };
   const login = await sessions.get();
   if ('error' in login) return { error: login.error, isLogin: true };
   const { token, endpoints } = login.session;
@@ -163,7 +165,7 @@ async function listPages<T extends { readonly id?: string }>(
     if (!answer.ok) return answer;
     const got = (answer.value[key] ?? []) as T[];
     rows.push(...got);
-    // Glance says `next`, Nova and Neutron KEY_links; a provider may give fewer rows than were asked for.
+    // Glance returns `next`; Nova and Neutron return KEY_links. A page may have fewer rows than requested.
     const links = (answer.value[`${key}_links`] ?? []) as ReadonlyArray<{ readonly rel?: string }>;
     const isMore = answer.value.next !== undefined || links.some(({ rel }) => rel === 'next');
     marker = got.at(-1)?.id ?? '';
@@ -180,14 +182,14 @@ async function lookOrMake<T>(components: CloudComponents, { look, make, isAbsent
     const made = await make();
     if (made.ok || made.isUnclear !== true || tries >= TRIES_MAX) return made;
     await components.sleep(waitMs(tries, components.random()));
-    // Also after an abort: what was made must not be forgotten.
+    // Look up even after an abort, so that a created resource is not leaked.
     const there = await look();
     if (!there.ok || there.value !== null) return there.ok ? { ok: true, value: there.value as T } : made;
     if (signal?.aborted) return made;
   }
 }
 
-/** Catalogs name endpoints with and without a version. Regions are compared without case: people write dfw and DFW. */
+/** Catalogs list endpoints with or without a version. Regions are compared case-insensitively, because users write both dfw and DFW. */
 function urlOf(endpoints: readonly Endpoint[], service: Service, region: string, face: string): string | null {
   const here = endpoints.filter(
     (each) => each.type === service && each.region.toLowerCase() === region.toLowerCase() && each.interface === face,
@@ -203,6 +205,6 @@ function noEndpoint(vendor: string, region: string, service: Service, endpoints:
   const regions = [...new Set(endpoints.filter(({ type }) => type === service).map((each) => each.region))]
     .filter((each) => each !== '')
     .sort();
-  const hint = regions.length === 0 ? `the catalog of this project has no ${service} service` : `regions with one: ${regions.join(', ')}`;
+  const hint = regions.length === 0 ? `the catalog of this project has no ${service} service` : `it is available in ${regions.join(', ')}`;
   return refusal(vendor, 'not-found', `no ${service} service in region '${region}'`, hint);
 }

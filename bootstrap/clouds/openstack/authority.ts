@@ -1,6 +1,6 @@
-// Private clouds often have certificates of an authority of their own, which OpenStack's tools take from OS_CACERT, or
-// `cacert` in clouds.yaml. From then on this process trusts it besides all others: fetch takes no list for one call. The
-// machines need it too, to delete themselves (self-end.ts).
+// Trusts the private certificate authority from OS_CACERT, or `cacert` in clouds.yaml, as OpenStack's tools do. It is
+// added for the whole process, because fetch has no per-call CA list. Instances also need it in order to delete
+// themselves (self-delete.ts).
 
 import { readFileSync } from 'node:fs';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
@@ -9,14 +9,14 @@ import type { CloudComponents } from '../../cloud.ts';
 
 const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** User data is small, and a longer file is the system's own list, which machines have. */
+/** User data is limited. A longer file is the system's CA bundle, which instances already have. */
 const SENT_CHARS_MAX = 6_000;
 
-/** The certificates that machines need, or none. Problem: QUILT_OS_CREDENTIALS. */
+/** Returns the certificates that instances need, or an empty string. Fails with QUILT_OS_CREDENTIALS. */
 export function trustAuthority(environment: CloudComponents['environment']): Result<string> {
   const path = environment('OS_CACERT') ?? '';
   if (path === '') return ok('');
-  const hint = 'it must be the file of the authority that signed the provider’s certificate, in PEM form';
+  const hint = 'it must be the PEM file of the CA that signed the provider’s certificate';
   try {
     const found = readFileSync(path, 'utf8').match(CERTIFICATES) ?? [];
     if (found.length === 0) return fail({ code: 'QUILT_OS_CREDENTIALS', message: `OS_CACERT: ${path} has no certificate`, hint });

@@ -1,7 +1,7 @@
-// OpenStack's own way to keep logins: `OS_CLOUD` names one in clouds.yaml, beside which secure.yaml may hold its secrets
-// (docs.openstack.org/openstacksdk, "Configuring OpenStack SDK Applications"). Answers an environment in which its
-// values stand under the names that profiles.ts reads. What the file says comes first: whoever names a login there means
-// it, and not what an openrc file left behind; the environment fills what is missing, such as a password.
+// Reads the cloud that `OS_CLOUD` names from clouds.yaml, merged with the secrets in secure.yaml ("Configuring
+// OpenStack SDK Applications", docs.openstack.org/openstacksdk). It exposes the values as the environment variables
+// that profiles.ts reads. The file takes precedence over leftovers from an openrc file, and the environment supplies
+// missing values, such as a password.
 
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -15,7 +15,7 @@ type Values = Readonly<Record<string, unknown>>;
 
 const isMap = (value: unknown): value is Values => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** In the order in which OpenStack's tools look. */
+/** Returns the paths in the search order of OpenStack's tools. */
 const placesOf = (environment: Environment): readonly string[] => {
   const named = environment('OS_CLIENT_CONFIG_FILE');
   const folders = ['.', join(environment('XDG_CONFIG_HOME') ?? join(homedir(), '.config'), 'openstack'), '/etc/openstack'];
@@ -25,7 +25,7 @@ const placesOf = (environment: Environment): readonly string[] => {
   ];
 };
 
-/** Null when there is no such file; throws when it is no YAML. */
+/** Returns null if the file does not exist. Throws if it is not valid YAML. */
 function cloudsIn(path: string): Values | null {
   let text: string;
   try {
@@ -43,7 +43,7 @@ function merged(below: unknown, above: unknown): unknown {
   return Object.fromEntries([...names].map((name) => [name, merged(below[name], above[name])]));
 }
 
-/** Older files say tenant for project. */
+/** Older files use "tenant" for "project". */
 const ALIASES: Readonly<Record<string, string>> = {
   OS_PROJECT_NAME: 'tenant_name',
   OS_PROJECT_ID: 'tenant_id',
@@ -57,7 +57,7 @@ function valueIn(cloud: Values, name: string): string | undefined {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
 }
 
-/** The environment itself without `OS_CLOUD`. Problem: QUILT_OS_CREDENTIALS. */
+/** Returns the environment unchanged if `OS_CLOUD` is not set. Fails with QUILT_OS_CREDENTIALS. */
 export function withNamedCloud(environment: Environment): Result<Environment> {
   const name = environment('OS_CLOUD') ?? '';
   if (name === '') return ok(environment);
@@ -69,11 +69,14 @@ export function withNamedCloud(environment: Environment): Result<Environment> {
       if (clouds === null) continue;
       const cloud = merged(clouds[name], cloudsIn(join(dirname(path), 'secure.yaml'))?.[name]);
       if (!isMap(cloud))
-        return refuse(`OS_CLOUD is ${name}, and ${path} has no such cloud`, `it has ${Object.keys(clouds).join(', ') || 'none'}`);
+        return refuse(`OS_CLOUD is ${name}, but ${path} has no such cloud`, `it has ${Object.keys(clouds).join(', ') || 'none'}`);
       return ok((variable) => (variable.startsWith('OS_') ? valueIn(cloud, variable) : undefined) ?? environment(variable));
     } catch (error) {
-      return refuse(`${path} cannot be read: ${(error as Error).message.split('\n')[0]}`, 'it must be YAML, as OpenStack’s tools read it');
+      return refuse(
+        `${path} cannot be read: ${(error as Error).message.split('\n')[0]}`,
+        'it must be valid YAML in the clouds.yaml format',
+      );
     }
   }
-  return refuse(`OS_CLOUD is ${name}, and there is no clouds.yaml`, `looked for ${places.join(', ')}`);
+  return refuse(`OS_CLOUD is ${name}, but no clouds.yaml was found`, `searched ${places.join(', ')}`);
 }

@@ -1,7 +1,9 @@
-// Ends machines of a run and, when none is left, gives back what was made around them: floating addresses at once, the
-// group when the last port of its machines is gone. Only what carries the run's marks is touched: ids are compared to
-// the list first. Machines that powered themselves off or failed are deleted too, because they are billed or hold
-// quota. Ending what has ended, or what is being ended by somebody else at the same time, is no error.
+// Terminates the instances of a run. When none is left, it releases the floating IP addresses, and the security group
+// once the last port is gone.
+//
+// IDs are checked against the list first, so only resources with the run's tags are touched. Stopped and failed
+// instances are also deleted, because they are billed or hold quota. Terminating an instance twice, even concurrently,
+// succeeds.
 
 import type { Refusal, TerminateOutcome } from '../../cloud.ts';
 import { remove } from './launching.ts';
@@ -12,10 +14,10 @@ import { isAlive } from './server.ts';
 import { giveBack } from './surroundings.ts';
 
 const LOOK_MS = 2_000;
-/** Machines take seconds to go, at a busy provider a minute or two. */
+/** Deletion takes seconds, or a minute or two at a busy provider. */
 const LOOKS_MAX = 60;
 
-/** What is on its way out is waited for, but not after `untilWallMs`. */
+/** Waits for pending deletions, at most until `untilWallMs`. */
 export async function endRun(
   place: Place,
   runId: string,
@@ -32,7 +34,7 @@ export async function endRun(
   const refusals = answers.flatMap(({ answer }) => (answer === null || answer.ok ? [] : [answer.refusal]));
   if (listed.value.some(({ id }) => !ended.includes(id))) return { ended, refusals };
   const left = ended.length === 0 ? [] : await whenGone(place, runId, untilWallMs);
-  // What has not gone holds the group: the caller has to come again.
+  // Remaining instances still use the security group, so the caller must retry.
   if (left.length > 0) return { ended, refusals: left };
   return { ended, refusals: [...(await removeCredentials(place, runId)), ...(await giveBack(place, runId))] };
 }
@@ -54,6 +56,6 @@ const leaving = ({ vendor }: Place, { name, status }: ListedServer): Refusal =>
   refusal(
     vendor,
     'vendor',
-    `${name} has not gone: it is ${status}`,
-    'quilt-swarm reap tries again; if that does not help, the provider must delete it',
+    `${name} was not deleted: its status is ${status}`,
+    'retry with quilt-swarm reap; if that fails, ask the provider to delete it',
   );

@@ -1,7 +1,7 @@
-// Who asks, and where what is: a token and the catalog of services, from Keystone v3 (password or application
-// credential, docs.openstack.org/api-ref/identity/v3) or from Rackspace's own v2.0 with an API key. A token is used
-// until it is nearly over or an answer says that it is good for nothing; many calls that need one at the same time
-// share one login. Which login, from which variables, is profiles.ts; the catalog of v2.0 is read into the form of v3.
+// Authenticates and fetches the service catalog, from Keystone v3 (password or application credential,
+// docs.openstack.org/api-ref/identity/v3) or from Rackspace's v2.0 API with an API key. A token is cached until it is
+// about to expire or is rejected, and concurrent calls share one login. profiles.ts selects the credentials. A v2.0
+// catalog is converted to the v3 form.
 
 import type { CloudComponents, Refusal } from '../../cloud.ts';
 import { errorIn, refusalOf, type VendorError } from './refusals.ts';
@@ -18,33 +18,33 @@ export interface Session {
   readonly token: string;
   readonly userId: string;
   readonly projectId: string;
-  /** Wall clock, ms. */
+  /** Expiry as Unix time in ms. */
   readonly endsWallMs: number;
   readonly endpoints: readonly Endpoint[];
 }
 
 export interface Login {
   readonly form: 'v3' | 'rackspace-v2';
-  /** With the version, without a slash at its end. */
+  /** Versioned URL without a trailing slash. */
   readonly url: string;
   readonly body: unknown;
-  /** A user may make application credentials; an application credential may not, and Rackspace's v2.0 has none. */
+  /** Whether the login may create application credentials. A user may; an application credential may not, and Rackspace's v2.0 has none. */
   readonly canDelegate: boolean;
 }
 
 export type Answer<T> =
   | { readonly ok: true; readonly value: T }
-  /** `isUnclear`: nobody knows whether it was done. `status`: HTTP. */
+  /** `isAmbiguous` means that the call may have been executed. `status` is the HTTP status. */
   | { readonly ok: false; readonly refusal: Refusal; readonly isUnclear?: boolean; readonly status?: number | null };
 
 export interface Sessions {
   readonly login: Login;
   get(): Promise<{ readonly session: Session } | { readonly error: VendorError }>;
-  /** This token was refused. */
+  /** Discards a token that the API rejected. */
   forget(token: string): void;
 }
 
-/** A token that ends while a call is on its way would cost a second try. */
+/** A token that expires while a call is in flight would cost a retry. */
 const MARGIN_MS = 60_000;
 const LOGIN_MS_MAX = 30_000;
 
@@ -80,7 +80,7 @@ async function logIn({ form, url, body }: Login): Promise<{ readonly session: Se
     const text = await answer.text();
     if (!answer.ok) return { error: errorIn(answer.status, text, answer.headers.get('retry-after')) };
     const read = form === 'v3' ? sessionOfV3(answer.headers.get('x-subject-token') ?? '', text) : sessionOfV2(text);
-    if (read.token === '' || Number.isNaN(read.endsWallMs)) return { error: strange('the identity service gave no token') };
+    if (read.token === '' || Number.isNaN(read.endsWallMs)) return { error: strange('the identity service returned no token') };
     return { session: read };
   } catch (error) {
     return { error: networkError(error as Error) };
@@ -89,9 +89,9 @@ async function logIn({ form, url, body }: Login): Promise<{ readonly session: Se
 
 const strange = (message: string): VendorError => ({ status: 500, word: '', message, retryAfterMs: null });
 
-/** Also of a body that is not what it should be. */
+/** Converts a fetch error. Also handles a malformed response body. */
 export function networkError({ message, cause, name }: Error): VendorError {
-  if (name === 'SyntaxError' || (name === 'TypeError' && cause === undefined)) return strange(`the answer cannot be read: ${message}`);
+  if (name === 'SyntaxError' || (name === 'TypeError' && cause === undefined)) return strange(`cannot parse the response: ${message}`);
   return { status: null, word: 'network', message: cause instanceof Error ? cause.message || String(cause) : message, retryAfterMs: null };
 }
 
@@ -128,7 +128,7 @@ interface AccessV2 {
   };
 }
 
-/** The first generation of Rackspace's servers is in the catalog as well: of the same type, and without a region. */
+/** The catalog also lists Rackspace's first-generation servers, with the same type but no region. */
 function sessionOfV2(text: string): Session {
   const { token, user, serviceCatalog = [] } = (JSON.parse(text) as AccessV2).access ?? {};
   const endpoints = serviceCatalog.flatMap(({ type = '', name = '', endpoints: all = [] }) =>

@@ -1,8 +1,9 @@
-// OpenStack, and Rackspace's two clouds as a profile of it, with plain fetch: no JavaScript client is worth its weight.
-// Nova does not end a machine that powers itself off, it only stops it, and goes on billing: where application
-// credentials can be made, each machine gets one to delete itself (self-end.ts); elsewhere launch's end or `reap` does.
-// Variables: OS_* or RACKSPACE_* (profiles.ts), QUILT_OS_NETWORK, QUILT_OS_FLOATING_NETWORK, QUILT_OS_IMAGE. What is in
-// which service is in the other files of this folder.
+// The OpenStack provider, with Rackspace's two clouds as a profile of it. It uses plain fetch, because no JavaScript
+// client justifies its size.
+//
+// Nova only stops an instance that powers off, and keeps billing it. Where application credentials can be created, each
+// instance gets one to delete itself (self-delete.ts); elsewhere the launcher or `reap` deletes it. Configuration: OS_*
+// or RACKSPACE_* (profiles.ts), QUILT_OS_NETWORK, QUILT_OS_FLOATING_NETWORK and QUILT_OS_IMAGE.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import {
@@ -80,21 +81,21 @@ function createCloud(vendor: string, openPlace: OpenPlace): Cloud {
 
 function planOf(order: LaunchOrder, isClassic: boolean, canDelegate: boolean): LaunchPlan {
   const { count, meshPort, address } = order;
-  const notes = [`${count} machines, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
+  const notes = [`${count} instances, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
   if (canDelegate)
     notes.push(
-      'each machine gets an application credential that can do nothing but delete this machine, and expires an hour after its time',
+      'each instance gets an application credential that can only delete that instance, and expires an hour after the instance does',
     );
-  else notes.push('a machine that has powered itself off is still billed: it is deleted when the launch ends, or by quilt-swarm reap');
+  else notes.push('a powered-off instance is still billed until it is deleted, at the end of the launch or by quilt-swarm reap');
   if (isClassic)
     notes.push("no firewall: Rackspace's classic cloud has none for public addresses, so the image must keep its ports closed");
-  else if (meshPort > 0) notes.push(`security group ${groupName(order)}: TCP port ${openPortsOf(order).join(' and ')} from everywhere`);
-  else notes.push(`security group ${groupName(order)}: nothing comes in; without a mesh port nodes only dial out`);
-  if (address === 'reserved' && isClassic) notes.push('each machine has a public address of its own as long as it lives');
-  else if (address === 'reserved') notes.push(`${count} floating addresses, given back at the end`);
+  else if (meshPort > 0) notes.push(`security group ${groupName(order)}: TCP port ${openPortsOf(order).join(' and ')}, open to anywhere`);
+  else notes.push(`security group ${groupName(order)}: no inbound traffic; without a mesh port, nodes only make outbound connections`);
+  if (address === 'reserved' && isClassic) notes.push('each instance has a dedicated public address for its lifetime');
+  else if (address === 'reserved') notes.push(`${count} floating IP addresses, released at teardown`);
   else if (!isClassic)
     notes.push(
-      'addresses are those of the network; where that is private, peers are reached through relays: --reserve-addresses gives floating ones',
+      'addresses come from the network; if it is private, peers are reached through relays, unless --reserve-addresses adds floating IPs',
     );
   return { batches: Array.from({ length: count }, () => 1), notes };
 }
@@ -132,7 +133,7 @@ function typeOf(
     userDataBytesMax: USER_DATA_BYTES_MAX,
     markets: ['on-demand'],
     boot: 'cloud-init',
-    // The whole machine is the node's.
+    // The node has the whole instance.
     joinFlags: () => [],
     ...(name === 'openstack' ? { leastRights: renderAccessRules } : {}),
     accountVariables: name === 'openstack' ? ['OS_CLOUD', 'OS_AUTH_URL', 'OS_PROJECT_ID', 'OS_PROJECT_NAME'] : ['RACKSPACE_PROJECT_NAME'],
@@ -146,12 +147,12 @@ function typeOf(
 export const cloudTypes: readonly CloudType[] = [
   typeOf(
     'openstack',
-    'OpenStack: machines delete themselves when a password is the login; else one that powered off bills until launch ends or reap',
+    'OpenStack: with a password login, instances delete themselves; otherwise a powered-off one is billed until teardown or reap',
     openstackSettings,
   ),
   typeOf(
     'rackspace',
-    'Rackspace: OpenStack Flex, and the classic cloud, where a machine that powered itself off bills until launch ends or reap',
+    'Rackspace: OpenStack Flex, and the classic cloud, where a powered-off instance is billed until teardown or reap',
     rackspaceSettings,
   ),
 ];

@@ -1,8 +1,9 @@
-// Launches an order in rounds: the machines that are there already count; each of the others is asked for by itself, on
-// the first type and zone of the order that has not been found full; then they are looked at until none is being built.
-// Nova says only then that there was no room (state ERROR), such a machine is taken away and asked for on the next
-// candidate in the next round. Any other refusal ends the order, because the next machine would get it too. Two of one
-// name are one too many.
+// Executes a launch request on OpenStack, in rounds. Existing instances count toward it; each missing one is created
+// with the first flavor and zone that is not exhausted, and all are polled until none is building.
+//
+// Nova reports a lack of capacity only then (status ERROR), so such an instance is deleted and retried with the next
+// candidate in the next round. Any other error stops the launch, because every instance would get it. Duplicates of a
+// name are deleted.
 
 import type { Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
 import type { Answer } from './identity.ts';
@@ -23,27 +24,27 @@ interface Launch {
   readonly signal: AbortSignal;
   readonly facts: LaunchFacts;
   readonly group: string | null;
-  /** By name. */
+  /** Instances by name. */
   readonly machines: Map<string, Instance>;
   readonly asked: Map<string, Asked>;
-  /** Candidates that the provider has none of, by `keyOf`. */
+  /** Candidates without capacity or quota, by `keyOf`. */
   readonly exhausted: Set<string>;
   readonly refusals: Refusal[];
-  /** A refusal that every machine would get. */
+  /** Set after an error that every instance would get. */
   isHopeless: boolean;
   /**
-   * Machines that are asked for together at a quota's edge may all be refused, or fail, though some would fit: from the
-   * first of them on, one after the other.
+   * Near a quota limit, concurrent requests may all fail although some would fit. After the first quota error,
+   * instances are therefore created sequentially.
    */
   isOneByOne: boolean;
 }
 
 const LOOK_MS = 2_000;
-/** A cloud in trouble builds for minutes; what is still being built then is in the outcome as it is. */
+/** A degraded cloud builds for minutes. Instances that are still building after the last poll are returned as pending. */
 const LOOKS_MAX = 150;
-/** A list may be late: a machine that has not been in so many in a row is gone. */
+/** Lists can lag, so an instance counts as gone only after it is missing from this many consecutive lists. */
 const UNSEEN_MAX = 5;
-/** A list that fails says nothing about the servers. After this many in a row, they are kept as they were last seen. */
+/** A failed list does not indicate the servers' state. After this many consecutive failures, their last known state is kept. */
 const FAILED_LOOKS_MAX = 5;
 
 export async function launchOrder(place: Place, ordered: LaunchOrder, signal: AbortSignal): Promise<LaunchOutcome> {
@@ -103,7 +104,7 @@ async function inRounds(launch: Launch): Promise<void> {
 
 const keyOf = ({ zone, machineType }: Candidate): string => `${zone} ${machineType}`;
 
-/** Types before zones: every zone is tried with the type that was asked for first. */
+/** Tries the preferred type in every zone before the next type. */
 function candidatesOf({ zones, machineTypes }: LaunchOrder): readonly Candidate[] {
   const places = zones.length > 0 ? zones : [null];
   return machineTypes.flatMap((machineType) => places.map((zone) => ({ zone, machineType })));
@@ -149,7 +150,7 @@ async function ask(launch: Launch, { name, index, candidate }: Wanted): Promise<
     asked.set(name, { candidate, isOneByOne });
     return;
   }
-  // Others found out first, or it was given up.
+  // Another instance already recorded the error, or the launch was aborted.
   if (!isWanted()) return;
   noteRefusal(launch, { candidate, isOneByOne }, answer.refusal);
 }
@@ -163,7 +164,7 @@ function noteRefusal(launch: Launch, { candidate, isOneByOne }: Asked, said: Ref
   const isFull = ['capacity', 'quota', 'not-found'].includes(said.cause);
   if (isFull ? !exhausted.has(keyOf(candidate)) : !launch.isHopeless) launch.refusals.push(said);
   if (!isFull) launch.isHopeless = true;
-  // A quota is the project's: the type's other zones share it.
+  // Quotas are per project, so the type is exhausted in the other zones too.
   const isShared = ({ machineType }: Candidate): boolean => said.cause === 'quota' && machineType === candidate.machineType;
   for (const each of isFull ? candidatesOf(order).filter((other) => keyOf(other) === keyOf(candidate) || isShared(other)) : [])
     exhausted.add(keyOf(each));
@@ -183,10 +184,7 @@ const asOrdered = ({ runId, orderId, expiresWallMs, region }: LaunchOrder, id: s
   privateAddress: null,
 });
 
-/**
- * Looks until nothing is being built; false when that cannot be seen. After it every machine that is kept is as it was
- * seen last.
- */
+/** Polls until no instance is building, and updates each to its last known state. Returns false if the list cannot be read. */
 async function settle(launch: Launch): Promise<boolean> {
   const { place, order, signal, machines, refusals } = launch;
   const unseen = new Map<string, number>();
@@ -214,7 +212,7 @@ async function settle(launch: Launch): Promise<boolean> {
   return true;
 }
 
-/** A try whose answer was lost may have been carried out after it was looked for. */
+/** An attempt whose response was lost may have been executed after the lookup, creating a duplicate. */
 async function takeAwayDoubles({ place, machines }: Launch, servers: readonly ListedServer[]): Promise<void> {
   const doubles = servers.filter(({ name, id, instance }) => isAlive(instance) && machines.has(name) && machines.get(name)?.id !== id);
   await Promise.all(doubles.map(({ id, name }) => remove(place, id, name)));
@@ -227,7 +225,7 @@ async function lose(launch: Launch, name: string, seen: ListedServer | undefined
   const before = asked.get(name);
   const said = seen?.status === 'ERROR' ? await faultOf(place, id, name) : '';
   const cause = seen?.status === 'ERROR' ? causeOfFault(said) : 'vendor';
-  const told = `launch ${name}: ${said || `it is ${seen?.status ?? 'gone'}`}`;
+  const told = `launch ${name}: ${said || `its status is ${seen?.status ?? 'gone'}`}`;
   if (seen?.status === 'ERROR') {
     const kept = await remove(place, id, name);
     if (!kept.ok) launch.refusals.push(kept.refusal);
@@ -237,21 +235,21 @@ async function lose(launch: Launch, name: string, seen: ListedServer | undefined
 }
 
 /**
- * Only the server by itself tells it: lists leave out the fault of one that never had a host (Nova keeps those in a
- * database of their own).
+ * Fetches the server itself, because lists omit the fault of a server that was never scheduled (Nova keeps those in a
+ * separate database).
  */
 async function faultOf({ api }: Place, id: string, name: string): Promise<string> {
   const path = `/servers/${id}`;
-  const shown = await api.call<{ readonly server?: Server }>({ service: 'compute', path, doing: `look why ${name} failed` });
+  const shown = await api.call<{ readonly server?: Server }>({ service: 'compute', path, doing: `get the fault of ${name}` });
   return shown.ok ? (shown.value.server?.fault?.message ?? '') : shown.refusal.message;
 }
 
 export async function remove({ api }: Place, id: string, name: string): Promise<Answer<null>> {
-  const done = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, doing: `end ${name}` });
+  const done = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, doing: `delete ${name}` });
   return done.ok || done.refusal.cause === 'not-found' ? { ok: true, value: null } : done;
 }
 
-/** A machine that gets none is of no use to the order, and is ended. */
+/** An instance that gets no floating IP is useless for this request, and is deleted. */
 async function provideAddresses(launch: Launch, floatingNetwork: string): Promise<void> {
   const { place, order, machines, signal, refusals } = launch;
   const known = await floatingAddressesOf(place, order.runId);

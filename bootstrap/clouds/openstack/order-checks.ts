@@ -1,6 +1,6 @@
-// What can be known of an order before it costs anything: first its own form, then what the provider says of region,
-// types, zones, image, networks and quotas, which are reads only. Every type must be there, because a plan B that
-// nobody has is a typing error; the quota is compared for the first type, which is what is wanted.
+// Validates a launch request before anything is billed: first offline, then the region, flavors, zones, image, networks
+// and quotas, with read-only calls. Every flavor must exist, because an unknown fallback is probably a typo. Quotas are
+// checked for the first, preferred flavor.
 
 import type { LaunchOrder, Refusal } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
@@ -17,23 +17,23 @@ export function wrongForm(vendor: string, isClassic: boolean, order: LaunchOrder
   const wrong = (isWrong: boolean, message: string, hint: string): void => {
     if (isWrong) found.push({ code: codeOf('invalid'), message: `${vendor}: ${message}`, hint, cause: 'invalid' });
   };
-  wrong(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is no run id`, 'small letters and digits, at most 40');
-  wrong(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is no order id`, 'small letters, digits and -, at most 20');
-  wrong(machineTypes.length === 0, 'no machine type', `for example ${vendor}:REGION:FLAVOR=5`);
-  wrong(!markets.includes('on-demand'), 'there are no spot machines here', 'leave @spot away');
-  wrong(isClassic && zones.length > 0, "zones, which Rackspace's classic cloud does not have", 'name the region alone');
+  wrong(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
+  wrong(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
+  wrong(machineTypes.length === 0, 'no flavor was given', `for example ${vendor}:REGION:FLAVOR=5`);
+  wrong(!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot');
+  wrong(isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region');
   wrong(
     !Number.isInteger(count) || count < 1 || count > INSTANCES_MAX,
-    `${count} machines`,
-    `1 to ${INSTANCES_MAX} are possible in one order`,
+    `cannot launch ${count} instances`,
+    `use a count from 1 to ${INSTANCES_MAX} per request`,
   );
   const sizeBytes = Buffer.byteLength(userData);
   wrong(
     sizeBytes > USER_DATA_BYTES_MAX,
-    `user data of ${sizeBytes} bytes`,
-    `Nova takes ${USER_DATA_BYTES_MAX}: fewer labels, seeds or bundle URLs`,
+    `the user data is too large: ${sizeBytes} bytes`,
+    `Nova allows ${USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
   );
-  wrong(!Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535, `mesh port ${meshPort}`, '1 to 65535, or 0 for none');
+  wrong(!Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535, `invalid mesh port ${meshPort}`, 'use 1 to 65535, or 0 for none');
   return found;
 }
 
@@ -53,21 +53,21 @@ export async function wrongForVendor(place: Place, order: LaunchOrder, earlier: 
   return [...missing, ...small, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.refusal]), ...zones, ...quotas];
 }
 
-/** A flavor with a disk has exactly that disk. One without boots from a volume, which is ordered in the size needed. */
+/** A flavor's disk has a fixed size. A flavor without one boots from a volume, which is created with the required size. */
 function smallDisk({ vendor }: Place, { dataGB }: LaunchOrder, type: string, { diskGb }: Flavor): Refusal[] {
   const neededGB = bootDiskGB(dataGB, diskGb);
   if (diskGb === 0 || neededGB === diskGb) return [];
-  const message = `the flavor ${type} has a disk of ${diskGb} GB, and this run needs ${neededGB} GB`;
+  const message = `the flavor ${type} has a disk of ${diskGb} GB, but this run needs ${neededGB} GB`;
   return [refusal(vendor, 'invalid', message, 'choose a flavor with a larger disk or one that boots from a volume, or shorten the run')];
 }
 
-/** Text that is not ASCII grows by a third beside the script that ends the machine. */
+/** Non-ASCII text grows by a third when it is encoded next to the self-deletion script. */
 const longUserData = ({ vendor }: Place, { userData }: LaunchOrder): Refusal =>
   refusal(
     vendor,
     'invalid',
-    `user data of ${Buffer.byteLength(userData)} bytes does not fit, encoded`,
-    'fewer labels, seeds or bundle URLs, and plain letters',
+    `user data of ${Buffer.byteLength(userData)} bytes is too large after encoding`,
+    'use fewer labels, seeds or bundle URLs, and only ASCII characters',
   );
 
 interface Zones {
@@ -82,7 +82,9 @@ async function wrongZones({ api, vendor, region }: Place, { zones }: LaunchOrder
     .filter(({ zoneState }) => zoneState?.available === true)
     .map(({ zoneName = '' }) => zoneName);
   const strange = zones.find((zone) => !open.includes(zone));
-  return strange === undefined ? [] : [refusal(vendor, 'not-found', `${region} has no zone '${strange}'`, `it has ${open.join(', ')}`)];
+  return strange === undefined
+    ? []
+    : [refusal(vendor, 'not-found', `${region} has no zone '${strange}'`, `its zones are ${open.join(', ')}`)];
 }
 
 export interface Limits {
@@ -92,7 +94,7 @@ export interface Limits {
 export interface Quota {
   readonly what: string;
   readonly used: number;
-  /** Below 0 = none. */
+  /** Negative means unlimited. */
   readonly limit: number;
 }
 
@@ -105,10 +107,13 @@ export const QUOTA_KEYS = [
 export const quotasOf = ({ limits }: Limits): readonly Quota[] =>
   QUOTA_KEYS.map(([what, used, limit]) => ({ what, used: limits?.absolute?.[used] ?? 0, limit: limits?.absolute?.[limit] ?? -1 }));
 
-/** `orders`: those of the launch in this region, which share its quotas. An unknown flavor is refused with its own order. */
+/**
+ * `requests` holds the launch's requests in this region, which share its quotas. An unknown flavor is reported when its
+ * own request is validated.
+ */
 async function overQuota(place: Place, orders: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
   const { api, vendor, region, settings } = place;
-  const answer = await api.call<Limits>({ service: 'compute', path: '/limits', doing: `look at the quotas of ${region}` });
+  const answer = await api.call<Limits>({ service: 'compute', path: '/limits', doing: `get the quotas of ${region}` });
   if (!answer.ok) return [answer.refusal];
   const flavors = await findFlavors(place, [...new Set(orders.flatMap(({ machineTypes }) => machineTypes.slice(0, 1)))]);
   if (!flavors.ok) return [flavors.refusal];
@@ -121,11 +126,11 @@ async function overQuota(place: Place, orders: readonly LaunchOrder[]): Promise<
     const addresses = await addressQuota({ api });
     if (addresses !== null) quotas.push({ ...addresses, needed: reserved });
   }
-  const hint = 'ask the provider for more, or for fewer machines';
+  const hint = 'request a higher quota from the provider, or launch fewer instances';
   return quotas
     .filter(({ used, limit, needed }) => limit >= 0 && used + needed > limit)
     .map(({ what, used, limit, needed }) =>
-      refusal(vendor, 'quota', `${needed} ${what} more are ordered, ${used} of ${limit} are in use in ${region}`, hint),
+      refusal(vendor, 'quota', `${needed} more ${what} are needed, but ${used} of ${limit} are in use in ${region}`, hint),
     );
 }
 
@@ -133,12 +138,12 @@ interface NetworkQuota {
   readonly quota?: { readonly floatingip?: { readonly limit?: number; readonly used?: number } };
 }
 
-/** Null where Neutron does not tell: then it is seen when they are taken. */
+/** Returns null if Neutron does not report the quota. A shortage then appears at allocation. */
 export async function addressQuota({ api }: Pick<Place, 'api'>): Promise<Quota | null> {
   const session = await api.session();
   if (!session.ok) return null;
   const path = `/quotas/${session.value.projectId}/details.json`;
-  const answer = await api.call<NetworkQuota>({ service: 'network', path, doing: 'look at the quota of floating addresses' });
+  const answer = await api.call<NetworkQuota>({ service: 'network', path, doing: 'get the floating IP quota' });
   const { limit = -1, used = 0 } = (answer.ok ? answer.value.quota?.floatingip : undefined) ?? {};
-  return answer.ok ? { what: 'floating addresses', used, limit } : null;
+  return answer.ok ? { what: 'floating IPs', used, limit } : null;
 }

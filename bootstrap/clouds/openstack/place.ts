@@ -1,6 +1,6 @@
-// A region of a provider as the other files use it: its API and settings, the servers of a run as they are listed, and
-// what names stand for (flavor, image, networks, floating network). Names are not unique in OpenStack: of images the
-// newest counts, of networks several are a question to the operator. What carries no marks of ours is not seen.
+// The context of one OpenStack region (API client and settings), and lookups within it: the servers of a run, flavors,
+// images, networks and the floating IP network. Names are not unique in OpenStack, so the newest matching image is
+// used, and the operator must choose among several networks. Servers without quilt-swarm's tags are ignored.
 
 import type { CloudComponents, Instance, LaunchOrder } from '../../cloud.ts';
 import { MARKS } from '../../cloud.ts';
@@ -27,11 +27,11 @@ export interface ListedServer {
   readonly isDeleting: boolean;
 }
 
-/** A Nova that does not know the filter answers all: marks are compared here too. */
+/** Also filters locally, because a Nova that does not support the metadata filter returns all servers. */
 export async function listServers({ api, region }: Place, runId: string | null): Promise<Answer<readonly ListedServer[]>> {
   const query: Record<string, string> = runId === null ? {} : { metadata: JSON.stringify({ [MARKS.run]: runId }) };
   const rows = await api.list<Server>(
-    { service: 'compute', path: '/servers/detail', query, doing: `list machines in ${region}` },
+    { service: 'compute', path: '/servers/detail', query, doing: `list instances in ${region}` },
     'servers',
   );
   if (!rows.ok) return rows;
@@ -61,12 +61,9 @@ interface FlavorRow {
   readonly disk?: number;
 }
 
-/** By id or name, as the operator wrote them; null where there is none. */
+/** Looks up each flavor by ID or name. The value is null if it does not exist. */
 export async function findFlavors({ api, region }: Place, types: readonly string[]): Promise<Answer<ReadonlyMap<string, Flavor | null>>> {
-  const rows = await api.list<FlavorRow>(
-    { service: 'compute', path: '/flavors/detail', doing: `list machine types in ${region}` },
-    'flavors',
-  );
+  const rows = await api.list<FlavorRow>({ service: 'compute', path: '/flavors/detail', doing: `list flavors in ${region}` }, 'flavors');
   if (!rows.ok) return rows;
   const all = rows.value.map(({ id = '', name = '', vcpus = 0, ram = 0, disk = 0 }) => ({ id, name, vcpus, ramMb: ram, diskGb: disk }));
   return {
@@ -80,9 +77,9 @@ interface ImageRow {
   readonly name?: string;
   readonly status?: string;
   readonly min_disk?: number;
-  /** In bytes, as a disk; null where Glance has not looked. */
+  /** Disk size in bytes, or null if Glance has not inspected the image. */
   readonly virtual_size?: number | null;
-  /** In bytes, as a file. */
+  /** File size in bytes. */
   readonly size?: number | null;
   readonly created_at?: string;
 }
@@ -94,7 +91,7 @@ export interface Image {
 }
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
-/** Providers name their images as they like; all of these have cloud-init. In the order of preference. */
+/** Name patterns of images with cloud-init, in order of preference. Image names vary by provider. */
 const DEFAULT_IMAGES = [/ubuntu.*24\.04/i, /debian.*\b1[2-9]\b/i, /ubuntu.*22\.04/i, /noble|bookworm|trixie/i];
 const WRONG_IMAGE = /arm64|aarch64|kubernetes|minimal|gpu|nvidia|windows/i;
 
@@ -103,7 +100,7 @@ export async function findImage({ api, vendor, settings }: Place, ordered: strin
   const byName: Record<string, string> = wanted === null ? {} : { name: wanted };
   const query = { ...byName, status: 'active', sort: 'created_at:desc' };
   const isId = wanted !== null && UUID.test(wanted);
-  const doing = `look for the image ${wanted ?? 'of Debian or Ubuntu'}`;
+  const doing = `find the image ${wanted ?? 'for Debian or Ubuntu'}`;
   if (isId) {
     const row = await api.call<ImageRow>({ service: 'image', path: `/images/${wanted}`, doing });
     return row.ok ? { ok: true, value: imageOf(row.value) } : row;
@@ -118,19 +115,19 @@ export async function findImage({ api, vendor, settings }: Place, ordered: strin
       : DEFAULT_IMAGES.map((form) => usable.find(({ name = '' }) => form.test(name))).find((each) => each !== undefined);
   if (found !== undefined) return { ok: true, value: imageOf(found) };
   const some = [...new Set(newestFirst.map(({ name = '' }) => name))].slice(0, 10).join(', ');
-  const message = wanted === null ? 'no image of a current Debian or Ubuntu' : `no image '${wanted}'`;
+  const message = wanted === null ? 'found no current Debian or Ubuntu image' : `no image '${wanted}'`;
   return {
     ok: false,
     refusal: refusal(
       vendor,
       'not-found',
       message,
-      `name one with cloud-init by --image or QUILT_OS_IMAGE${some === '' ? '' : `; there are ${some}`}`,
+      `specify an image with cloud-init in --image or QUILT_OS_IMAGE${some === '' ? '' : `; available: ${some}`}`,
     ),
   };
 }
 
-/** Few images say how large a disk they need, and a volume that is smaller than its image is refused. */
+/** Few images declare a minimum disk size, and a volume that is smaller than its image is rejected. */
 const imageOf = ({ id = '', name = '', min_disk = 0, virtual_size, size }: ImageRow): Image => ({
   id,
   name,
@@ -165,8 +162,8 @@ export const noType = ({ vendor, region }: Place, type: string) =>
   refusal(
     vendor,
     'not-found',
-    `${region} has no machine type '${type}'`,
-    'name a flavor of this project, by its name or id (openstack flavor list)',
+    `${region} has no flavor '${type}'`,
+    'specify a flavor of this project by name or ID (openstack flavor list)',
   );
 
 interface Network {
@@ -178,7 +175,7 @@ interface Network {
   readonly 'router:external'?: boolean;
 }
 
-/** Rackspace's classic cloud has these two under ids that never change. */
+/** The fixed IDs of PublicNet and ServiceNet in Rackspace's classic cloud. */
 const CLASSIC_NETWORKS = ['00000000-0000-0000-0000-000000000000', '11111111-1111-1111-1111-111111111111'];
 
 interface Networks {
@@ -202,18 +199,18 @@ export async function findNetworks({ api, vendor, settings }: Place): Promise<An
   const usable = all.filter(({ status, subnets = [] }) => status === 'ACTIVE' && subnets.length > 0);
   const inner = usable.filter((each) => each['router:external'] !== true);
   const own = inner.filter(({ project_id }) => project_id === session.value.projectId);
-  // A project without a network of its own, at a provider that puts machines directly on the internet.
+  // The last choice covers a project without a network, at a provider that attaches instances directly to the internet.
   const choices = [own, inner, usable].find((some) => some.length > 0) ?? [];
   const [only, ...more] = choices;
   if (only?.id !== undefined && more.length === 0) return { ok: true, value: { chosen: [only.id], all } };
-  const message = only === undefined ? 'the project has no network with a subnet' : `which network? There are ${namesOf(choices)}`;
+  const message = only === undefined ? 'the project has no network with a subnet' : `the project has several networks: ${namesOf(choices)}`;
   return {
     ok: false,
     refusal: refusal(
       vendor,
       'invalid',
       message,
-      only === undefined ? 'make a network, a subnet and a router to the outside' : 'set QUILT_OS_NETWORK',
+      only === undefined ? 'create a network, a subnet and a router to the external network' : 'set QUILT_OS_NETWORK',
     ),
   };
 }
@@ -225,9 +222,7 @@ function floatingNetworkOf({ vendor, settings }: Place, all: readonly Network[])
   const [only, ...more] = choices;
   if (only?.id !== undefined && more.length === 0) return { ok: true, value: only.id };
   const message =
-    choices.length === 0
-      ? 'no external network to take floating addresses from'
-      : `which network are floating addresses to be of? There are ${namesOf(choices)}`;
+    choices.length === 0 ? 'found no external network for floating IPs' : `several networks offer floating IPs: ${namesOf(choices)}`;
   const hint = outer.length === 0 ? 'launch without --reserve-addresses' : `set QUILT_OS_FLOATING_NETWORK to one of ${namesOf(outer)}`;
   return { ok: false, refusal: refusal(vendor, 'invalid', message, hint) };
 }

@@ -1,8 +1,10 @@
-// Which login a region has, from which variables. `openstack` reads what every OpenStack client reads (OS_*,
-// docs.openstack.org/python-openstackclient, "Authentication"). `rackspace` is two clouds under one name, told apart by
-// their regions: OpenStack Flex (sjc3, dfw3, ...: Keystone v3 at an address of its own in each region, the API key is
-// the password) and the classic one (ORD, DFW, IAD, LON, SYD, HKG: identity v2.0, Nova v2 without Neutron, zones or
-// application credentials). Both take RACKSPACE_USERNAME and RACKSPACE_API_KEY.
+// Builds the login and settings of a region from environment variables. `openstack` reads the standard OS_* variables
+// ("Authentication", docs.openstack.org/python-openstackclient).
+//
+// `rackspace` covers two clouds, distinguished by region, which both use RACKSPACE_USERNAME and RACKSPACE_API_KEY.
+// OpenStack Flex (sjc3, dfw3, ...) has a Keystone v3 endpoint per region and takes the API key as the password. The
+// classic cloud (ORD, DFW, IAD, LON, SYD, HKG) has identity v2.0 and Nova v2, without Neutron, zones or application
+// credentials.
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
@@ -12,18 +14,18 @@ import type { Login } from './identity.ts';
 
 export interface Settings {
   readonly login: Login;
-  /** 'public' or 'internal', as the catalog has it. */
+  /** Endpoint interface in the catalog: 'public' or 'internal'. */
   readonly interface: string;
   /**
-   * Rackspace's first cloud: each machine has a public address of its own, and there are no groups, floating addresses
-   * or zones.
+   * True for Rackspace's classic cloud, where each instance has a public address and there are no security groups,
+   * floating IPs or zones.
    */
   readonly isClassic: boolean;
-  /** Names or ids; null = what there is, when it is one. */
+  /** Names or IDs. Null selects the project's network if it has exactly one. */
   readonly networks: readonly string[] | null;
   readonly floatingNetwork: string | null;
   readonly image: string | null;
-  /** Certificates besides those that every machine trusts; empty where there are none. */
+  /** Additional CA certificates for instances, or empty. */
   readonly authority: string;
 }
 
@@ -40,7 +42,7 @@ const isUrl = (text: string): boolean => /^https?:$/.test(URL.parse(text)?.proto
 const v3Url = (url: string): string => `${url.replace(/\/+$/, '').replace(/\/v3$/, '')}/v3`;
 
 function placeSettings(environment: Environment): Pick<Settings, 'interface' | 'networks' | 'floatingNetwork' | 'image'> {
-  // python-openstackclient takes both forms of both words.
+  // python-openstackclient accepts both variables, and values with or without the URL suffix.
   const face = (environment('OS_INTERFACE') ?? environment('OS_ENDPOINT_TYPE') ?? 'public').replace(/URL$/, '');
   const networks = environment('QUILT_OS_NETWORK');
   return {
@@ -54,24 +56,24 @@ function placeSettings(environment: Environment): Pick<Settings, 'interface' | '
 const credentials = (message: string, hint: string): Problem => ({ code: 'QUILT_OS_CREDENTIALS', message, hint });
 
 const PASSWORD_HINT =
-  'set OS_CLOUD to a name in clouds.yaml; or OS_AUTH_URL, OS_USERNAME, OS_PASSWORD, OS_PROJECT_NAME, OS_USER_DOMAIN_NAME and OS_PROJECT_DOMAIN_NAME (the openrc file of the provider does), or OS_APPLICATION_CREDENTIAL_ID and _SECRET';
+  'set OS_CLOUD to a name in clouds.yaml; or set OS_AUTH_URL, OS_USERNAME, OS_PASSWORD, OS_PROJECT_NAME, OS_USER_DOMAIN_NAME and OS_PROJECT_DOMAIN_NAME (the openrc file of the provider sets them), or OS_APPLICATION_CREDENTIAL_ID and _SECRET';
 
-/** By id when there is one, else by name; Keystone's own default domain when neither is said. */
+/** Prefers the domain ID, then the name, then Keystone's default domain. */
 const domainOf = (environment: Environment, whose: 'USER' | 'PROJECT') => {
   const id = environment(`OS_${whose}_DOMAIN_ID`);
   const name = environment(`OS_${whose}_DOMAIN_NAME`);
   return id !== undefined ? { id } : name !== undefined ? { name } : { id: environment('OS_DEFAULT_DOMAIN') ?? 'default' };
 };
 
-/** The same for all regions. Problem: QUILT_OS_CREDENTIALS. */
+/** The settings are the same in all regions. Fails with QUILT_OS_CREDENTIALS. */
 export function openstackSettings(given: Environment): Result<SettingsOf> {
   const named = withNamedCloud(given);
   if (!named.ok) return named;
   const environment = named.value;
   const url = environment('OS_AUTH_URL') ?? '';
-  if (!isUrl(url)) return fail(credentials(url === '' ? 'OS_AUTH_URL is not set' : `OS_AUTH_URL is no URL: '${url}'`, PASSWORD_HINT));
-  if (/\/v2\.0\/?$/.test(url))
-    return fail(credentials(`OS_AUTH_URL is of identity v2.0: '${url}'`, 'take the v3 address of this provider'));
+  if (!isUrl(url))
+    return fail(credentials(url === '' ? 'OS_AUTH_URL is not set' : `OS_AUTH_URL is not a valid URL: '${url}'`, PASSWORD_HINT));
+  if (/\/v2\.0\/?$/.test(url)) return fail(credentials(`OS_AUTH_URL points to identity v2.0: '${url}'`, "use the provider's v3 URL"));
   const body = bodyFor(environment);
   if (!body.ok) return body;
   const trusted = trustAuthority(environment);
@@ -94,7 +96,7 @@ function bodyFor(environment: Environment): Result<Auth> {
   const user = userId !== undefined ? { id: userId } : { name: userName, domain: domainOf(environment, 'USER') };
   if (id !== undefined || name !== undefined) {
     if (secret === undefined) return fail(credentials('OS_APPLICATION_CREDENTIAL_SECRET is not set', PASSWORD_HINT));
-    // An id stands alone; a name is one of a user.
+    // An ID is globally unique, whereas a name needs its user.
     const credential = id !== undefined ? { id, secret } : { name, secret, user };
     return ok({ identity: { methods: ['application_credential'], application_credential: credential }, isDelegate: true });
   }
@@ -113,7 +115,7 @@ function bodyFor(environment: Environment): Result<Auth> {
 
 const passwordOf = (user: unknown) => ({ methods: ['password'], password: { user } });
 
-/** Problems: QUILT_OS_CREDENTIALS; by region, because the two clouds need different things. */
+/** The settings depend on the region, because the two clouds differ. Fails with QUILT_OS_CREDENTIALS. */
 export function rackspaceSettings(environment: Environment): Result<SettingsOf> {
   const name = environment('RACKSPACE_USERNAME');
   const apiKey = environment('RACKSPACE_API_KEY');
@@ -121,7 +123,7 @@ export function rackspaceSettings(environment: Environment): Result<SettingsOf> 
     return fail(
       credentials(
         `${name === undefined ? 'RACKSPACE_USERNAME' : 'RACKSPACE_API_KEY'} is not set`,
-        'user name and API key are in the control panel, under account settings',
+        'the user name and API key are in the control panel, under account settings',
       ),
     );
   const classicUrl = (environment('RACKSPACE_IDENTITY_URL') ?? CLASSIC_URL).replace(/\/+$/, '');
@@ -137,13 +139,13 @@ export function rackspaceSettings(environment: Environment): Result<SettingsOf> 
     if (!FLEX_REGION.test(region))
       return fail({
         code: 'QUILT_OS_NOT_FOUND',
-        message: `rackspace: '${region}' is no region`,
-        hint: `${CLASSIC_REGIONS.join(', ')}, or of OpenStack Flex for example sjc3, dfw3`,
+        message: `rackspace: '${region}' is not a valid region`,
+        hint: `use one of ${CLASSIC_REGIONS.join(', ')}, or an OpenStack Flex region such as sjc3 or dfw3`,
       });
     const projectName = environment('RACKSPACE_PROJECT_NAME') ?? environment('OS_PROJECT_NAME');
     if (projectName === undefined)
       return fail(
-        credentials('RACKSPACE_PROJECT_NAME is not set', 'regions of OpenStack Flex belong to a project; its name is in the Flex console'),
+        credentials('RACKSPACE_PROJECT_NAME is not set', 'OpenStack Flex regions require a project; find its name in the Flex console'),
       );
     const template = environment('RACKSPACE_FLEX_URL') ?? 'https://keystone.api.{region}.rackspacecloud.com/v3';
     const domain = { name: FLEX_DOMAIN };

@@ -1,18 +1,19 @@
-// What the refusals of OpenStack's services mean for a launch: another zone or type (capacity, quota), waiting
-// (throttled), or an end. Each service words its errors in its own way: Nova {"forbidden": {message}}, Keystone
-// {"error": {message}}, Neutron {"NeutronError": {type, message}}, Glance a page of HTML. A machine that cannot be
-// placed is no error of a call at all: it is a server in the state ERROR with a `fault`. Nova tells quota from
-// permission by its prose only, so that is matched.
+// Classifies OpenStack errors for a launch: fall back to another zone or flavor (capacity, quota), retry (throttled),
+// or fail.
+//
+// Each service has a different error format: Nova {"forbidden": {message}}, Keystone {"error": {message}}, Neutron
+// {"NeutronError": {type, message}}, and Glance HTML. A scheduling failure is not an API error but a server in status
+// ERROR with a `fault`. Nova distinguishes quota from permission errors only in the message text, so that is matched.
 
 import type { Refusal, RefusalCause } from '../../cloud.ts';
 
 export interface VendorError {
-  /** HTTP status; null when no answer came. */
+  /** HTTP status, or null if there was no response. */
   readonly status: number | null;
-  /** The key or `type` of the error's body; empty when there is none. */
+  /** The top-level key or `type` of the error body, or empty. */
   readonly word: string;
   readonly message: string;
-  /** From Retry-After, or Nova's `retryAfter`; null when there is none. */
+  /** From Retry-After or Nova's `retryAfter`, or null. */
   readonly retryAfterMs: number | null;
 }
 
@@ -27,37 +28,37 @@ export function causeOf({ status, word, message, retryAfterMs }: VendorError): R
   if (status === 401) return 'credentials';
   if (status === 403) return /quota/i.test(message) ? 'quota' : 'permission';
   if (status === 404) return 'not-found';
-  // Old Novas and Rackspace's say 413 for both; only what passes by itself names a time.
+  // Old Nova versions and Rackspace return 413 for both quota and rate limits. Only a rate limit has a retry time.
   if (status === 413) return retryAfterMs === null ? 'quota' : 'throttled';
   if (status === 429) return 'throttled';
   if (/availability zone is not available/i.test(message)) return 'not-found';
   return status >= 400 && status < 500 ? 'invalid' : 'vendor';
 }
 
-/** Of a server in the state ERROR. */
+/** Classifies the fault of a server in status ERROR. */
 export const causeOfFault = (message: string): RefusalCause => {
   if (NO_ROOM.test(message)) return 'capacity';
   return /quota|maximum number of ports/i.test(message) ? 'quota' : 'vendor';
 };
 
 const HINTS: Readonly<Record<RefusalCause, string>> = {
-  capacity: 'name more zones or machine types in --on, or try later',
-  quota: 'ask the provider for more, or for fewer machines; quilt-swarm doctor --cloud shows the quotas',
+  capacity: 'list more zones or flavors in --on, or try again later',
+  quota: 'request a higher quota from the provider, or launch fewer instances; quilt-swarm doctor --cloud shows the quotas',
   throttled: 'wait a minute and launch again',
   credentials:
-    'look at the OS_* variables (or RACKSPACE_*): user, password, project and their domains; an application credential may have expired',
-  permission: 'the user needs the role member in this project, and an application credential must not be restricted to other calls',
-  'not-found': 'compare region, zone, type, image and network with the console',
-  invalid: 'read what the provider says above',
-  unreachable: 'look at the network of this machine, and at OS_AUTH_URL',
-  vendor: "look at the provider's status page, and try again",
+    'check the OS_* (or RACKSPACE_*) variables: user, password, project and their domains; an application credential may have expired',
+  permission: 'the user needs the member role in this project, and an application credential must not be restricted to other calls',
+  'not-found': 'check the region, zone, flavor, image and network in the console',
+  invalid: "see the provider's error message above",
+  unreachable: "check this computer's network connection and OS_AUTH_URL",
+  vendor: "check the provider's status page, and try again",
 };
 
 export const codeOf = (cause: RefusalCause): `QUILT_${string}` => `QUILT_OS_${cause.toUpperCase().replace('-', '_')}`;
 
-const OWN_AUTHORITY_HINT = 'set OS_CACERT, or cacert in clouds.yaml, to the file of the authority that signed the certificate';
+const OWN_AUTHORITY_HINT = 'set OS_CACERT, or cacert in clouds.yaml, to the file of the CA that signed the certificate';
 
-/** `doing` = what was asked for, as the operator would name it. */
+/** `action` describes the failed call to the operator. */
 export function refusalOf(vendor: string, doing: string, error: VendorError): Refusal {
   const cause = causeOf(error);
   const hint = cause === 'unreachable' && /certificate/i.test(error.message) ? OWN_AUTHORITY_HINT : HINTS[cause];
@@ -68,7 +69,7 @@ export function refusal(vendor: string, cause: RefusalCause, message: string, hi
   return { code: codeOf(cause), message: `${vendor}: ${message.slice(0, 500)}`, hint, cause };
 }
 
-/** Nothing is known of whether the call was carried out, and the next try may be answered. */
+/** Whether the call may have been executed despite the error. A retry may succeed. */
 export const isUnclear = ({ status }: VendorError): boolean => status === null || status >= 500;
 
 export function errorIn(status: number, text: string, retryAfter: string | null): VendorError {

@@ -1,9 +1,10 @@
-// How a machine deletes itself: Nova only stops one that powers off, and goes on billing. After Nova has said the
-// machine's id, an application credential is made that may do nothing but `DELETE .../servers/THAT_ID` and that outlives
-// the machine's own timer; it is handed over as the machine's own metadata, which can be written later than user data. A
-// program that the user data leaves on the machine uses it when the machine shuts down, and before its kill timer pulls
-// the plug (kill-timer.ts). A provider that does not enforce access rules refuses the call; then launch's end or `reap`
-// deletes the machine. docs.openstack.org/keystone: "Application Credentials", access rules.
+// Lets an instance delete itself, because Nova only stops one that powers off and keeps billing it.
+//
+// Once the instance ID is known, the launcher creates an application credential that only allows `DELETE
+// .../servers/THAT_ID` and stores it in the instance's metadata, which, unlike user data, can be written later. A
+// script from the user data uses it at shutdown, and before the kill timer powers off (kill-timer.ts). If the provider
+// does not enforce access rules, the call is rejected, and the launcher or `reap` deletes the instance. See
+// "Application Credentials" at docs.openstack.org/keystone.
 
 import { createHash } from 'node:crypto';
 import { type Instance, type LaunchOrder, MARKS, type Refusal } from '../../cloud.ts';
@@ -12,11 +13,11 @@ import type { Answer } from './identity.ts';
 import { ruledPath } from './permissions.ts';
 import type { Place } from './place.ts';
 
-/** Of a machine's metadata: id and secret of its credential. */
+/** Metadata key that holds the ID and secret of the instance's credential. */
 const END_KEY = 'quilt-end';
 /**
- * Longer than a machine may still be there after its life, which it counts from its boot: boots are slow, clocks differ,
- * and Keystone refuses what has expired. All that it opens meanwhile is one deletion.
+ * Extra validity of the credential. An instance counts its lifetime from boot, boots are slow and clocks differ, and
+ * Keystone rejects expired credentials. The credential only permits one deletion, so the margin is harmless.
  */
 const OUTLIVES_MS = 3_600_000;
 
@@ -29,7 +30,10 @@ interface Credential {
 
 const textOf = (runId: string, region: string): string => `${MARKS.run}=${runId} region=${region}`;
 
-/** Python is there where cloud-init is. Arguments: where metadata is (the test's, else the usual address). */
+/**
+ * Returns the deletion script, in Python because cloud-init guarantees it. Its optional argument overrides the metadata
+ * service URL, for tests.
+ */
 export const endProgram = (authUrl: string, computeUrl: string, authority = ''): string => `#!/usr/bin/python3
 import json, ssl, sys, time, urllib.request
 trust = ssl.create_default_context()
@@ -76,8 +80,8 @@ systemctl start --no-block quilt-end.service
 `;
 
 /**
- * User data with the program before it, as cloud-init's multipart: shell parts run in the order of their names, before
- * runcmd. Other forms of user data stay as they are.
+ * Prepends the script to the user data as a cloud-init multipart message. Shell parts run in name order, before runcmd.
+ * Other user data formats are returned unchanged.
  */
 export function withSelfEnd(userData: string, program: string): string {
   const type = userData.startsWith('#cloud-config') ? 'text/cloud-config' : userData.startsWith('#!') ? 'text/x-shellscript' : null;
@@ -94,8 +98,8 @@ export function withSelfEnd(userData: string, program: string): string {
 }
 
 /**
- * As it is where no credential can be made: Rackspace's classic cloud, or one who is logged in by an application
- * credential.
+ * Returns the user data unchanged where no credential can be created: in Rackspace's classic cloud, or when logged in
+ * with an application credential.
  */
 export async function userDataFor(place: Place, { userData }: LaunchOrder): Promise<Answer<string>> {
   const { login, authority } = place.settings;
@@ -105,8 +109,8 @@ export async function userDataFor(place: Place, { userData }: LaunchOrder): Prom
 }
 
 /**
- * Lets each of these machines delete itself; those that can already are left. What it cannot do is said: such a machine
- * is deleted from outside only.
+ * Gives each instance a self-deletion credential unless it has one. Returns the first error; an instance without a
+ * credential can only be deleted externally.
  */
 export async function letEndThemselves(
   place: Place,
@@ -121,7 +125,7 @@ export async function letEndThemselves(
     machines.map(async ({ id }) => {
       const answer = await letEnd(place, order, id, known.value, signal);
       if (answer.ok || answer.isUnclear !== true) return answer;
-      // The secret of one that was made so is lost: another is made in its place.
+      // A credential may have been created whose secret was lost with the response, so replace it.
       const now = await credentialsOf(place);
       return now.ok ? letEnd(place, order, id, now.value, signal) : now;
     }),
@@ -132,7 +136,7 @@ export async function letEndThemselves(
 
 const withHint = (refusal: Refusal): Refusal => ({
   ...refusal,
-  hint: 'the machines run, but cannot delete themselves: one that powered itself off bills until launch ends or quilt-swarm reap deletes it',
+  hint: 'the instances are running but cannot delete themselves: a powered-off instance is billed until the launch ends or quilt-swarm reap deletes it',
 });
 
 interface Row extends Credential {
@@ -167,13 +171,13 @@ async function letEnd(
   const user = await usersPath(place);
   if (!user.ok) return user;
   const name = `quilt-${serverId}`;
-  const doing = `let machine ${serverId} delete itself`;
+  const doing = `allow instance ${serverId} to delete itself`;
   const isWanted = (): boolean => !signal.aborted;
   const path = `/servers/${serverId}/metadata`;
   const there = known.find((row) => row.name === name);
   if (there !== undefined) {
-    // Its secret is told once only. When the machine has it, it is the right one; else it was lost, and another is
-    // made.
+    // Keystone returns a secret only once. Keep the credential if the instance has it; otherwise the secret was lost,
+    // so replace it.
     const metadata = await api.call<{ readonly metadata?: Readonly<Record<string, string>> }>({ service: 'compute', path, doing });
     if (!metadata.ok || metadata.value.metadata?.[END_KEY]?.startsWith(`${there.id} `) === true) return metadata;
     const removed = await removeCredential(place, there);
@@ -201,7 +205,7 @@ async function letEnd(
   return api.call({ service: 'compute', method: 'POST', path, body, doing, isRepeatable: true });
 }
 
-/** Of the run in this region. */
+/** Deletes the run's application credentials for this region. */
 export async function removeCredentials(place: Place, runId: string): Promise<readonly Refusal[]> {
   if (!place.settings.login.canDelegate) return [];
   const rows = await credentialsOf(place);
@@ -211,8 +215,8 @@ export async function removeCredentials(place: Place, runId: string): Promise<re
 }
 
 /**
- * With its rules, which Keystone keeps for their user; not before the credential, which holds them. A rule that is left
- * by a death in between is worth nothing.
+ * Deletes the credential and then its access rules, which Keystone keeps per user and which cannot be deleted while in
+ * use. A rule that a crash leaves behind is harmless.
  */
 async function removeCredential(place: Place, { id, access_rules = [] }: Row): Promise<Refusal | null> {
   const user = await usersPath(place);
@@ -222,7 +226,7 @@ async function removeCredential(place: Place, { id, access_rules = [] }: Row): P
       service: 'identity',
       method: 'DELETE',
       path: `${user.value}${path}`,
-      doing: `take away ${path.slice(1)}`,
+      doing: `delete ${path.slice(1)}`,
     });
     return done.ok || done.refusal.cause === 'not-found' ? null : done.refusal;
   };

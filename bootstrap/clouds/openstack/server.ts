@@ -1,7 +1,8 @@
-// A machine of a run as Nova's API writes it: its name, marks, the body of POST /servers, and a server as it is listed;
-// pure. The name follows from the order alone: Nova has no client token, so the name is how the same order finds its
-// machines again. No microversion is asked for, so the oldest Nova understands all of it. A machine that powered itself
-// off (SHUTOFF) is still billed and holds its quota, and a failed one (ERROR) holds its quota: both count as ending,
+// Pure mappings between launch requests and Nova servers: names, tags, the body of POST /servers, and listed servers.
+// Nova has no client token, so a repeated request finds its instances by their derived names. No microversion is
+// requested, so the oldest Nova works.
+//
+// A powered-off server (SHUTOFF) is still billed, and it and a failed one (ERROR) hold quota. Both count as 'stopping'
 // until they are deleted.
 
 import { type Instance, type InstanceState, type LaunchOrder, MARKS } from '../../cloud.ts';
@@ -13,7 +14,7 @@ interface Address {
   readonly 'OS-EXT-IPS:type'?: string;
 }
 
-/** What is read of Nova's answer; everything may be missing. */
+/** The fields that are read from a Nova server. Any of them may be missing. */
 export interface Server {
   readonly id?: string;
   readonly name?: string;
@@ -27,31 +28,31 @@ export interface Server {
   readonly fault?: { readonly message?: string };
 }
 
-/** Nova's limit is for the encoded text. */
+/** Nova's limit applies to the Base64-encoded text. */
 const USER_DATA_CHARS_MAX = 65_535;
-/** What self-end.ts adds, at most. */
+/** Maximum size that self-delete.ts adds. */
 export const SELF_END_BYTES_MAX = 3_000;
 export const SENT_BYTES_MAX = Math.floor(USER_DATA_CHARS_MAX / 4) * 3;
 export const USER_DATA_BYTES_MAX = SENT_BYTES_MAX - SELF_END_BYTES_MAX;
 
-/** Besides the marks of all clouds: Nova shows a flavor by its id only, and a machine is not told its region. */
+/** Extra tags, because Nova shows a flavor only by its ID, and an instance cannot look up its region. */
 export const TYPE_MARK = 'quilt-type';
 const REGION_MARK = 'quilt-region';
 
-/** A boot volume for flavors that have no disk of their own. */
+/** Minimum boot volume for flavors without a root disk. */
 const VOLUME_GB_MIN = 20;
 
 export interface Candidate {
-  /** Null = the scheduler's choice. */
+  /** Null lets the scheduler choose. */
   readonly zone: string | null;
   readonly machineType: string;
 }
 
-/** Ids, as the names of the order were looked up. */
+/** The IDs that the names in a launch request resolve to. */
 export interface LaunchFacts {
   readonly flavors: ReadonlyMap<string, { readonly id: string; readonly diskGb: number }>;
   readonly image: { readonly id: string; readonly minDiskGb: number };
-  /** Null = Nova's own choice. */
+  /** Null lets Nova choose. */
   readonly networks: readonly string[] | null;
 }
 
@@ -60,7 +61,7 @@ export const serverName = ({ runId, orderId }: Pick<LaunchOrder, 'runId' | 'orde
 
 export function serverBody(order: LaunchOrder, index: number, { zone, machineType }: Candidate, facts: LaunchFacts, group: string | null) {
   const flavor = facts.flavors.get(machineType);
-  if (flavor === undefined) throw new Error(`the type ${machineType} was not looked up`);
+  if (flavor === undefined) throw new Error(`the flavor ${machineType} was not resolved`);
   const volume = {
     uuid: facts.image.id,
     source_type: 'image',
@@ -82,7 +83,7 @@ export function serverBody(order: LaunchOrder, index: number, { zone, machineTyp
         [REGION_MARK]: order.region,
       },
       user_data: Buffer.from(order.userData).toString('base64'),
-      // The metadata service may be missing, or late; the drive is there from the first second.
+      // The metadata service may be missing or slow, whereas the config drive is available at boot.
       config_drive: true,
       ...(zone === null ? {} : { availability_zone: zone }),
       ...(facts.networks === null ? {} : { networks: facts.networks.map((uuid) => ({ uuid })) }),
@@ -114,7 +115,7 @@ export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state ==
 
 const PRIVATE = /^(10\.|127\.|169\.254\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
-/** Null when it does not carry our marks. */
+/** Returns null if the server lacks quilt-swarm's tags. */
 export function instanceFrom(server: Server, region: string): Instance | null {
   const { [MARKS.run]: runId, [MARKS.order]: orderId, [MARKS.expires]: expires, [TYPE_MARK]: machineType = '' } = server.metadata ?? {};
   if (runId === undefined || orderId === undefined || server.id === undefined) return null;
@@ -130,7 +131,7 @@ export function instanceFrom(server: Server, region: string): Instance | null {
     machineType,
     market: 'on-demand',
     expiresWallMs: expires !== undefined && Number.isSafeInteger(expiresWallMs) ? expiresWallMs : null,
-    // A word that is new to us is not taken for a machine that is gone.
+    // An unknown status must not be mistaken for a deleted instance.
     state: isDeleting(server) && known !== 'gone' ? 'stopping' : known,
     ...addressesOf(server),
   };

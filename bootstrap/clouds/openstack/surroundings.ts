@@ -1,7 +1,7 @@
-// What Neutron has around the machines of a run in a region: security groups that admit their open ports and all that
-// goes out, and floating addresses, one for each machine. Names are not unique in Neutron, so what is the run's carries
-// the run's marks as its description, is looked for before it is made, and `giveBack` takes away everything that has it,
-// also what was made twice because an answer was lost. Rackspace's classic cloud has none of this.
+// Creates and deletes a run's Neutron resources in a region: security groups that allow the open ports and all egress,
+// and one floating IP per instance. Names are not unique in Neutron, so each resource has the run's tags in its
+// description and is looked up before it is created. Teardown deletes everything with those tags, including duplicates
+// from lost responses. Rackspace's classic cloud has no Neutron.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { firewallSuffixOf, type LaunchOrder, MARKS, marksIn, marksText, openPortsOf, type Refusal, type Surrounding } from '../../cloud.ts';
@@ -19,7 +19,7 @@ interface Group {
 /** A `runId` of null means all runs. */
 async function groupsOf({ api }: Place, runId: string | null, name?: string): Promise<Answer<readonly Group[]>> {
   const query: Record<string, string> = name === undefined ? {} : { name };
-  const doing = `look for the group ${query.name ?? 'of each run'}`;
+  const doing = `find the security group ${query.name ?? 'of each run'}`;
   const rows = await api.list<Group>({ service: 'network', path: '/security-groups', query, doing }, 'security_groups');
   return rows.ok ? { ok: true, value: rows.value.filter((group) => isOf(runId, group)) } : rows;
 }
@@ -29,11 +29,11 @@ function isOf(runId: string | null, { description }: { readonly description?: st
   return marks !== null && (runId ?? marks.runId) === marks.runId;
 }
 
-/** The group's id. A new group lets everything out and nothing in; without a mesh port it stays so. */
+/** Returns the group's ID. A new group allows all egress and no ingress, and stays that way without a mesh port. */
 export async function ensureGroup(place: Place, order: LaunchOrder, signal: AbortSignal): Promise<Answer<string>> {
   const { api } = place;
   const name = groupName(order);
-  const doing = `make the security group ${name}`;
+  const doing = `create security group ${name}`;
   const group = await api.lookOrMake({
     signal,
     async look() {
@@ -57,7 +57,7 @@ export async function ensureGroup(place: Place, order: LaunchOrder, signal: Abor
   return { ok: true, value: id };
 }
 
-/** The same rule twice is a conflict, so it is there. */
+/** A 409 Conflict means that the rule already exists. */
 async function openPort({ api }: Place, groupId: string, ethertype: string, port: number, signal: AbortSignal): Promise<Answer<null>> {
   const range = { protocol: 'tcp', port_range_min: port, port_range_max: port };
   const body = { security_group_rule: { security_group_id: groupId, direction: 'ingress', ethertype, ...range } };
@@ -86,10 +86,7 @@ export interface FloatingAddress {
 }
 
 export async function floatingAddressesOf({ api }: Place, runId: string | null): Promise<Answer<readonly FloatingAddress[]>> {
-  const rows = await api.list<FloatingAddress>(
-    { service: 'network', path: '/floatingips', doing: 'list floating addresses' },
-    'floatingips',
-  );
+  const rows = await api.list<FloatingAddress>({ service: 'network', path: '/floatingips', doing: 'list floating IPs' }, 'floatingips');
   return rows.ok ? { ok: true, value: rows.value.filter((address) => isOf(runId, address)) } : rows;
 }
 
@@ -98,20 +95,20 @@ export interface AddressInit {
   readonly index: number;
   readonly serverId: string;
   readonly floatingNetwork: string;
-  /** Of the run, as they were listed before. */
+  /** The run's floating IPs from an earlier list. */
   readonly known: readonly FloatingAddress[];
   readonly signal: AbortSignal;
 }
 
 /**
- * Allocated and put onto the machine's port by one call; one that this machine's place had before moves to the new
- * machine.
+ * Allocates a floating IP and associates it with the instance's port in one call. An address that an earlier instance
+ * with this index had is moved instead.
  */
 export async function provideAddress(place: Place, init: AddressInit): Promise<Answer<string>> {
   const { api } = place;
   const { order, index, serverId, floatingNetwork, known, signal } = init;
   const description = addressText(order, index);
-  const doing = `give a floating address to machine ${index}`;
+  const doing = `assign a floating IP to instance ${index}`;
   const query = { device_id: serverId };
   const ports = await api.list<{ readonly id?: string }>({ service: 'network', path: '/ports', query, doing }, 'ports');
   if (!ports.ok) return ports;
@@ -146,7 +143,7 @@ export async function provideAddress(place: Place, init: AddressInit): Promise<A
   return moved.ok ? { ok: true, value: floating_ip_address } : moved;
 }
 
-/** Of all runs. */
+/** Lists the resources of all runs. */
 export async function listSurroundings(place: Place): Promise<Result<readonly Surrounding[]>> {
   if (place.settings.isClassic) return ok([]);
   const groups = await groupsOf(place, null);
@@ -163,7 +160,7 @@ export async function listSurroundings(place: Place): Promise<Result<readonly Su
   ]);
 }
 
-/** Everything of the run in this region that is no machine. A group is held as long as a port of it is there. */
+/** Deletes the run's floating IPs and security groups in this region. A group cannot be deleted while a port uses it. */
 export async function giveBack(place: Place, runId: string): Promise<readonly Refusal[]> {
   const { api, settings } = place;
   if (settings.isClassic) return [];
@@ -174,7 +171,7 @@ export async function giveBack(place: Place, runId: string): Promise<readonly Re
     ...(groups.ok ? groups.value.map(({ id }) => `/security-groups/${id}`) : []),
   ];
   const answers = await Promise.all(
-    paths.map((path) => api.call({ service: 'network', method: 'DELETE', path, doing: `give back ${path.slice(1)}` })),
+    paths.map((path) => api.call({ service: 'network', method: 'DELETE', path, doing: `delete ${path.slice(1)}` })),
   );
   return [...unseen, ...answers.flatMap((answer) => (answer.ok || answer.refusal.cause === 'not-found' ? [] : [answer.refusal]))];
 }

@@ -1,22 +1,22 @@
-// One call of a host: a shell program goes to `sh` there through the system's own ssh, on standard input, so that
-// nothing secret is in an argument list. The operator's ssh configuration, agent and known hosts count as they do by
-// hand; nothing is ever asked (BatchMode), no connection is shared, and a host that stays silent is given up. What ssh
-// says about a failure becomes a refusal with what to do; it says it in English only.
+// Runs a shell script on a host with the system's ssh client. The script is sent on standard input, so no secret
+// appears in an argument list. The operator's ssh configuration, agent and known hosts apply; ssh never prompts
+// (BatchMode) or shares connections, and an unresponsive host times out. Failures are classified by ssh's messages,
+// which are always in English.
 
 import { spawn } from 'node:child_process';
 import type { Refusal } from '../../cloud.ts';
 import type { Host } from './inventory.ts';
 
 export interface HostAnswer {
-  /** Lines that the program meant for us, without their mark. */
+  /** The script's output lines, without their prefix. */
   readonly lines: readonly string[];
   readonly refusal: Refusal | null;
 }
 
-/** Login scripts print too; only lines with this mark are ours. */
+/** Prefix of the script's output lines, which separates them from the output of login scripts. */
 export const ANSWER_MARK = 'quilt: ';
 
-/** Ending a machine politely is the longest program, 20 s; a slow host logs in for as long again. */
+/** The longest script, graceful termination, takes 20 s, and a slow host needs as long again to log in. */
 const CALL_MS_MAX = 60_000;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 const OPTIONS = {
@@ -47,7 +47,7 @@ export function callHost(host: Host, program: string, configPath: string | undef
     };
     child.stdout.setEncoding('utf8').on('data', keep('out'));
     child.stderr.setEncoding('utf8').on('data', keep('err'));
-    // The host closed before it had read all: its exit code says why.
+    // The host closed the connection before reading everything. The exit code gives the reason.
     child.stdin.on('error', () => {});
     child.stdin.end(program);
     child.on('error', (error) => resolve({ lines: [], refusal: noSsh(error) }));
@@ -60,12 +60,12 @@ export function callHost(host: Host, program: string, configPath: string | undef
 
 const noSsh = (error: Error): Refusal => ({
   code: 'QUILT_SSH_MISSING',
-  message: `ssh does not start: ${error.message}`,
+  message: `cannot start ssh: ${error.message}`,
   cause: 'invalid',
   hint: 'install the OpenSSH client (openssh-client)',
 });
 
-/** ssh itself leaves with 255, whatever it failed at; other codes are the program's. */
+/** ssh exits with 255 for all its own failures. Any other code comes from the script. */
 function refusalOf(host: Host, code: number | null, text: string): Refusal {
   const { name } = host;
   const byHand = `ssh -p ${host.port} ${host.user === null ? '' : `${host.user}@`}${host.host}`;
@@ -76,25 +76,26 @@ function refusalOf(host: Host, code: number | null, text: string): Refusal {
     hint,
     cause,
   });
-  if (code === null) return refusal('QUILT_SSH_UNREACHABLE', 'unreachable', `no answer in ${CALL_MS_MAX / 1000} s`, `try ${byHand}`);
-  if (code !== 255) return refusal('QUILT_SSH_PROGRAM', 'vendor', `the host left with ${code}: ${said}`, 'quilt-swarm doctor --cloud ssh');
+  if (code === null) return refusal('QUILT_SSH_UNREACHABLE', 'unreachable', `no response within ${CALL_MS_MAX / 1000} s`, `try ${byHand}`);
+  if (code !== 255)
+    return refusal('QUILT_SSH_PROGRAM', 'vendor', `the script exited with code ${code}: ${said}`, 'run quilt-swarm doctor --cloud ssh');
   if (/IDENTIFICATION HAS CHANGED/.test(text))
     return refusal(
       'QUILT_SSH_HOST_KEY',
       'credentials',
-      'its host key is another one than before',
-      `if you know why: ssh-keygen -R, then ${byHand}`,
+      'the host key has changed',
+      `if the change is expected, run ssh-keygen -R, then ${byHand}`,
     );
   if (/Host key verification failed/.test(text))
-    return refusal('QUILT_SSH_HOST_KEY', 'credentials', 'its host key is not known', `compare it once by hand: ${byHand}`);
+    return refusal('QUILT_SSH_HOST_KEY', 'credentials', 'the host key is unknown', `connect once to verify it: ${byHand}`);
   if (/Permission denied/.test(text))
     return refusal(
       'QUILT_SSH_AUTH',
       'credentials',
-      'it admits none of the keys',
-      `load the key (ssh-add) until this asks nothing: ${byHand}`,
+      'the host accepted none of the keys',
+      `load the key with ssh-add so that this works without a prompt: ${byHand}`,
     );
   if (/Bad (configuration|owner)|terminating, \d+ bad|Can't open user config/.test(text))
-    return refusal('QUILT_SSH_CONFIG', 'invalid', said, 'mend the ssh configuration file (QUILT_SSH_CONFIG, or ~/.ssh/config)');
-  return refusal('QUILT_SSH_UNREACHABLE', 'unreachable', said || 'no connection', `try ${byHand}, or take it out of QUILT_SSH_HOSTS`);
+    return refusal('QUILT_SSH_CONFIG', 'invalid', said, 'fix the ssh configuration file (QUILT_SSH_CONFIG, or ~/.ssh/config)');
+  return refusal('QUILT_SSH_UNREACHABLE', 'unreachable', said || 'no connection', `try ${byHand}, or remove the host from QUILT_SSH_HOSTS`);
 }

@@ -5,7 +5,7 @@ import type { HostAnswer } from './host-call.ts';
 import { freeSpaceProgram } from './host-programs.ts';
 import type { Host } from './inventory.ts';
 
-/** Resolves to null if the space suffices. An unreachable host also gives null: the next call to it reports that failure. */
+/** Resolves to null if the space suffices. An unreachable host also gives null, because the next call to it reports that failure. */
 export async function checkDisk(
   host: Host,
   { dataGB }: LaunchOrder,
@@ -17,7 +17,7 @@ export async function checkDisk(
   if (!/^\d+$/.test(freeKiB) || freeGB >= dataGB) return null;
   return {
     code: 'QUILT_SSH_ORDER',
-    message: `${host.name} has ${freeGB} GB free in ${host.folder}, and this run needs ${dataGB} GB`,
+    message: `${host.name} has ${freeGB} GB free in ${host.folder}, but this run needs ${dataGB} GB`,
     hint: 'free some space, give the host another folder in QUILT_SSH_HOSTS, or shorten the run',
     cause: 'invalid',
   };

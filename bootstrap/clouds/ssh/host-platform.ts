@@ -10,7 +10,7 @@ import type { Host } from './inventory.ts';
 /** Resolves to null if the host matches. An unreachable host also gives null: the next call to it reports that failure. */
 export type PlatformCheck = (host: Host) => Promise<Refusal | null>;
 
-/** Each host is asked once, because a launch validates its request twice before it starts anything. */
+/** Queries each host only once, because a launch validates its request twice before it starts anything. */
 export function createPlatformCheck(call: (host: Host, program: string) => Promise<HostAnswer>): PlatformCheck {
   const expected = `Linux ${machine()}`;
   const responses = new Map<Host, Promise<HostAnswer>>();

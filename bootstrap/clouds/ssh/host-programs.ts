@@ -1,9 +1,10 @@
-// What a host is told, as POSIX shell programs: start a machine, show machines, end them, look around. A machine is a
-// process group with a folder that carries its marks; the host is somebody's computer, so the commands of the boot
-// script that would power it off are replaced, first in its PATH, by one that ends the group. The kill timer is a
-// process of its own outside that group. A machine is known by pid, start time and boot of its leader, so that nobody
-// else's process is ever signalled. Needs Linux (/proc), flock and setsid. Each program is one function called on its
-// last line: half a program does nothing.
+// POSIX shell scripts that start, list and terminate instances on an ssh host, and check its prerequisites. They need
+// Linux (/proc), flock and setsid. Each script is one function that its last line calls, so a truncated script does
+// nothing.
+//
+// An instance is a process group with a folder that holds its tags. The host must never be powered off, so the shutdown
+// commands are shadowed in the PATH by mocks that only kill the group. The kill timer runs outside that group. An
+// instance is identified by its leader's PID, start time and boot ID, so an unrelated process is never signaled.
 
 import { shellWord } from '../../cloud-init.ts';
 import { ANSWER_MARK } from './host-call.ts';
@@ -15,12 +16,12 @@ export interface MachineMarks {
   readonly machineType: string;
 }
 
-/** Name of the machine's folder. */
+/** Returns the name of the instance's folder. */
 export const markOf = ({ runId, orderId }: Pick<MachineMarks, 'runId' | 'orderId'>): string => `${runId}.${orderId}`;
 
 /**
- * proc(5): fields 3, 5 and 22 of stat, counted after the name in parentheses, which may contain anything. A zombie is
- * no process any more.
+ * Shared shell functions. They read fields 3, 5 and 22 of stat (proc(5)), counted after the parenthesized name, which
+ * may contain any character. A zombie counts as dead.
  */
 const KNOW = `answer() { echo "${ANSWER_MARK}$*"; }
 read -r boot </proc/sys/kernel/random/boot_id
@@ -42,7 +43,7 @@ isAlive() {
 }
 `;
 
-/** `flock` has a wait, in case that a host hangs on it; the lock ends with the program. */
+/** `flock` has a timeout in case another script hangs while holding the lock. The lock is released when the script exits. */
 const openFolder = (folder: string): string => `base=${shellWord(folder)}
   case $base in /*) ;; *) base=$HOME/$base ;; esac
   umask 077
@@ -50,8 +51,8 @@ const openFolder = (folder: string): string => `base=${shellWord(folder)}
   exec 9>lock && flock -w 20 9 || exit 72`;
 
 /**
- * The leader. It writes itself down and sets the timer before anything else; what the script left running has no
- * machine to run on.
+ * Script of the group leader. It first records its identity and starts the kill timer, and finally kills whatever the
+ * boot script left running.
  */
 const power = (mark: string, killAfterS: number): string => `${KNOW}
 echo "$$ $(ticks $$) $boot" >process.part && mv process.part process || exit 1
@@ -65,7 +66,7 @@ while kill -0 "$script" 2>/dev/null; do wait "$script"; done
 kill -9 "-$$"
 `;
 
-/** By the time since the host's boot, which nobody sets; goes when the machine is gone. */
+/** The kill timer. It uses the host's uptime, which cannot be changed, and exits when the instance is gone. */
 const TIMER = `${KNOW}
 uptime() { read -r up rest </proc/uptime; echo "\${up%.*}"; }
 until=$(($(uptime) + $2))
@@ -90,8 +91,8 @@ const STAND_INS = {
 const writeFile = (path: string, text: string): string => `printf %s ${shellWord(text)} >${path}`;
 
 /**
- * Answers `started`, `running` (it is there already), `gone` (it was, and has ended), `busy NAME` (another machine has
- * the host) or `failed WHY`.
+ * The script prints `started`, `running` (already started), `gone` (already exited), `busy NAME` (another instance
+ * occupies the host) or `failed REASON`.
  */
 export function startProgram(folder: string, marks: MachineMarks, userData: string, killAfterS: number): string {
   const mark = markOf(marks);
@@ -116,7 +117,7 @@ main
 `;
 }
 
-/** Answers `RUN ORDER EXPIRES TYPE running|gone` for each machine. */
+/** The script prints `RUN REQUEST EXPIRES TYPE running|gone` for each instance. */
 export const listProgram = (folder: string): string => `${KNOW}main() {
   ${openFolder(folder)}
   for each in */; do
@@ -130,8 +131,8 @@ main
 `;
 
 /**
- * Ends these machines of the run and clears away what is left of its dead ones: the ticket is in there. Answers `left
- * MARK` for what would not go.
+ * The script terminates these instances and deletes the folders of the run's dead instances, which contain the ticket.
+ * It prints `left NAME` for each instance that survives.
  */
 export const endProgram = (folder: string, runId: string, marks: readonly string[]): string => `${KNOW}main() {
   ${openFolder(folder)}
@@ -151,7 +152,7 @@ export const endProgram = (folder: string, runId: string, marks: readonly string
 main 2>/dev/null
 `;
 
-/** Answers `missing NAME` for what a machine needs and the host has not. */
+/** The script prints `missing NAME` for each prerequisite that the host lacks. */
 export const lookProgram = (folder: string): string => `main() {
   for name in flock setsid sha256sum tar env id; do command -v "$name" >/dev/null || echo "${ANSWER_MARK}missing $name"; done
   command -v curl >/dev/null || command -v wget >/dev/null || echo "${ANSWER_MARK}missing curl"
@@ -161,7 +162,7 @@ export const lookProgram = (folder: string): string => `main() {
 main
 `;
 
-/** Prints the free space, in KiB, of the file system that holds the machines' folder. */
+/** The script prints the free space, in KiB, of the file system that holds the instances' folder. */
 export const freeSpaceProgram = (folder: string): string => `main() {
   ${openFolder(folder)}
   df -Pk . | { read -r header; read -r name size used free rest; echo "${ANSWER_MARK}$free"; }
@@ -169,5 +170,5 @@ export const freeSpaceProgram = (folder: string): string => `main() {
 main
 `;
 
-/** Answers the host's system and architecture, such as `Linux x86_64`. */
+/** Prints the host's operating system and architecture, such as `Linux x86_64`. */
 export const PLATFORM_PROGRAM = `echo "${ANSWER_MARK}$(uname -s) $(uname -m)"\n`;

@@ -1,8 +1,9 @@
-// Hosts that exist already, such as a data centre's machines: a machine is a process group on one of them, started over
-// ssh (host-programs.ts). A region is a group of the inventory, zones are values of labels, and a host carries one
-// machine at a time, whoever's run it is. Hosts are tried in the file's order; one that is busy or does not answer is
-// passed over for the next, so an order is short only when hosts are. Nothing of a run stays on a host but a machine
-// that cannot be reached, and that one has its own kill timer.
+// The ssh provider, for existing hosts such as those in a data center. An instance is a process group on a host,
+// started over ssh (host-scripts.ts). A region is an inventory group, zones are label values, and a host runs one
+// instance at a time across all runs.
+//
+// Hosts are tried in file order, skipping those that are busy or unreachable. Teardown leaves nothing on a host, except
+// for an unreachable instance, which its kill timer terminates.
 
 import { ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
@@ -13,7 +14,7 @@ import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
 import { endProgram, listProgram, lookProgram, markOf, startProgram } from './host-programs.ts';
 import { type Host, type Inventory, readInventory } from './inventory.ts';
 
-/** A host takes half a second to log in; more at once is load on this machine, which carries the seed. */
+/** A login takes half a second. More concurrent calls would load this computer, which also runs the seed. */
 const CALLS_MAX = 16;
 const USER_DATA_BYTES_MAX = 512 * 1024;
 const CORES_TYPE = /^c([1-9]\d{0,2})$/;
@@ -24,7 +25,7 @@ type Call = (host: Host, program: string) => Promise<HostAnswer>;
 export function createSshCloud(inventory: Inventory, call: Call): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const checkPlatform = createPlatformCheck(call);
-  /** The hosts that fit an order and can run the program and hold its data, and a refusal for each one that fits but cannot. */
+  /** Returns the matching hosts that can run the program and store its data, and an error for each matching host that cannot. */
   const usableFor = async (order: LaunchOrder): Promise<{ candidates: Map<Host, string>; mismatches: Refusal[] }> => {
     const candidates = candidatesFor(order, hostsOf(order.region));
     const checked = await pooled([...candidates.keys()], async (host) => ({
@@ -46,12 +47,14 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
     },
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
-      notes: [`one machine on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, ${CALLS_MAX} calls at once`],
+      notes: [
+        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CALLS_MAX} concurrent ssh calls`,
+      ],
     }),
     launch: async (order, signal) => launch(order, (await usableFor(order)).candidates, call, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {
-      if (!WORD.test(runId)) return { ended: [], refusals: [wrong(`'${runId}' is no run id`, 'letters, digits and -')] };
+      if (!WORD.test(runId)) return { ended: [], refusals: [wrong(`'${runId}' is not a valid run ID`, 'use only letters, digits and -')] };
       const mine = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
       const answers = await pooled(hostsOf(region), async (host) => {
         const marks = mine.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
@@ -73,7 +76,7 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
   };
 }
 
-/** A host carries one machine, so the orders of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
+/** A host runs one instance, so the requests of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
 function tooFewTogether(region: string, orders: readonly { count: number; candidates: ReadonlyMap<Host, string> }[]): Refusal[] {
   type Order = (typeof orders)[number];
   const owners = new Map<Host, Order>();
@@ -88,12 +91,17 @@ function tooFewTogether(region: string, orders: readonly { count: number; candid
   const machines = orders.flatMap((order) => Array<Order>(order.count).fill(order));
   const placed = machines.filter((order) => place(order, new Set())).length;
   if (placed === machines.length) return [];
-  return [wrong(`this launch needs ${machines.length} hosts of ${region} together, and ${placed} fit`, 'ask for fewer, or add hosts')];
+  return [
+    wrong(
+      `this launch needs ${machines.length} hosts of ${region} in total, but only ${placed} match`,
+      'launch fewer instances, or add hosts',
+    ),
+  ];
 }
 
 const isMark = (mark: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(mark);
 
-/** Hosts that a type fits, in the order of types and then of the file, each with that type. */
+/** Returns each matching host with its instance type, ordered by type and then by position in the file. */
 function candidatesFor({ machineTypes, zones }: LaunchOrder, hosts: readonly Host[]): Map<Host, string> {
   const found = new Map<Host, string>();
   for (const type of machineTypes) {
@@ -140,8 +148,8 @@ async function start(host: Host, machineType: string, order: LaunchOrder, call: 
   if (refusal !== null) return { ok: false, refusals: [refusal] };
   const [word = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
   if (word === 'started' || word === 'running') return { ok: true, value: instanceOf(host, order.region, { ...marks, state: 'running' }) };
-  const why = word === 'busy' ? `it carries ${rest.join(' ')}` : `the machine is ${word}: ${rest.join(' ')}`;
-  const hint = word === 'busy' ? `wait, or quilt-swarm reap ${rest[0]?.split('.')[0]}` : 'take another run id, or look at the host';
+  const why = word === 'busy' ? `it is busy with ${rest.join(' ')}` : `the instance did not start (${word}): ${rest.join(' ')}`;
+  const hint = word === 'busy' ? `wait, or run quilt-swarm reap ${rest[0]?.split('.')[0]}` : 'use another run ID, or check the host';
   const cause = word === 'busy' ? 'capacity' : 'vendor';
   return { ok: false, refusals: [{ code: 'QUILT_SSH_START', message: `${host.name}: ${why}`, hint, cause }] };
 }
@@ -153,7 +161,7 @@ interface Filter {
 
 type Listed = { readonly ok: true; readonly value: readonly Instance[] } | { readonly ok: false; readonly problems: readonly Refusal[] };
 
-/** A host that does not answer may carry a machine, so the list is not known without it. */
+/** Fails if any host is unreachable, because it may be running an instance. */
 async function list(hosts: readonly Host[], call: Call, { region, runId }: Filter): Promise<Listed> {
   const answers = await pooled(hosts, async (host) => ({ host, ...(await call(host, listProgram(host.folder))) }));
   const refusals = answers.flatMap(({ refusal }) => (refusal === null ? [] : [refusal]));
@@ -184,7 +192,7 @@ const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs,
   privateAddress: null,
 });
 
-/** `work` over all, a bounded number at once, in order. */
+/** Maps `work` over the items with limited concurrency, keeping their order. */
 async function pooled<Item, Answer>(items: readonly Item[], work: (item: Item) => Promise<Answer>): Promise<Answer[]> {
   const answers: Answer[] = [];
   let next = 0;
@@ -206,34 +214,40 @@ function wrongIn(order: LaunchOrder, inventory: Inventory): Refusal[] {
   const found = candidatesFor(order, hosts).size;
   const labels = new Set(hosts.flatMap((host) => Object.values(host.labels)));
   const nowhere = zones.find((zone) => !labels.has(zone));
-  if (strange !== undefined) refusals.push(wrong(`ssh has no machine type '${strange}'`, 'host is a whole host, c8 eight cores of one'));
+  if (strange !== undefined)
+    refusals.push(wrong(`ssh has no instance type '${strange}'`, 'use host for a whole host, or c8 for eight of its cores'));
   if (nowhere !== undefined) refusals.push(wrong(`no host of ${region} has the label '${nowhere}'`, suggestion(nowhere, [...labels])));
-  if (count < 1) refusals.push(wrong(`${count} machines`, 'ask for at least one'));
+  if (count < 1) refusals.push(wrong(`cannot launch ${count} instances`, 'launch at least one'));
   else if (strange === undefined && count > found)
-    refusals.push(wrong(`${count} machines, and ${found} hosts of ${region} fit`, 'ask for fewer, or add hosts (cN needs `cores`)'));
-  if (!markets.includes('on-demand')) refusals.push(wrong('ssh has no spot market', 'leave @spot away, or write @spot+'));
-  if (image !== null) refusals.push(wrong('hosts run what they run', 'leave --image away'));
+    refusals.push(
+      wrong(
+        `${count} instances were requested, but only ${found} hosts of ${region} match`,
+        'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
+      ),
+    );
+  if (!markets.includes('on-demand')) refusals.push(wrong('ssh has no spot market', 'omit @spot, or use @spot+'));
+  if (image !== null) refusals.push(wrong('ssh hosts cannot boot an image', 'omit --image'));
   if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
     refusals.push(wrong('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
-  if (userData !== '' && !userData.startsWith('#!')) refusals.push(wrong('the boot script is none', 'it starts with #!'));
-  if (userData.includes('\0')) refusals.push(wrong('the boot script has a zero byte', 'a shell script is text'));
+  if (userData !== '' && !userData.startsWith('#!')) refusals.push(wrong('the boot script is not a script', 'it must start with #!'));
+  if (userData.includes('\0')) refusals.push(wrong('the boot script contains a zero byte', 'a shell script must be text'));
   if (!WORD.test(runId) || !isMark(markOf(order)))
-    refusals.push(wrong(`'${runId}' and '${orderId}' are no marks`, 'letters, digits and -'));
-  if (!(wallMsMax > 0)) refusals.push(wrong(`a kill timer of ${wallMsMax} ms`, 'give a time above 0'));
+    refusals.push(wrong(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
+  if (!(wallMsMax > 0)) refusals.push(wrong(`invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'));
   return refusals;
 }
 
 const tooFew = ({ region, count }: LaunchOrder, got: number, fit: number): Refusal => ({
   code: 'QUILT_SSH_SHORT',
-  message: `${got} of ${count} machines: no more of the ${fit} hosts of ${region} that fit are free`,
-  hint: 'ask for fewer, end other runs, or add hosts to the inventory',
+  message: `started ${got} of ${count} instances: none of the ${fit} matching hosts of ${region} is still free`,
+  hint: 'launch fewer instances, stop other runs, or add hosts to the inventory',
   cause: 'capacity',
 });
 
 const notEnded = (host: Host, line: string): Refusal => ({
   code: 'QUILT_SSH_END',
-  message: `${host.name}: still there: ${line.replace(/^left /, '')}`,
-  hint: `look at ${host.folder} on the host; its kill timer ends it at the latest`,
+  message: `${host.name}: still running: ${line.replace(/^left /, '')}`,
+  hint: `check ${host.folder} on the host; at the latest, the kill timer terminates the instance`,
   cause: 'vendor',
 });
 
@@ -246,13 +260,13 @@ async function check(hosts: readonly Host[], region: string, call: Call, checkPl
     if (mismatch !== null) return { name, isOk: false, detail: mismatch.message, remedy: mismatch.hint ?? '' };
     if (lines.length > 0) return { name, isOk: false, detail: lines.join(', '), remedy: 'install it on the host' };
     if (refusal !== null) return { name, isOk: false, detail: refusal.message, remedy: refusal.hint ?? '' };
-    return { name, isOk: true, detail: 'answers, and has what a machine needs' };
+    return { name, isOk: true, detail: 'reachable, and has all prerequisites' };
   });
 }
 
 export const cloudType: CloudType = {
   name: 'ssh',
-  summary: 'hosts that exist already, over the ssh of this computer; QUILT_SSH_HOSTS names their file',
+  summary: 'existing hosts, reached with the local ssh client; QUILT_SSH_HOSTS names the inventory file',
   selfEnd: 'process',
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand'],

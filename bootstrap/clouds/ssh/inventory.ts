@@ -1,7 +1,7 @@
-// Which hosts there are: a YAML file that QUILT_SSH_HOSTS names. It is a map of groups, and a group is what other
-// clouds call a region; a file that is a plain list is one group, called like the file. A host is an address that the
-// system's ssh can reach without asking anything; how many cores it has is written down, not measured, because an order
-// is checked before any host is called. Labels are words to choose hosts by, where others have zones.
+// Reads the host inventory, a YAML file that QUILT_SSH_HOSTS names. It maps groups, which act as regions, to hosts; a
+// plain list is a single group named after the file. The system's ssh must reach each host without prompting. Core
+// counts are declared, not measured, because a request is validated before any host is contacted. Labels select hosts,
+// in place of zones.
 
 import { readFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
@@ -11,32 +11,32 @@ import { decodeText, withLineFeeds } from '../../../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 
 export interface Host {
-  /** Unique in the file, and the first part of a machine's id. */
+  /** Unique within the file, and the first part of an instance ID. */
   readonly name: string;
   readonly host: string;
-  /** Null = whom the system's ssh takes. */
+  /** Null uses ssh's default user. */
   readonly user: string | null;
   readonly port: number;
-  /** Null = not written down: then only the machine type `host` fits. */
+  /** Null if not declared, in which case only the instance type `host` matches. */
   readonly cores: number | null;
   readonly labels: Readonly<Record<string, string>>;
-  /** On the host, below the user's home unless it is absolute. */
+  /** Folder on the host, relative to the user's home unless it is absolute. */
   readonly folder: string;
 }
 
-/** By group. */
+/** Hosts by group. */
 export type Inventory = ReadonlyMap<string, readonly Host[]>;
 
-/** More than a swarm can have. */
+/** Larger than any swarm. */
 const HOSTS_MAX = 4096;
 const DEFAULT_FOLDER = '.quilt/machines';
 
 const hostShape = z.strictObject({
-  // No leading '-': ssh would take it for a flag.
-  host: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,252}$/, 'is no host name or address'),
+  // No leading '-', which ssh would parse as an option.
+  host: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,252}$/, 'is not a valid host name or address'),
   user: z
     .string()
-    .regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/, 'is no user name')
+    .regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/, 'is not a valid user name')
     .optional(),
   port: z.int().min(1).max(65_535).default(22),
   cores: z.int().min(1).max(1024).optional(),
@@ -47,15 +47,15 @@ const hostShape = z.strictObject({
     .default(DEFAULT_FOLDER),
 });
 const groupShape = z.array(hostShape).min(1);
-const fileShape = z.record(z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'is no name for a group'), groupShape);
+const fileShape = z.record(z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'is not a valid group name'), groupShape);
 
 const EXAMPLE = 'frankfurt: [{ host: 10.0.0.5, user: load, cores: 8, labels: { rack: r1 } }]';
 
-/** Problems: QUILT_SSH_HOSTS, all that is wrong with the file. */
+/** Fails with one QUILT_SSH_HOSTS problem for each error in the file. */
 export function readInventory(path: string | undefined): Result<Inventory> {
   if (path === undefined) {
     const hint = `set QUILT_SSH_HOSTS to a YAML file such as\n${EXAMPLE}`;
-    return fail({ code: 'QUILT_SSH_HOSTS', message: 'which hosts? QUILT_SSH_HOSTS names no file', hint });
+    return fail({ code: 'QUILT_SSH_HOSTS', message: 'no hosts are configured: QUILT_SSH_HOSTS is not set', hint });
   }
   try {
     const text = decodeText(readFileSync(path));
@@ -74,8 +74,10 @@ function inventoryOf(content: unknown, path: string): Result<Inventory> {
   const inventory = new Map(Object.entries(parsed.data).map(([group, hosts]) => [group, hosts.map(hostOf)]));
   const names = [...inventory.values()].flat().map(({ name }) => name);
   const twice = names.filter((name, index) => names.indexOf(name) < index);
-  if (twice.length > 0) return fail(...twice.map((name) => wrong(`${name} is there twice: it would be two machines`)));
-  return names.length <= HOSTS_MAX ? ok(inventory) : fail(wrong(`${names.length} hosts; at most ${HOSTS_MAX}`));
+  if (twice.length > 0) return fail(...twice.map((name) => wrong(`${name} is listed twice`)));
+  return names.length <= HOSTS_MAX
+    ? ok(inventory)
+    : fail(wrong(`the inventory has ${names.length} hosts; at most ${HOSTS_MAX} are allowed`));
 }
 
 const hostOf = ({ host, user, port, cores, labels, folder }: z.infer<typeof hostShape>): Host => ({
