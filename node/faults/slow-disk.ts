@@ -1,5 +1,5 @@
-// slow-disk: the kernel throttles what a service's cgroup reads from and writes to one disk. A limit that was there is put
-// back. With cgroups of version 1, writes that the page cache takes are not held back, only direct and synced ones.
+// Fault `slow-disk`: throttles the reads and writes of a service's cgroup on one disk. Any previous limit is restored
+// afterwards. With cgroup v1, only direct and synchronous writes are throttled, not those that go to the page cache.
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const options = z.strictObject({
 
 const FILES = { 1: ['blkio.throttle.read_bps_device', 'blkio.throttle.write_bps_device'], 2: ['io.max'] } as const;
 
-/** `major:minor` of the whole disk, since a partition cannot be throttled; empty when there is none. */
+/** Returns `major:minor` of the whole disk, because a partition cannot be throttled. Returns '' if the folder is not on a block device. */
 function diskOf(folder: string): string {
   const { dev } = statSync(folder);
   // makedev(3)
@@ -28,7 +28,7 @@ function diskOf(folder: string): string {
   return textOf(existsSync(`${block}/partition`) ? `${block}/../dev` : `${block}/dev`).trim();
 }
 
-/** A limit that is lower already stays. */
+/** An existing limit that is already lower is kept. */
 export function throttlesOf({ version, folder }: Cgroup, disk: string, rate: number): Change[] {
   const unlimited = version === 1 ? `${disk} 0` : `${disk} rbps=max wbps=max riops=max wiops=max`;
   return FILES[version].flatMap((name) => {
@@ -53,7 +53,7 @@ export const faultType: HostFault<z.output<typeof options>> = {
   summary: 'throttles a disk for a unit or cgroup',
   options,
   example: { process: 'mixer', path: '/srv/recordings', rate: '1MB' },
-  describe: ({ process, path, rate }) => `${process} gets ${formatBytes(rate)} a second from the disk of ${path}`,
+  describe: ({ process, path, rate }) => `${process} is limited to ${formatBytes(rate)} per second on the disk of ${path}`,
   reach: ({ process, path }) => ({ processes: [process], paths: [path] }),
   lacks: async () => (cgroupOf(process.pid, 'blkio') === null ? 'no cgroups are mounted: start the scout on the host itself' : null),
   async changes({ process: name, path, rate }, context) {
@@ -62,17 +62,18 @@ export const faultType: HostFault<z.output<typeof options>> = {
     const folder = realFolderOf(path, context);
     if (!folder.ok) return folder;
     const disk = diskOf(folder.value);
-    if (disk === '') return refuse(`${path} is not on a block device`, 'name a folder on ext4 or XFS');
+    if (disk === '') return refuse(`${path} is not on a block device`, 'choose a folder on ext4 or XFS');
     const { named, oldest } = victim.value;
     const own = named.unit === undefined ? named.cgroup : `/${named.unit}`;
-    if (own === undefined) return refuse(`others may share the cgroup of ${name}`, 'name it by unit or cgroup in scout.yaml');
+    if (own === undefined)
+      return refuse(`the cgroup of ${name} may contain other processes`, 'identify it by unit or cgroup in scout.yaml');
     const cgroup = cgroupOf(oldest.pid, 'blkio');
     if (cgroup === null || !`${cgroup.path}/`.includes(`${own}/`) || !isWritable(join(cgroup.folder, FILES[cgroup.version][0])))
       return refuse(
-        `${name} has no io controller that the scout may write to`,
-        'give its unit IOAccounting=yes, and start the scout as root',
+        `${name} has no io controller that the scout can write to`,
+        'set IOAccounting=yes in its unit, and start the scout as root',
       );
     const changes = throttlesOf(cgroup, disk, rate);
-    return changes.length > 0 ? ok(changes) : refuse(`${name} is held to that rate already`, 'give a lower one');
+    return changes.length > 0 ? ok(changes) : refuse(`${name} is already limited to that rate or less`, 'use a lower rate');
   },
 };

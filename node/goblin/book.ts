@@ -1,6 +1,7 @@
-// Everything that the log says about faults, read once for each change of it. This is where authority is judged (P7): a
-// fault is what the operator signed, for this run; a cue only names one by its id, and counts when its author was elected
-// for its term; what a node did counts when it was cued. So a coordinator can choose moments and hosts, and nothing else.
+// Derives the state of all faults from the replicated log, and caches it until the log changes. Authorization is
+// enforced here (P7): a fault must be signed by the operator for this run, a dispatch refers to it only by ID and must
+// come from the coordinator elected for its term, and a node's outcome counts only if that node was dispatched. A
+// coordinator can therefore choose times and hosts, but nothing else.
 
 import { hash } from 'node:crypto';
 import { compareEntries } from '../core/facts.ts';
@@ -11,18 +12,18 @@ import { whenText } from '../plan/fault-words.ts';
 import type { FaultOrder } from './types.ts';
 import { type Answer, type Cue, type Done, isFaultOrder, isWord, type Settled } from './words.ts';
 
-/** One time that a fault may be played. */
+/** One permitted injection of a fault. */
 export interface Page {
   readonly id: string;
-  /** With the length of its round. */
+  /** The fault, with the duration of this round. */
   readonly fault: Fault;
   readonly round: number | null;
   readonly when: string;
   readonly isByHand: boolean;
-  /** Of its order by hand, else of its cue: what was healed by a later order is not begun. */
+  /** Lamport time of the manual command, or else of the dispatch. A later heal command prevents the injection from starting. */
   lamport: number;
   cue: Cue | null;
-  /** What each that was cued has said, in its order. A successor that had not heard of the cue may have named more. */
+  /** The outcomes that each dispatched node has reported, in order. A new coordinator that missed the dispatch may have added nodes. */
   readonly nodes: Map<NodeId, Done[]>;
   settled: Settled | null;
 }
@@ -41,7 +42,7 @@ export interface Book {
   readonly answers: Map<NodeId, Answer>;
 }
 
-/** What the operator signs of a fault of the scenario. */
+/** Returns the command that the operator signs to permit a fault of the scenario. */
 export function permitOf({ name, type, options, text, actor, where, pick, forMs, search, when }: PlannedFault): FaultOrder {
   return { do: 'permit', fault: { name, type, options, text, actor, where, pick, forMs }, search, when: whenText({ when }) };
 }
@@ -61,7 +62,7 @@ function addPage(book: Book, head: Pick<Page, 'id' | 'fault' | 'round' | 'when' 
   return page;
 }
 
-/** Anybody can write a signed order into the log again: each counts once. */
+/** Any node can append a signed command to the log again, so each command counts only once. */
 function readOrder(book: Book, order: FaultOrder, lamport: number): void {
   if (order.do === 'heal') {
     if (!book.heals.has(order.id)) book.heals.set(order.id, { name: order.name, lamport });
@@ -116,7 +117,7 @@ function read({ facts, chain, coordinators }: NodeState): Book {
 
 const books = new WeakMap<NodeState, { readonly changes: string; readonly book: Book }>();
 
-/** The same object until the log says something new. */
+/** Returns the same object until the log changes. */
 export function bookOf(state: NodeState): Book {
   const { version, words, byes } = state.facts;
   const changes = `${version} ${words.length} ${byes.size}`;

@@ -1,6 +1,6 @@
-// Who plays: which nodes match a fault, which of them are picked, whether the load must still wait for scouts, and what
-// a node knows of the others. Picks go by the run's seed and the hosts' names, never by ids, which are new in each run;
-// and a larger pick holds the smaller one.
+// Selects the hosts of a fault, decides whether the load must still wait for scouts, and describes a node's peers.
+// Selection depends on the run's seed and the host names, never on node IDs, which change with each run. A larger pick
+// always contains the smaller one.
 
 import { hashString } from '../base/rng.ts';
 import { hasLeft } from '../core/leader.ts';
@@ -21,7 +21,7 @@ const liveMembers = (state: NodeState): RosterMember[] =>
 export const isFor = ({ actor, where }: Fault, { role, capabilities }: Pick<RosterMember, 'role' | 'capabilities'>): boolean =>
   actor === role && isWhere(capabilities.labels, where);
 
-/** In the order in which they are picked. Asked by the coordinator. */
+/** Returns the matching nodes in selection order. Called on the coordinator. */
 export function matching(state: NodeState, fault: Fault, seed: number): NodeId[] {
   const { self } = state.config;
   if (fault.actor === 'coordinator') return [self];
@@ -40,7 +40,7 @@ export const refusalBy = (state: NodeState, node: NodeId, { name }: Fault): stri
     .answers.get(node)
     ?.refusals.find((refusal) => refusal.name === name)?.why;
 
-/** Whether the swarm goes on without all that are cued for this play. */
+/** Returns true if the swarm survives the loss of all nodes dispatched for this injection. */
 export const isSurvived = (state: NodeState, id: string): boolean =>
   areDispensable(state, [...(bookOf(state).pages.get(id)?.nodes.keys() ?? [])]);
 
@@ -66,13 +66,13 @@ export function whoText({ actor }: Fault, where: readonly Labels[]): string {
 
 export interface Obstacle {
   readonly text: string;
-  /** Everybody is there, and the answer is no. */
+  /** True if all expected nodes are present and the fault is rejected, so waiting will not help. */
   readonly isRefusal: boolean;
 }
 
 function refused(state: NodeState, fault: Fault): string[] {
   if (fault.actor === 'coordinator') {
-    return canElectSuccessor(state) ? [] : [`${fault.name}: a successor needs two more nodes that vote`];
+    return canElectSuccessor(state) ? [] : [`${fault.name}: electing a successor needs two more voting nodes`];
   }
   const nodes = matching(state, fault, 0);
   if (nodes.length === 0) return [`${fault.name}: there is no ${whoText(fault, fault.where)}`];
@@ -83,13 +83,13 @@ function refused(state: NodeState, fault: Fault): string[] {
   return [`${fault.name} is refused by ${nodeName(state, first)}${more}: ${refusalBy(state, first, fault)}`];
 }
 
-/** What keeps the load from starting; null = every fault has who carries it out. */
+/** Returns what prevents the load from starting, or null if every fault has enough hosts that accept it. */
 export function obstacleOf(state: NodeState, { faults, scoutsExpected }: Timetable): Obstacle | null {
   const waiting = (text: string): Obstacle => ({ text: `waiting for ${text}`, isRefusal: false });
   const { answers, planned } = bookOf(state);
   const scouts = liveMembers(state).filter(({ role }) => role === 'scout');
   if (state.chain.manifest === null || planned.size < faults.length) return waiting('the swarm');
-  if (scouts.length < scoutsExpected) return waiting(`scouts: ${scouts.length} of ${scoutsExpected} are there`);
+  if (scouts.length < scoutsExpected) return waiting(`scouts: ${scouts.length} of ${scoutsExpected} have joined`);
   for (const fault of faults.filter(({ actor }) => actor === 'scout')) {
     const absent = fault.where.filter((wanted) => !scouts.some(({ capabilities }) => hasLabels(capabilities.labels, wanted)));
     if (absent.length > 0) return waiting(`a ${whoText(fault, absent.slice(0, 1))}, for ${fault.name}`);
@@ -99,7 +99,7 @@ export function obstacleOf(state: NodeState, { faults, scoutsExpected }: Timetab
   for (const { node } of scouts) {
     const answer = answers.get(node);
     const isCurrent = answer !== undefined && answer.faults === faults.length && answer.scouts >= scouts.length - 1;
-    if (!isCurrent) return waiting(`${nodeName(state, node)} to say what it allows`);
+    if (!isCurrent) return waiting(`${nodeName(state, node)} to report which faults it allows`);
   }
   const refusals = faults.flatMap((fault) => refused(state, fault));
   return refusals.length === 0 ? null : { text: refusals.join('; '), isRefusal: true };
@@ -116,7 +116,7 @@ function listenersOf(state: NodeState, node: NodeId): Surroundings['lifelines'] 
 
 const isOutward = (address: string): boolean => /^[\d.]+$|:/.test(address) && !/^127\.|^::1$/.test(address);
 
-/** A host whose scout is lost may well be up, so it stays a peer. */
+/** A host whose scout is lost may still be up, so it remains a peer. */
 export function surroundingsOf(state: NodeState): Surroundings {
   const { chain, config } = state;
   const { addresses } = bookOf(state);

@@ -1,6 +1,7 @@
-// The coordinator's part: which fault is due, whether the steady state lets it begin, whether it came back, and whether
-// a search goes on. It works from the log, so a successor goes on where its predecessor stopped. Cues are given a little
-// ahead, for one moment of swarm time, so that all hosts act together.
+// The coordinator's side of fault scheduling. It decides which fault is due, whether the steady state allows it to
+// start, whether the target recovered, and whether a search continues. It works from the replicated log, so a new
+// coordinator resumes where the previous one stopped. Faults are dispatched slightly ahead, for one instant of swarm
+// time, so that all hosts act together.
 
 import { hashString } from '../base/rng.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -13,11 +14,11 @@ import { type Judgement, type RecentJudgements, type Stretch, WINDOW_LAG_MS } fr
 import type { Play } from './types.ts';
 import type { Cue, Settled } from './words.ts';
 
-/** For the cue to reach the hosts, and for them to write the undo down and start its watchdog. */
+/** Time for a dispatch to reach the hosts, and for them to journal the undo and start the watchdog. */
 export const LEAD_MS = 2000;
-/** The director is asked at least this often; a fault is cued so much earlier, or it would be late. */
+/** Maximum interval between scheduling passes. Faults are dispatched this much earlier so that they are not late. */
 export const DIRECT_MS = 1000;
-/** Until a successor has the windows of the last seconds. */
+/** Time that a new coordinator needs to receive the windows of the last seconds. */
 const GATHER_MS = 10_000;
 
 export interface Direction {
@@ -25,7 +26,10 @@ export interface Direction {
   readonly timetable: Timetable;
   readonly seed: number;
   readonly durationMs: number;
-  /** Since when the thresholds hold that a fault waits for. Not in the log: a successor waits for them anew. */
+  /**
+   * By fault name: the time at which the thresholds that it waits for were met. This is not in the log, so a new
+   * coordinator waits for them again.
+   */
   readonly heldSinceMs: Map<string, number>;
 }
 
@@ -34,13 +38,13 @@ interface Moment extends Direction, RecentJudgements {
   readonly nowMs: number;
   readonly t0Ms: number;
   readonly term: number;
-  /** Missing samples say nothing yet. */
+  /** True while missing samples are still expected and do not indicate a failure. */
   readonly isEarly: boolean;
 }
 
 const seedOf = ({ seed }: Moment, { fault }: Page): number => hashString(fault.name, seed);
 
-/** Those that have said that they would not are taken last. */
+/** Nodes that have rejected the fault are selected last. */
 function candidates(moment: Moment, page: Page): NodeId[] {
   const isUnwilling = (node: NodeId): number => Number(refusalBy(moment.state, node, page.fault) !== undefined);
   return matching(moment.state, page.fault, seedOf(moment, page)).sort((a, b) => isUnwilling(a) - isUnwilling(b));
@@ -56,13 +60,16 @@ function cueOf(moment: Moment, page: Page, dueMs: number, unsteady: string | nul
   return { say: 'cue', term: moment.term, id, atSwarmMs, nodes, seed: seedOf(moment, page), skipped };
 }
 
-/** When a round was over, with the wait for the steady state; null = not yet. */
+/** Returns when a round ended, including the wait for the steady state, or null if it has not ended. */
 function overMs({ state, timetable }: Moment, page: Page): number | null {
   const play = playOf(state, page);
   return timetable.steady.length > 0 && wasApplied(play) ? (play.settled?.atSwarmMs ?? null) : endOf(play);
 }
 
-/** A search ends with what it looks for, at its bound, with the run, and when anybody or anything interfered. */
+/**
+ * A search ends when it finds the breaking point, reaches its limit or the end of the run, or when a round is
+ * disturbed, for example by a heal command.
+ */
 function goesOn(moment: Moment, { search }: PlannedFault, last: Page, next: Page): boolean {
   const { state, timetable, nowMs, t0Ms, durationMs } = moment;
   const isWhole = playOf(state, last).hosts.every((host) => host.state === 'healed');
@@ -72,7 +79,7 @@ function goesOn(moment: Moment, { search }: PlannedFault, last: Page, next: Page
   return search?.grow !== 'hosts' || last.nodes.size < countOfPick(search.pickMax, candidates(moment, next).length);
 }
 
-/** The round that was cued last, and the one that may be cued next. */
+/** Returns the round that was dispatched last and the one that may be dispatched next. */
 function roundsOf(moment: Moment, fault: PlannedFault): { last: Page | undefined; next: Page | undefined } {
   const pages = bookOf(moment.state).planned.get(fault.name) ?? [];
   const index = pages.findLastIndex(({ cue }) => cue !== null);
@@ -105,9 +112,9 @@ function maybeCue(moment: Moment, fault: PlannedFault): Cue[] {
   return [cueOf(moment, next, dueMs, broken, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
 }
 
-const UNSEEN: Judgement = { broken: 'the load ended before that could be seen: hold it longer', isSilent: true };
+const UNSEEN: Judgement = { broken: 'the load ended before recovery could be observed: make the run longer', isSilent: true };
 
-/** Judged on seconds after the healing alone. The end of the run is the last chance. */
+/** Evaluates recovery using only the seconds after healing. The last evaluation is at the end of the run. */
 function maybeSettle(moment: Moment, fault: PlannedFault): Settled[] {
   const { state, timetable, fromMs, term } = moment;
   const { last } = roundsOf(moment, fault);
@@ -115,7 +122,7 @@ function maybeSettle(moment: Moment, fault: PlannedFault): Settled[] {
   const play = playOf(state, last);
   const endMs = endOf(play) ?? Number.POSITIVE_INFINITY;
   const isOver = state.chain.endReason === 'completed';
-  // A later round of a search promises nothing.
+  // The later rounds of a search are not required to recover.
   if (!wasApplied(play) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
   const { broken, isSilent } = fromMs < endMs ? UNSEEN : moment.steady;
   const isLast = isOver || (fromMs >= endMs + fault.recoverMsMax && !(isSilent && moment.isEarly));
@@ -123,13 +130,13 @@ function maybeSettle(moment: Moment, fault: PlannedFault): Settled[] {
   return [{ say: 'settled', term, id: last.id, isSteady: broken === null, atSwarmMs: Math.round(fromMs), why: broken ?? '' }];
 }
 
-/** The last seconds of which all windows have come. */
+/** Returns the most recent interval for which all windows have arrived. */
 export function stretchToJudge({ steadyOverMs }: Timetable, t0Ms: number, nowMs: number): Stretch {
   const untilMs = nowMs - WINDOW_LAG_MS;
   return { fromMs: Math.max(t0Ms, untilMs - steadyOverMs), untilMs };
 }
 
-/** What an acting coordinator has to say now; the same again until it is in the log. */
+/** Returns the messages that the acting coordinator must append now. It returns the same ones until they are in the log. */
 export function direct(direction: Direction, judged: RecentJudgements, nowMs: number): (Cue | Settled)[] {
   const { state, timetable } = direction;
   const { leader, chain, clock } = state;
@@ -142,7 +149,7 @@ export function direct(direction: Direction, judged: RecentJudgements, nowMs: nu
   if (chain.phase !== 'running') return settled;
   const pages = [...bookOf(state).pages.values()];
   const byHand = pages.filter(({ isByHand, cue }) => isByHand && cue === null).map((page) => cueOf(moment, page, nowMs, null));
-  // Nothing more is broken by itself on top of what could not be healed.
+  // No further faults are scheduled automatically while one could not be healed.
   const isStuck = pages.some(({ nodes }) => [...nodes.values()].some((said) => said.at(-1)?.outcome.is === 'stuck'));
   return [...settled, ...byHand, ...(isStuck ? [] : timetable.faults.flatMap((fault) => maybeCue(moment, fault)))];
 }

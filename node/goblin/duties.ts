@@ -1,5 +1,6 @@
-// A node's own part: which cues it carries out, which it turns down, and when it heals before the time. A fault is begun
-// once, on time, under a lease and while the load runs; it ends with any of these, and at the operator's word.
+// A node's side of fault injection: which dispatches it executes, which it rejects, and when it heals early. A fault
+// starts at most once, on time, under a valid lease and while the load is running. It is healed when the lease or the
+// load ends, or on the operator's command.
 
 import { knowsSwarmTime } from '../core/clock.ts';
 import type { NodeState } from '../core/state.ts';
@@ -9,13 +10,13 @@ import { isFor, surroundingsOf } from './cast.ts';
 import type { Outcome, Task } from './types.ts';
 import type { Cue } from './words.ts';
 
-/** A cue that is heard later than this after its moment would break things when nobody expects it. */
+/** A dispatch that arrives later than this after its start time is rejected, because the fault would occur unexpectedly. */
 const LATE_MS_MAX = 5000;
 
-/** Of this process: one that is started again begins with none. */
+/** State of this process only. A restarted process begins with none. */
 export interface Duties {
   readonly taken: Set<string>;
-  /** Names of the faults that are with the hands and were not told to heal, by id. */
+  /** By injection ID: the names of the faults that were passed to the executor and not yet ordered to heal. */
   readonly open: Map<string, string>;
   readonly heals: Set<string>;
 }
@@ -27,28 +28,28 @@ export type Duty =
   | { readonly do: 'heal'; readonly id: string; readonly why: string }
   | { readonly do: 'tell'; readonly id: string; readonly outcome: Outcome };
 
-const BY_OPERATOR = 'the operator said heal';
+const BY_OPERATOR = 'the operator requested healing';
 
 function whyNone({ chain, leave }: NodeState): string | null {
-  if (leave !== 'no') return 'this node leaves';
+  if (leave !== 'no') return 'this node is leaving';
   return chain.phase === 'running' ? null : 'the load has ended';
 }
 
 function whyNot(state: NodeState, page: Page, lateMs: number, nowMs: number): string | null {
   const { config, coordinator } = state;
   const isMeant = page.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFor(page.fault, config);
-  if (!isMeant) return 'the operator did not mean this node';
+  if (!isMeant) return "this node does not match the fault's host selection";
   if ([...bookOf(state).heals.values()].some((heal) => isHealedBy(page, heal))) return BY_OPERATOR;
   if (lateMs > Math.min(LATE_MS_MAX, page.fault.forMs || LATE_MS_MAX))
-    return `this node heard of it ${Math.ceil(lateMs / 1000)} s too late`;
-  return whyNone(state) ?? (nowMs < faultLeaseUntilMs(state) ? null : 'this node does not hear the coordinator');
+    return `this node received the dispatch ${Math.ceil(lateMs / 1000)} s too late`;
+  return whyNone(state) ?? (nowMs < faultLeaseUntilMs(state) ? null : 'this node has lost contact with the coordinator');
 }
 
 function take(state: NodeState, page: Page, cue: Cue, nowMs: number): Duty[] {
   const { id, fault } = page;
   const before = page.nodes.get(state.config.self)?.at(-1)?.outcome.is;
-  // Of an earlier life of this node, which does not come up before its journal is clear.
-  if (before === 'applied') return [{ do: 'tell', id, outcome: { is: 'healed', why: 'this node was started again' } }];
+  // Applied by an earlier process of this node. A node starts only after its journal has been healed.
+  if (before === 'applied') return [{ do: 'tell', id, outcome: { is: 'healed', why: 'this node was restarted' } }];
   if (before !== undefined) return [];
   const atMs = cue.atSwarmMs - state.clock.offsetMs;
   const why = whyNot(state, page, nowMs - atMs, nowMs);
@@ -67,7 +68,7 @@ function healings(state: NodeState, { open, heals }: Duties): Duty[] {
   });
 }
 
-/** What is new since it was last asked. `nowMs` is the node's own clock. */
+/** Returns the actions that have become due since the last call. `nowMs` is on the node's own clock. */
 export function dutiesOf(state: NodeState, duties: Duties, nowMs: number): Duty[] {
   const due = healings(state, duties);
   if (!knowsSwarmTime(state.clock)) return due;

@@ -1,19 +1,22 @@
-// The contract between Goblin, which is pure, and what really breaks things: a scout's host, the callers' lines, the node
-// itself.
+// The interface between the pure fault scheduler (Goblin) and the components that apply faults: to a scout's host, to
+// the endpoints' links, or to the node itself.
 
 import type { Fault } from '../plan/fault-types.ts';
 import type { Outcome, Surroundings, Task } from './types.ts';
 
-/** What carries faults out on one node. Nothing here rejects or throws. */
+/** Applies faults on one node. No method throws or rejects. */
 export interface Hands {
-  /** Why it would be refused here, with what to do; null when it would not. Changes nothing. */
+  /** Returns why this node would reject the fault, with a hint, or null if it would accept it. Changes nothing. */
   refusal(fault: Fault, surroundings: Surroundings): Promise<string | null>;
-  /** Tells `refused` or `stuck`, or `applied` and then `healed` or `stuck`; each with its moment on the monotonic clock. */
+  /**
+   * Applies the fault. Reports `refused` or `stuck`, or else `applied` followed by `healed` or `stuck`, each with its
+   * time on the monotonic clock.
+   */
   carryOut(task: Task, tell: (outcome: Outcome, atMs: number) => void): void;
-  /** Before its time. One that is not applied yet is refused. */
+  /** Heals a fault early. A fault that has not been applied yet is reported as refused. */
   heal(id: string, why: string): void;
-  /** Faults may last until this moment of the monotonic clock; it moves on with each answer of the coordinator. */
+  /** Extends the lease: faults may last until this time on the monotonic clock. Called for each response from the coordinator. */
   renew(untilMs: number): void;
-  /** Heals everything. */
+  /** Heals all faults. */
   close(): Promise<void>;
 }

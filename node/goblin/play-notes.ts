@@ -1,5 +1,5 @@
-// Faults as lines of a run's events, and with them as bands over its charts: from when the first host applied one until
-// the last had healed it. Every node makes them from its own log.
+// Turns fault injections into run events, which also appear as bands on the charts. A band lasts from when the first
+// host applied the fault until the last one healed it. Every node derives the events from its own copy of the log.
 
 import type { Note, SpanMark } from '../report/notes.ts';
 import { formatDuration } from '../report/units.ts';
@@ -16,10 +16,10 @@ function namesOf(hosts: readonly PlayHost[]): string {
 const TROUBLES = [
   ['refused', 'warning', 'is refused by'],
   ['stuck', 'error', 'COULD NOT BE HEALED on'],
-  ['unconfirmed', 'warning', 'is not heard of any more from'],
+  ['unconfirmed', 'warning', 'has no confirmation of healing from'],
 ] as const;
 
-/** All that can be said of it by now, each under a key by which it is said once. */
+/** Returns all events of an injection so far, each under a key that is used to emit it only once. */
 export function notesOf(play: Play, nowSwarmMs: number): Map<string, Note> {
   const { id, name, round, hosts, skipped, settled, forMs } = play;
   const notes = new Map<string, Note>();
@@ -49,7 +49,7 @@ export function notesOf(play: Play, nowSwarmMs: number): Map<string, Note> {
   return notes;
 }
 
-/** For the live board; null while nothing is broken. */
+/** Describes the active faults for the live dashboard, or returns null if there are none. */
 export function brokenNow(plays: readonly Play[], nowSwarmMs: number): string | null {
   const lines = plays.flatMap(({ name, hosts, dueSwarmMs, forMs }) => {
     const on = (state: PlayHost['state']): PlayHost[] => hosts.filter((host) => host.state === state);

@@ -1,5 +1,5 @@
-// The book as people see it: each time that a fault was due, with what became of it on each host. Status, notes and
-// the report are made of this.
+// Presents the fault state as a list of injections, each with its outcome on every host. The status, the events and the
+// report are built from this list.
 
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
@@ -48,7 +48,10 @@ export function playOf(state: NodeState, { id, fault, isByHand, round, when, cue
   };
 }
 
-/** By their times, those that have not come last. `isRunOver`: who has not said that it healed will not any more. */
+/**
+ * Returns the injections in time order, with pending ones last. With `isRunOver`, a host that has not reported healing
+ * is marked as unconfirmed.
+ */
 export function playsOf(state: NodeState, isRunOver = false): Play[] {
   const dueMs = ({ cue }: Page): number => cue?.atSwarmMs ?? Number.MAX_SAFE_INTEGER;
   return [...bookOf(state).pages.values()]
@@ -59,7 +62,7 @@ export function playsOf(state: NodeState, isRunOver = false): Play[] {
 
 export const wasApplied = ({ hosts }: Play): boolean => hosts.some(({ appliedSwarmMs }) => appliedSwarmMs !== null);
 
-/** When the last host was done with it; null while it is to come, or lasts. Of a silent host only the plan is known. */
+/** Returns when the last host finished, or null if the injection is pending or active. For a silent host, the planned end is used. */
 export function endOf({ dueSwarmMs, forMs, hosts }: Play): number | null {
   if (dueSwarmMs === null || hosts.some(isOpen)) return null;
   const ends = hosts.map(({ state, healedSwarmMs }) => healedSwarmMs ?? dueSwarmMs + (state === 'refused' ? 0 : forMs));

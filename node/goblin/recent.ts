@@ -1,5 +1,6 @@
-// Thresholds over the last seconds instead of the whole run: for the steady state, and for faults that wait for a
-// threshold. Windows are kept for so long, with the series that are asked for, and judged by the code that judges a run.
+// Evaluates thresholds over the last few seconds instead of the whole run, for the steady state and for faults that
+// wait for a threshold. Only recent windows and the required series are kept. The evaluation code is the same as for a
+// whole run.
 
 import type { NodeId } from '../core/messages.ts';
 import type { Timetable } from '../plan/fault-types.ts';
@@ -11,23 +12,23 @@ import { evaluateThresholds } from '../report/threshold-eval.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import { formatDuration, formatMeasured } from '../report/units.ts';
 
-/** From the beginning of a window until the coordinator has it: its second, and the wait for the next status report. */
+/** Time from the start of a window until the coordinator has it: its one second, plus the wait for the next status report. */
 export const WINDOW_LAG_MS = 2500;
 
 export interface Judgement {
-  /** The first threshold that does not hold, with what was seen; null = all do. */
+  /** The first threshold that is not met, with the observed value, or null if all are met. */
   readonly broken: string | null;
-  /** Nothing is against them but that samples are missing. */
+  /** True if the only problem is missing samples. */
   readonly isSilent: boolean;
 }
 
-/** Of swarm time. The windows that began in it count. */
+/** An interval of swarm time. It covers the windows that start within it. */
 export interface Stretch {
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-/** All that the director asks of the statistics. */
+/** All metric results that the dispatcher needs. */
 export interface RecentJudgements extends Stretch {
   readonly steady: Judgement;
   /** By the name of the fault that waits for the thresholds. */
@@ -44,7 +45,7 @@ const HOLDS: Judgement = { broken: null, isSilent: false };
 const triggersOf = ({ faults }: Timetable): (readonly [string, readonly Threshold[]])[] =>
   faults.flatMap(({ name, when }) => (when.kind === 'after-thresholds' ? [[name, when.thresholds] as const] : []));
 
-/** The answer for a timetable that has no thresholds to judge; null for any other. */
+/** Returns the result for a fault schedule without thresholds, or null for any other. */
 export const judgeWithoutWindows = (timetable: Timetable, stretch: Stretch): RecentJudgements | null =>
   timetable.steady.length === 0 && triggersOf(timetable).length === 0 ? { ...stretch, steady: HOLDS, triggers: new Map() } : null;
 

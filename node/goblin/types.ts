@@ -1,34 +1,38 @@
-// Goblin: faults as the swarm sees them. The operator signs what may be broken, the coordinator says when and on which
-// nodes, and each of these says what it did. All three are entries of the log, so every node, a successor and a report
-// know the same. What a fault does to a host is node/faults; who keeps it from lasting is node/scout.
+// Types of the fault scheduler (Goblin). The operator signs which faults are permitted, the coordinator dispatches them
+// to nodes, and each node reports its outcome. All three are entries in the replicated log, so every node, a new
+// coordinator and the report see the same state. The fault types define the changes to a host, and the scout ensures
+// that they are undone.
 
 import type { NodeId } from '../core/messages.ts';
 import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
 
-/** In the field `fault` of an operator's order. */
+/** The `fault` field of an operator command. */
 export type FaultOrder =
-  /** Given with the manifest, for each fault of the scenario. */
+  /** Permits a fault of the scenario. Sent with the manifest. */
   | { readonly do: 'permit'; readonly fault: Fault; readonly search: FaultSearch | null; readonly when: string }
-  /** Now, whatever the steady state is: a fault of the scenario by its name, or a new one. `id` is random. */
+  /** Injects a fault immediately, regardless of the steady state: either a fault of the scenario by name, or a new one. `id` is random. */
   | { readonly do: 'break'; readonly id: string; readonly fault: string | Fault }
-  /** Ends what has been cued so far: the faults of this name, or all. */
+  /** Heals the faults dispatched so far: those with this name, or all if it is null. */
   | { readonly do: 'heal'; readonly id: string; readonly name: string | null };
 
 export type Outcome =
   | { readonly is: 'applied'; readonly touched: readonly string[] }
-  /** Nothing was changed, or what was is back. */
+  /** Nothing was changed, or the changes were rolled back. */
   | { readonly is: 'refused'; readonly why: string }
-  /** Verified. `why`: when it was before its time. */
+  /** Healing was verified. `why` is set if the fault was healed early. */
   | { readonly is: 'healed'; readonly why?: string }
-  /** `commands`: for a shell on that host, as root. */
+  /** Healing failed. `commands` are shell commands that heal the host when run there as root. */
   | { readonly is: 'stuck'; readonly why: string; readonly commands: readonly string[] };
 
-/** One node's part in a play. */
+/** The state of an injection on one node. */
 export interface PlayHost {
   readonly node: NodeId;
   readonly name: string;
   readonly labels: Labels;
-  /** unconfirmed: the node was lost before it had said that it healed; its watchdog does that without it. */
+  /**
+   * `cued`: dispatched but not yet applied. `unconfirmed`: the node was lost before it reported healing, which its
+   * watchdog performs without it.
+   */
   readonly state: 'cued' | Outcome['is'] | 'unconfirmed';
   readonly appliedSwarmMs: number | null;
   readonly healedSwarmMs: number | null;
@@ -37,53 +41,53 @@ export interface PlayHost {
   readonly commands: readonly string[];
 }
 
-/** One time that a fault was due. */
+/** One injection of a fault. */
 export interface Play {
-  /** Of a fault by hand, the id of its order. */
+  /** For a manual injection, the ID of its command. */
   readonly id: string;
   readonly name: string;
   readonly type: string;
   readonly text: string;
-  /** As the timetable says them; `when` is empty by hand. */
+  /** Formatted as in the fault schedule. `when` is empty for a manual injection. */
   readonly when?: string;
   readonly where?: string;
   readonly isByHand: boolean;
-  /** Of a search, from 1; else null. */
+  /** Round of a search, starting at 1, or null. */
   readonly round: number | null;
-  /** Null = its time has not come, or never came. */
+  /** Null if the injection has not been dispatched. */
   readonly dueSwarmMs: number | null;
   readonly forMs: number;
-  /** Why nobody was told to. */
+  /** Why the injection was not dispatched to any node. */
   readonly skipped: { readonly cause: 'unsteady' | 'nobody'; readonly why: string } | null;
   readonly hosts: readonly PlayHost[];
-  /** Of the steady state afterwards; null = there is none, or the run ended before it was known. */
+  /** Whether the steady state returned afterwards. Null if none is defined or the run ended first. */
   readonly settled: { readonly isSteady: boolean; readonly atSwarmMs: number; readonly why: string } | null;
 }
 
 export interface Peer {
   readonly labels: Labels;
-  /** IP addresses, without those of loopback. */
+  /** IP addresses, excluding loopback. */
   readonly addresses: readonly string[];
 }
 
-/** What a node knows of the others when it is to break something. */
+/** Information about the swarm that a node needs to apply a fault. */
 export interface Surroundings {
   readonly runId: string;
   readonly labels: Labels;
-  /** The other scouts, and the load nodes. */
+  /** The other scouts and the load nodes. */
   readonly peers: readonly Peer[];
-  /** TCP ports at which nodes of the swarm listen: connections to them must live through every fault. */
+  /** TCP addresses on which swarm nodes listen. Connections to them must survive every fault. */
   readonly lifelines: readonly { readonly address: string; readonly port: number }[];
 }
 
 export interface Task {
-  /** Letters, digits and dashes; once in a run. */
+  /** Letters, digits and dashes. Unique within a run. */
   readonly id: string;
-  /** With the length of this round. */
+  /** The fault, with the duration of this round. */
   readonly fault: Fault;
-  /** On this machine's monotonic clock, about two seconds ahead. */
+  /** Start time on this machine's monotonic clock, about two seconds ahead. */
   readonly atMs: number;
-  /** From the run's seed and the fault's name: the same on all nodes. */
+  /** Derived from the run's seed and the fault's name, so it is the same on all nodes. */
   readonly seed: number;
   readonly surroundings: Surroundings;
 }

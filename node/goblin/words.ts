@@ -1,5 +1,5 @@
-// What nodes say about faults in the log, and the shapes by which it is read. To the core and the wire all of it is
-// opaque; what does not have its shape here is ignored by every node alike.
+// The fault messages that nodes append to the replicated log, and their validators. They are opaque to the core and to
+// the wire format. Every node ignores a message that fails validation.
 
 import type { NodeId } from '../core/messages.ts';
 import { FAULT_BOUNDS, type Fault } from '../plan/fault-types.ts';
@@ -21,7 +21,7 @@ import {
 } from '../wire/shape-check.ts';
 import type { FaultOrder, Outcome, Play } from './types.ts';
 
-/** Of the coordinator: these nodes, then. Nobody, when it is skipped. */
+/** The coordinator's dispatch of a fault to these nodes at this time. `nodes` is empty if the injection is skipped. */
 export interface Cue {
   readonly say: 'cue';
   readonly term: number;
@@ -34,10 +34,13 @@ export interface Cue {
 
 export type Settled = { readonly say: 'settled'; readonly term: number; readonly id: string } & NonNullable<Play['settled']>;
 
-/** Of a scout, again whenever it knows more: which of the scenario's faults it would refuse, and why. */
+/**
+ * A scout's preflight report: which of the scenario's faults it would reject, and why. It is sent again whenever the
+ * scout learns of more faults or scouts.
+ */
 export interface Answer {
   readonly say: 'answer';
-  /** How many faults, and how many other scouts, it knew of. */
+  /** Number of faults and of other scouts that the scout knew of. */
   readonly faults: number;
   readonly scouts: number;
   readonly refusals: readonly { readonly name: string; readonly why: string }[];
@@ -52,7 +55,7 @@ export interface Done {
 
 export type Word = Cue | Settled | Answer | Done | { readonly say: 'here'; readonly addresses: readonly string[] };
 
-/** As much as an entry takes. */
+/** The maximum size of a log entry. */
 const text = textOf(64 * 1024);
 const texts = listOf(text, 10_000);
 const id: Shape = (value) => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
@@ -109,7 +112,7 @@ export const isWord = (value: unknown): value is Word => word(value);
 const TEXT_LENGTH_MAX = 2000;
 const TEXTS_MAX = 50;
 
-/** An entry that others cannot take would cut its author's log off there; what programs print has any length. */
+/** Truncates text such as program output. An entry that other nodes reject would block all later entries of its author. */
 export const clipped = (sentence: string): string => sentence.slice(0, TEXT_LENGTH_MAX).toWellFormed();
 
 export function fitForLog(told: Outcome): Outcome {

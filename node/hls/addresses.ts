@@ -1,18 +1,18 @@
-// Where a playlist's references lead for one viewer. Playlists are shared as they were written; where one came from, and
-// with it the values of its variables (RFC 8216bis, 4.3), differ from viewer to viewer.
+// Resolves the URIs of a playlist for one viewer. Parsed playlists are shared between viewers, but the playlist's own
+// URL, and therefore the values of its variables (RFC 8216bis, 4.3), can differ per viewer.
 
 import type { Place } from '../http/types.ts';
 import { resolveLocation } from '../http/url.ts';
 import type { Variable } from './playlist-types.ts';
 
-/** What the references of one playlist are read by. */
+/** The base URL and variable values for resolving the URIs of one playlist. */
 export interface Base {
   readonly place: Place;
   readonly values: ReadonlyMap<string, string>;
 }
 
 const NO_VALUES: Base['values'] = new Map();
-/** Put into one address: no server takes more, and a long value named many times would fill the memory. */
+/** Maximum characters substituted into one URI. No server accepts more, and a long value referenced many times would exhaust memory. */
 const VALUE_CHARACTERS_MAX = 32 * 1024;
 
 export function baseOf(place: Place, variables: readonly Variable[], main: Base | null): Base {
@@ -27,7 +27,7 @@ export function baseOf(place: Place, variables: readonly Variable[], main: Base 
   return { place, values };
 }
 
-/** Undefined when it is no web address. */
+/** Substitutes variables and resolves the URI. Returns undefined if the result is not an HTTP(S) URL. */
 export function locate({ place, values }: Base, uri: string): Place | undefined {
   if (values.size === 0) return resolveLocation(place, uri);
   let characters = 0;
@@ -41,7 +41,7 @@ export function locate({ place, values }: Base, uri: string): Place | undefined 
 
 export const queryOf = ({ path }: Place): string => (path.includes('?') ? path.slice(path.indexOf('?') + 1) : '');
 
-/** Adds the names that are not there yet: one that stands twice breaks a signature. */
+/** Appends the query parameters that the URL does not have yet. A duplicate parameter would invalidate a signed URL. */
 export function withQuery(place: Place, query: string): Place {
   const { origin, path } = place;
   if (query === '') return place;
@@ -51,7 +51,7 @@ export function withQuery(place: Place, query: string): Place {
   return { origin, path: [path, ...query.split('&').filter((pair) => !names.includes(nameOf(pair)))].join('&') };
 }
 
-/** For messages: behind the path stand tokens. */
+/** Removes the query for use in messages, because it may contain tokens. */
 export const withoutQuery = (uri: string): string => uri.replace(/\?.*/s, '');
 
 export const shown = ({ origin, path }: Place): string => origin + withoutQuery(path);

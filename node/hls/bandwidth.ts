@@ -1,12 +1,12 @@
-// How fast a viewer's line is, as players estimate it: two moving averages of what single loads came to, a quick one and
-// a slow one, and the lower of them counts. So it falls at once and rises with patience. The half-lives and what stands
-// for a line that nothing has come over yet are those of hls.js 1.7, as its users see the same stream then.
+// Estimates a viewer's bandwidth for ABR, as hls.js does: the lower of a fast and a slow exponentially weighted moving
+// average of download throughput. The estimate therefore falls quickly and rises slowly. The half-lives and initial
+// values are those of hls.js 1.7, so that the same renditions are selected.
 
 const FAST_HALF_LIFE_S = 3;
 const SLOW_HALF_LIFE_S = 9;
 const FIRST_BYTE_MS_ASSUMED = 100;
 const WEIGHT_ENOUGH = 0.001;
-/** Loads over in no time say nothing exact. */
+/** Very short downloads give imprecise throughput samples. */
 const LOAD_MS_MIN = 50;
 
 class MovingAverage {
@@ -39,7 +39,7 @@ export class Bandwidth {
     this.#assumedBps = assumedBps;
   }
 
-  /** Something was loaded: how long its first byte took, and all of it. */
+  /** Adds a download, with its time to first byte and its total duration. */
   add(bytes: number, firstByteMs: number, totalMs: number): void {
     const seconds = firstByteMs / 1000;
     this.#firstByte.add(Math.SQRT2 * Math.exp(-(seconds ** 2) / 2), Math.max(5, firstByteMs));
@@ -50,7 +50,7 @@ export class Bandwidth {
     this.#slow.add(loadS, (8 * bytes) / loadS);
   }
 
-  /** The line turned out to be another one. */
+  /** Discards the throughput history and starts from a new estimate. */
   restart(assumedBps: number): void {
     this.#fast = new MovingAverage(FAST_HALF_LIFE_S);
     this.#slow = new MovingAverage(SLOW_HALF_LIFE_S);

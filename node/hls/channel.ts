@@ -1,50 +1,50 @@
-// What a player needs of the network: one thing loaded at a time, with the times that its estimates are made of. A player
-// has a channel for playlists and one for media, because it loads both at once. http-channel.ts is the real one; tests
-// have a line that is reckoned.
+// The player's interface to the network. A loader downloads one resource at a time and reports the timings for
+// bandwidth estimation. A player has one loader for playlists and one for media, because it loads both concurrently.
+// http-loader.ts is the real implementation; tests use a simulated link.
 
 import type { Place } from '../http/types.ts';
 import type { ByteRange } from './playlist-types.ts';
 
-/** Names of requests, as the table by request has them. */
+/** Request names, as shown in the per-request table. */
 export type RequestName = 'playlist' | 'playlist, held' | 'segment' | 'part' | 'audio segment' | 'subtitles' | 'init' | 'key';
 
 export interface Wish {
   readonly name: RequestName;
   readonly place: Place;
   readonly range: ByteRange | null;
-  /** The answer is read; else its bytes are counted and dropped. */
+  /** True if the body is kept. Otherwise its bytes are counted and discarded. */
   readonly isRead: boolean;
   readonly dueMs: number;
   readonly timeoutMs: number;
-  /** Until the answer begins, when that is less. */
+  /** Timeout for the first byte, if shorter than `timeoutMs`. */
   readonly firstByteMsMax?: number;
-  /** Sound or pictures that are not encrypted: a text in their place can be told. */
+  /** True for unencrypted audio or video, where a text response can be detected as an error. */
   readonly isClear?: boolean;
 }
 
 export interface Loaded {
-  /** `cut`: by giveUp(), or the viewer is leaving. */
+  /** `cut`: aborted by abort(), or because the viewer is leaving. */
   readonly ended: 'ok' | 'failed' | 'cut';
-  /** 0 without an answer. */
+  /** 0 if there was no response. */
   readonly status: number;
   readonly bytes: number;
-  /** From when it was sent. */
+  /** Measured from sending the request. */
   readonly firstByteMs: number;
   readonly totalMs: number;
   readonly endMs: number;
-  /** Where the answer came from in the end. */
+  /** The final URL, after redirects. */
   readonly place: Place;
-  /** How old the answer was already, as a cache says. */
+  /** Value of the Age header, in seconds. */
   readonly ageS: number;
-  /** Valid until the next wish. */
+  /** Valid until the next request. */
   readonly text: () => string;
   readonly content: () => Uint8Array;
 }
 
 export interface Channel {
   readonly get: (wish: Wish) => Promise<Loaded>;
-  /** Of what is on its way: bytes so far, and how long the first took. */
+  /** Returns the bytes received so far and the time to first byte of the current request. */
   readonly progress: () => { readonly bytes: number; readonly firstByteMs: number };
-  /** Nobody wants it any more. */
+  /** Aborts the current request. */
   readonly giveUp: () => void;
 }

@@ -1,4 +1,5 @@
-// A wait that ends at its time or when somebody wakes it, whichever is first. One of a kind at a time.
+// A sleep that ends at its deadline or when `wake` is called, whichever comes first. An instance supports one sleep at
+// a time.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 
@@ -11,7 +12,7 @@ export class Doze {
     this.#clock = clock;
   }
 
-  /** Infinity: until somebody wakes it. */
+  /** With Infinity, sleeps until `wake` is called. */
   until(atMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#resolve = resolve;

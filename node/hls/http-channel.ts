@@ -1,5 +1,5 @@
-// A player's channel over HTTP: each wish is a GET with the viewer's own headers and cookies. What every request came to
-// is counted, and told when it failed.
+// The player's HTTP loader. Each load is a GET with the viewer's headers and cookies. The loader records metrics for
+// every request and reports failures.
 
 import type { ReportError } from '../base/error-fields.ts';
 import { HttpClient } from '../http/client.ts';
@@ -18,9 +18,9 @@ import type { HlsSeries } from './metrics.ts';
 export interface Viewer {
   readonly transport: Transport;
   readonly cookies: CookieJar;
-  /** Names and values alternately. */
+  /** Header names and values, alternating. */
   readonly fields: readonly string[];
-  /** The stream's own origin gets these instead: a login in the address is for nobody else. */
+  /** Header fields for the stream's own origin, used instead of `fields`. Credentials in the URL must not be sent to other origins. */
   readonly home: { readonly origin: string; readonly fields: readonly string[] };
   readonly series: HlsSeries;
   readonly line: SlowLine | null;
@@ -68,12 +68,15 @@ export class HttpChannel implements Channel {
     const flaw = flawOf(wish, answer, isPlaylist);
     const isOk = answer.ended === 'answered' && isContent(status) && flaw === null;
     const ended = isOk ? 'ok' : answer.ended === 'interrupted' ? 'cut' : 'failed';
-    // Players get by with it, at many times the bytes.
+    // Players tolerate an ignored Range header, but download many times the bytes.
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
     if (ended !== 'cut') series.request(name, answer, isOk && !isRangeIgnored);
     if (ended === 'failed') this.#complain(name, answer, flaw);
     if (isRangeIgnored)
-      this.#complain(name, answer, { cause: 'range-ignored', why: `${range.length} bytes were asked for, and all ${bodyBytes} came` });
+      this.#complain(name, answer, {
+        cause: 'range-ignored',
+        why: `requested ${range.length} bytes, but received the whole resource of ${bodyBytes}`,
+      });
     return {
       ended,
       status,
@@ -92,11 +95,11 @@ export class HttpChannel implements Channel {
     const { home } = this.#viewer;
     const { fields } = place.origin === home.origin ? home : this.#viewer;
     if (range !== null) return [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
-    // Media are looked into as they come.
+    // Media bodies are inspected as received, so they are requested without compression.
     return (isRead && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
   }
 
-  /** A recording's playlist may have megabytes, and its viewer stays for hours. */
+  /** Releases the body, because a VOD playlist can be megabytes long and its viewer stays for hours. */
   #read(answer: HttpAnswer): string {
     const text = answer.text();
     this.#client.forgetBody();
@@ -127,7 +130,7 @@ export class HttpChannel implements Channel {
     if (answer.ended === 'refused') {
       const { origin } = answer.request;
       series.error('target-refused');
-      return fail('target-refused', `${name}: the stream leads to ${origin}, which is not among the run's targets: list it there`);
+      return fail('target-refused', `${name}: the stream refers to ${origin}, which is not among the run's targets: add it to them`);
     }
     const what = `${name} ${withoutQuery(answer.request.path).slice(0, PATH_CHARACTERS)}`;
     const { side, cause, example, fields } =
@@ -147,22 +150,25 @@ interface Flaw {
 
 const isContent = (status: number): boolean => status === 200 || status === 206;
 
-/** What is wrong with an answer beyond what its status says. */
+/** Detects errors in a response that its status does not show. */
 function flawOf({ name, isRead, isClear }: Wish, answer: HttpAnswer, isPlaylist: boolean): Flaw | null {
   const { ended, status, redirects, bodyBytes } = answer;
   if (ended === 'timeout' && status !== 0) {
-    return { cause: 'timeout', why: `${bodyBytes} bytes, and no end within ${Math.round(answer.endMs - answer.dueMs)} ms` };
+    return {
+      cause: 'timeout',
+      why: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(answer.endMs - answer.dueMs)} ms`,
+    };
   }
   if (ended !== 'answered') return null;
   if (REDIRECTS.has(status) && redirects >= REDIRECTS_MAX) return { cause: 'redirect-limit', why: `more than ${REDIRECTS_MAX} redirects` };
   if (!isContent(status)) return null;
   if (isRead && answer.bodyProblem !== null) return { cause: 'body-unreadable', why: answer.bodyProblem };
-  // Subtitles are empty while nobody speaks.
+  // Subtitle segments are empty when there is no speech.
   if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty response' };
-  return isClear === true && isPage(answer) ? { cause: 'not-media', why: `a page of ${bodyBytes} bytes` } : null;
+  return isClear === true && isPage(answer) ? { cause: 'not-media', why: `an HTML page of ${bodyBytes} bytes` } : null;
 }
 
-/** By its beginning where that can be seen: servers give media all sorts of types. */
+/** Uses the first byte where possible, because servers label media with many different content types. */
 const isPage = ({ leadByte, headers }: HttpAnswer): boolean =>
   headers['content-encoding'] === undefined ? leadByte === '<'.charCodeAt(0) : /^text\/html/i.test(headers['content-type'] ?? '');
 

@@ -1,12 +1,12 @@
-// Looks into what one viewer in many loads: whether segments are media at all, as long as their playlist says, and go on
-// where the one before ended. Encrypted ones stay closed.
+// Verifies the segments of a sample of viewers: that they are media, have the duration that the playlist declares, and
+// continue where the previous segment ended. Encrypted segments are not inspected.
 
 import type { Recorder } from '../report/stats-types.ts';
 import { isPackedAudio, mediaTimes, scalesIn } from '../wire/media-times.ts';
 import { withoutQuery } from './addresses.ts';
 import type { Piece } from './timeline.ts';
 
-/** Of its length, and in seconds: what players do not notice. */
+/** Tolerances that players do not notice: a fraction of the duration, and an absolute value in seconds. */
 const LENGTH_SHARE = 0.25;
 const SLIP_S = 0.5;
 
@@ -20,7 +20,7 @@ export interface InspectorInit {
 export class Inspector {
   readonly #init: InspectorInit;
   #scales: ReadonlyMap<number, number> = new Map();
-  /** Where the last piece ended, on the stream's clock and on the viewer's. */
+  /** End of the last segment, in media time (`toS`) and on the playlist's timeline (`endS`). */
   #last: { readonly toS: number; readonly endS: number } | null = null;
 
   constructor(init: InspectorInit) {
@@ -41,12 +41,16 @@ export class Inspector {
     const { fromS, toS } = times;
     const playsS = toS - fromS;
     const isRight = Math.abs(playsS - durationS) <= Math.max(SLIP_S, durationS * LENGTH_SHARE);
-    this.#check('segment length', isRight, () => `${uri} plays ${playsS.toFixed(2)} s, and its playlist says ${durationS}`);
+    this.#check('segment length', isRight, () => `${uri} lasts ${playsS.toFixed(2)} s, but its playlist declares ${durationS}`);
     const last = this.#last;
-    // After a jump, or where the stream says that its clock begins anew, nothing goes on.
+    // Continuity is not checked after a seek or a discontinuity.
     if (last !== null && !isBreak && Math.abs(last.endS - startS) < SLIP_S) {
       const gapS = fromS - last.toS;
-      this.#check('segment goes on', Math.abs(gapS) <= SLIP_S, () => `${uri} begins ${gapS.toFixed(2)} s after the end of the one before`);
+      this.#check(
+        'segment goes on',
+        Math.abs(gapS) <= SLIP_S,
+        () => `${uri} starts ${gapS.toFixed(2)} s after the end of the previous segment`,
+      );
     }
     this.#last = { toS, endS: startS + durationS };
   }

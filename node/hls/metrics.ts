@@ -1,31 +1,36 @@
-// What viewers of a stream feel, and what their players asked for. Series are resolved once a group.
+// Metrics of HLS viewers: quality of experience, and the requests of their players. The series are resolved once per group.
 
 import type { SocketFigures } from '../http/sockets.ts';
 import type { HttpAnswer } from '../http/types.ts';
 import type { MetricDeclaration, Recorder } from '../report/stats-types.ts';
 
 export const hlsMetrics = [
-  { name: 'hls_first_frame', kind: 'trend', unit: 'ms', help: 'from when a viewer was due until there was a picture' },
-  { name: 'hls_stalled', kind: 'rate', unit: 'percent', help: 'share of the viewing time in which the picture stood still' },
-  { name: 'hls_stall_duration', kind: 'trend', unit: 'ms', help: 'how long the picture stood still, each time' },
-  { name: 'hls_latency', kind: 'trend', unit: 'ms', help: 'how far the picture was behind the end of a live stream' },
-  { name: 'hls_bitrate', kind: 'trend', unit: 'bps', help: 'rate of the rendition that a segment was loaded of' },
-  { name: 'hls_switches', kind: 'counter', unit: 'count', help: 'changes to a better or a worse rendition', tags: ['to'] },
-  { name: 'hls_load_share', kind: 'trend', unit: 'percent', help: 'time that loading a segment took, of the time that it plays' },
+  { name: 'hls_first_frame', kind: 'trend', unit: 'ms', help: "startup time: from a viewer's scheduled start to the first frame" },
+  { name: 'hls_stalled', kind: 'rate', unit: 'percent', help: 'rebuffering ratio: fraction of the viewing time spent stalled' },
+  { name: 'hls_stall_duration', kind: 'trend', unit: 'ms', help: 'duration of each stall' },
+  { name: 'hls_latency', kind: 'trend', unit: 'ms', help: 'distance of the playback position from the live edge' },
+  { name: 'hls_bitrate', kind: 'trend', unit: 'bps', help: 'bit rate of the rendition of each loaded segment' },
+  { name: 'hls_switches', kind: 'counter', unit: 'count', help: 'ABR switches to a higher or lower rendition', tags: ['to'] },
+  { name: 'hls_load_share', kind: 'trend', unit: 'percent', help: 'download time of a segment as a fraction of its duration' },
   {
     name: 'hls_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'from when a request was due to the end of its answer',
+    help: 'time from the scheduled start of a request to the end of its response',
     tags: ['name'],
     requests: { by: 'name', failed: 'hls_req_failed' },
   },
-  { name: 'hls_req_failed', kind: 'rate', unit: 'percent', help: 'share of requests that failed', tags: ['name'] },
-  { name: 'hls_cache_hits', kind: 'rate', unit: 'percent', help: 'share of answers that came out of a cache, of those that say so' },
-  { name: 'hls_stale_playlists', kind: 'counter', unit: 'count', help: 'live playlists that brought nothing new when something was due' },
-  { name: 'hls_fell_out', kind: 'counter', unit: 'count', help: 'viewers so far behind that the live stream had dropped what came next' },
-  { name: 'hls_restarts', kind: 'counter', unit: 'count', help: 'players that could not go on and began anew' },
-  { name: 'hls_errors', kind: 'counter', unit: 'count', help: 'what went wrong, by cause', tags: ['cause'] },
+  { name: 'hls_req_failed', kind: 'rate', unit: 'percent', help: 'fraction of requests that failed', tags: ['name'] },
+  { name: 'hls_cache_hits', kind: 'rate', unit: 'percent', help: 'cache hit ratio, among responses that report a cache status' },
+  { name: 'hls_stale_playlists', kind: 'counter', unit: 'count', help: 'live playlist reloads without new segments when some were due' },
+  {
+    name: 'hls_fell_out',
+    kind: 'counter',
+    unit: 'count',
+    help: 'times a viewer fell so far behind that its next segment had left the live playlist',
+  },
+  { name: 'hls_restarts', kind: 'counter', unit: 'count', help: 'player restarts after a fatal error' },
+  { name: 'hls_errors', kind: 'counter', unit: 'count', help: 'errors, by cause', tags: ['cause'] },
   { name: 'hls_connecting', kind: 'trend', unit: 'ms', help: 'time to establish a connection, including TLS' },
   {
     name: 'hls_reqs_resent',
@@ -37,7 +42,7 @@ export const hlsMetrics = [
     name: 'hls_http_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'calls before watching: from due to the end of the answer',
+    help: 'duration of the `before` and `after` requests, from the scheduled start to the end of the response',
     tags: ['name'],
     requests: { by: 'name' },
   },
@@ -96,7 +101,8 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
         requests.set(name, series);
       }
       const { ended, endMs, dueMs, sentMs } = answer;
-      // A refused connection is quick, and no answer; one that breaks later was waited for.
+      // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
+      // waiting time.
       if (ended !== 'refused' && (ended !== 'failed' || !Number.isNaN(sentMs))) series.duration.record(endMs - dueMs);
       series.failed.add(!isOk);
       const isHit = isOk ? fromCache(answer) : null;
@@ -115,7 +121,7 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
 
 const CACHE_FIELDS = ['x-cache', 'cf-cache-status', 'x-cache-status', 'x-proxy-cache'] as const;
 
-/** What the cache nearest to the viewer says: of several the last. Null: nobody says anything. */
+/** Returns whether the cache nearest to the viewer (the last one listed) reports a hit, or null if no header reports a cache status. */
 export function fromCache({ headers }: Pick<HttpAnswer, 'headers'>): boolean | null {
   for (const name of CACHE_FIELDS) {
     const told = headers[name];

@@ -1,46 +1,54 @@
-// What a scenario may say about a stream and how it is watched. Endpoint types that watch one build their own options
-// from these keys.
+// Scenario options for an HLS stream and its player. Endpoint types that play a stream include these fields in their
+// own schemas.
 
 import { z } from 'zod';
 import { linkFields } from '../plan/call-shape.ts';
 import { bitrateShape, durationShape, headersShape, shareShape, thinkShape } from '../plan/option-shapes.ts';
 
 export const streamFields = {
-  url: z.string().min(1).describe('Of the playlist (.m3u8); may hold ${...}.'),
+  url: z.string().min(1).describe('URL of the playlist (.m3u8). May contain ${...}.'),
   headers: headersShape.default({}).describe('Sent with every request.'),
   ...linkFields,
   http2: z.boolean().default(true).describe('Offer HTTP/2 to https:// targets, as browsers do.'),
   quality: z
     .enum(['auto', 'buffer', 'highest', 'lowest'])
     .default('auto')
-    .describe('Which rendition: by line and buffer, as hls.js chooses; by the buffer alone; or always the same.'),
-  lowLatency: z.boolean().default(true).describe('Play parts of segments, where the stream has them.'),
-  buffer: durationShape.optional().describe('Loaded ahead at most. Default: as browsers do, 60 MB or 30 s, whichever is longer.'),
-  audio: z.string().min(1).optional().describe('Language or name of another sound; default: that of the stream.'),
-  subtitles: z.string().min(1).optional().describe('Language or name; default: none.'),
-  keepQuery: z.boolean().default(false).describe("Put the url's own query behind everything that is loaded, as some pages do with tokens."),
+    .describe(
+      'Rendition selection. auto: ABR by bandwidth and buffer, as in hls.js; buffer: by buffer level only; highest or lowest: fixed.',
+    ),
+  lowLatency: z.boolean().default(true).describe('Uses Low-Latency HLS partial segments if the stream has them.'),
+  buffer: durationShape.optional().describe('Maximum forward buffer. The default is that of browsers: 60 MB or 30 s, whichever is longer.'),
+  audio: z
+    .string()
+    .min(1)
+    .optional()
+    .describe("Language or name of an alternate audio rendition. Defaults to the stream's default rendition."),
+  subtitles: z.string().min(1).optional().describe('Language or name of a subtitle rendition. By default, no subtitles are loaded.'),
+  keepQuery: z.boolean().default(false).describe('Appends the query of `url` to every request, as some players do with tokens.'),
   lines: z
     .array(
       z.strictObject({
-        share: shareShape.describe('Of the viewers.'),
-        down: bitrateShape.optional().describe('What their line carries.'),
-        delay: durationShape.optional().describe('So much longer each request takes.'),
+        share: shareShape.describe('Fraction of the viewers that have this link.'),
+        down: bitrateShape.optional().describe('Downstream bandwidth of the link.'),
+        delay: durationShape.optional().describe('Latency added to each request.'),
       }),
     )
     .max(20)
-    .refine((lines) => lines.reduce((sum, { share }) => sum + share, 0) <= 1 + 1e-9, { message: 'the shares are more than 100% together' })
+    .refine((lines) => lines.reduce((sum, { share }) => sum + share, 0) <= 1 + 1e-9, { message: 'the shares add up to more than 100%' })
     .optional()
-    .describe('Viewers behind slow lines. The others have what the generator has.'),
+    .describe('Slow network links for fractions of the viewers. The other viewers are not throttled.'),
   verify: z
     .boolean()
     .default(false)
-    .describe('One viewer in a hundred looks into its segments: are they media, as long as said, without gaps.'),
-  seek: thinkShape.optional().describe('So often the viewer jumps to anywhere in the stream.'),
-  repeat: z.boolean().default(false).describe('A recording that is over is watched again; a live stream that ends is an error.'),
+    .describe('One viewer in a hundred verifies that its segments are media, have the declared duration and leave no gaps.'),
+  seek: thinkShape.optional().describe('Interval between seeks to a random position in the stream.'),
+  repeat: z.boolean().default(false).describe('Replays an on-demand stream when it ends, and treats the end of a live stream as an error.'),
   timeout: durationShape
     .default(20_000)
-    .describe('For playlists and keys; segments may take six times as long, and must begin in half of it.'),
-  restart: thinkShape.optional().describe('How long a viewer whose player gave up waits before it begins anew. Default: 3s.'),
+    .describe(
+      'Timeout for playlists and keys. A segment may take six times as long, but its first byte must arrive within half of this time.',
+    ),
+  restart: thinkShape.optional().describe('Wait before a player restarts after a fatal error. Default: 3s.'),
 };
 
 export type StreamOptions = z.output<z.ZodObject<typeof streamFields>>;

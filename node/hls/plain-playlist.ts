@@ -1,18 +1,18 @@
-// A playlist as the parser library reads it rightly. It throws at tags that players pass over and at titles beyond
-// ASCII, takes an apostrophe for a quotation mark, lets a key of one format replace that of another, and drops what is
-// said of a segment that has only parts so far. So it is given what a player needs, and nothing else.
+// Sanitizes a playlist for the parser library, keeping only the tags that a player needs. The library throws on tags
+// that players ignore and on non-ASCII titles, treats an apostrophe as a quotation mark, lets a key of one format
+// replace that of another, and drops the tags of a segment that so far has only parts.
 
 import type { Variable } from './playlist-types.ts';
 
-/** Address of a segment that is put behind the last: it gets the tags of the one that is still being made. */
+/** URI of a placeholder segment appended after the last one. It receives the tags of the segment that is still being produced. */
 export const OPEN_URI = '\ue001';
-/** Of Unicode's private use area, as the one above. */
+/** Like OPEN_URI, a character from Unicode's private use area. */
 const APOSTROPHE = '\ue000';
 
 const MAIN_TAGS = /^#EXT-X-(STREAM-INF|MEDIA|START):/;
 const MEDIA_TAGS = /^#EXT-X-(TARGETDURATION|MEDIA-SEQUENCE|PLAYLIST-TYPE|ENDLIST|START|SERVER-CONTROL|PART-INF|SKIP)(:|$)/;
 const SEGMENT_TAGS = /^#EXT-X-(BYTERANGE|DISCONTINUITY|KEY|MAP|PROGRAM-DATE-TIME|GAP|PART|PRELOAD-HINT(?=.*TYPE=PART))(:|$)/;
-/** Each viewer goes through them at each reload. */
+/** Limited because every viewer processes the variables on each reload. */
 const VARIABLES_MAX = 100;
 
 export function plainPlaylist(written: string): { readonly text: string; readonly variables: readonly Variable[] } {
@@ -40,7 +40,7 @@ export function plainPlaylist(written: string): { readonly text: string; readonl
   return { text: kept.join('\n'), variables: definitions.map(variableOf) };
 }
 
-/** An attribute of the plain playlist, as it stood in the real one. */
+/** Restores an attribute value of the sanitized playlist to its original form. */
 export const asWritten = (value: string): string => value.replaceAll(APOSTROPHE, "'");
 
 const isKey = (line: string): boolean => line.startsWith('#EXT-X-KEY:');

@@ -1,28 +1,28 @@
-// What a viewer sees, reckoned: a picture that goes on with the clock as long as there is something behind it, stops
-// where that ends, and goes on when more has come. Nothing is decoded. Without I/O: moments come in, and whatever
-// happened up to then is told.
+// Simulates playback without decoding. The position advances with the clock while media is buffered, stalls when the
+// buffer is empty, and resumes when more has loaded. There is no I/O: each call passes the current time, and the events
+// up to that time are reported.
 
 export interface PlaybackSink {
   readonly firstFrame: (atMs: number) => void;
-  /** The picture stood still; told when it goes on, or when nobody waits any more. */
+  /** Reports a stall when playback resumes or the viewer stops. */
   readonly stalled: (forMs: number) => void;
 }
 
-/** As browsers do, go on with little. */
+/** Buffer needed to start or resume. As in browsers, it is small. */
 const ENOUGH_S = 0.1;
-/** Every picture stands for so long. */
+/** Duration of one frame. Shorter stalls are not reported. */
 const FRAME_MS = 40;
 
 export class Playback {
   readonly #sink: PlaybackSink;
   #positionS = 0;
-  /** Up to here there is something to play. */
+  /** End of the buffered range. */
   #readyS = 0;
   #atMs = Number.NaN;
-  /** Since when the picture stands still; NaN while it moves. */
+  /** Start of the current stall, or NaN while playing. */
   #stillMs = Number.NaN;
   #isOver = false;
-  /** Since the last look at them. */
+  /** Time spent playing and stalled since the last call of takeTimes. */
   #movedMs = 0;
   #stoodMs = 0;
 
@@ -38,7 +38,7 @@ export class Playback {
     return !Number.isNaN(this.#stillMs);
   }
 
-  /** Before the first picture: where it will be. Later: a jump, after which the picture stands until there is something. */
+  /** Before the first frame, sets the start position. Later, seeks and stalls until media is buffered at the new position. */
   seek(positionS: number, nowMs: number): void {
     this.#go(nowMs);
     this.#positionS = positionS;
@@ -46,14 +46,14 @@ export class Playback {
     this.#isOver = false;
   }
 
-  /** So much of the stream is missing, and is jumped over: it adds nothing to what there is to play. */
+  /** Skips a gap in the stream. The buffer level does not change. */
   skip(lengthS: number, nowMs: number): void {
     this.#go(nowMs);
     this.#positionS += lengthS;
     this.#readyS += lengthS;
   }
 
-  /** Now, when the picture moves. */
+  /** Returns the start of the current stall, or `nowMs` while playing. */
   stillSinceMs(nowMs: number): number {
     this.#go(nowMs);
     return this.isStill ? this.#stillMs : nowMs;
@@ -64,7 +64,7 @@ export class Playback {
     return this.#positionS;
   }
 
-  /** There is something to play up to here; `isAll`: and nothing more to come. */
+  /** Extends the buffer to `untilS`. `isAll` means that this is the end of the stream. */
   ready(untilS: number, isAll: boolean, nowMs: number): void {
     this.#go(nowMs);
     this.#readyS = Math.max(this.#readyS, untilS);
@@ -77,18 +77,18 @@ export class Playback {
     } else if (this.isStill) this.#goOn(nowMs);
   }
 
-  /** How much there is in front of the picture. */
+  /** Returns the forward buffer, in seconds. */
   aheadS(nowMs: number): number {
     this.#go(nowMs);
     return this.#readyS - this.#positionS;
   }
 
-  /** Everything there was has been seen. */
+  /** Returns true if the stream has been played to its end. */
   isAtEnd(nowMs: number): boolean {
     return this.#isOver && this.hasBegun && this.aheadS(nowMs) < ENOUGH_S;
   }
 
-  /** How long the picture moved and stood since the last call. */
+  /** Returns the time spent playing and stalled since the last call. */
   takeTimes(nowMs: number): { readonly movedMs: number; readonly stoodMs: number } {
     this.#go(nowMs);
     const times = { movedMs: this.#movedMs, stoodMs: this.#stoodMs };
@@ -97,7 +97,7 @@ export class Playback {
     return times;
   }
 
-  /** Nobody looks any more. */
+  /** Stops playback and reports any stall in progress. */
   end(nowMs: number): void {
     this.#go(nowMs);
     if (this.isStill) this.#goOn(nowMs);

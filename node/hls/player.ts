@@ -1,6 +1,6 @@
-// One viewing of a stream: the first playlist, a track for the pictures and one for each alternate that is played beside
-// them, the quality, and the picture as the viewer sees it. It ends when the stream does, when nothing more can be had,
-// or when the viewer leaves. What it learns goes to its sink; nothing here knows HTTP or metrics.
+// A simulated HLS player for one playback of a stream. It loads the first playlist, runs one track for the video and
+// one for each alternate rendition, selects the quality (ABR), and tracks playback. It ends when the stream ends, after
+// a fatal error, or when the viewer leaves. It reports events to its sink and does not depend on HTTP or metrics.
 
 import type { Place } from '../http/types.ts';
 import { type Base, baseOf, shown } from './addresses.ts';
@@ -18,36 +18,36 @@ import { Track, type TrackOwner, type TrackTerms } from './track.ts';
 export type PlayerEnd = 'over' | 'failed' | 'left';
 
 export interface PlayerSink extends PlaybackSink {
-  /** `bps`: of its rendition; `share`: what loading took of its length, null when it was still being made. */
+  /** `bps` is the rendition's bit rate. The second argument is the download time divided by the duration, or null for a preload hint. */
   readonly pieceLoaded: (bps: number, share: number | null) => void;
-  /** What is loaded, for who looks into it; null: nobody does. */
+  /** Verifies the loaded media, or null if this viewer does not verify. */
   readonly inspector: Pick<Inspector, 'section' | 'piece'> | null;
   readonly switched: (isUp: boolean) => void;
-  /** A reload brought nothing, although something was due. */
+  /** A reload had no new segments although some were due. */
   readonly stale: () => void;
-  /** What came next had left the live stream, and the player jumped. */
+  /** The next segment had left the live playlist, so the player jumped ahead. */
   readonly fellOut: () => void;
   readonly complain: (cause: string, example: string) => void;
 }
 
 export interface PlayerTerms extends TrackTerms {
   readonly quality: QualityRule;
-  /** Null: as much as browsers hold. */
+  /** Maximum forward buffer, or null for the browser default. */
   readonly bufferS: number | null;
-  /** A language or a name; null: what the stream has as default. */
+  /** Language or name of the audio rendition, or null for the stream's default. */
   readonly audio: string | null;
-  /** The same; null: none. */
+  /** Language or name of the subtitle rendition, or null for none. */
   readonly subtitles: string | null;
   readonly openChannel: () => Channel;
 }
 
-/** Browsers hold half a minute, or so many bytes when that is more, and ten minutes at most (hls.js 1.7). */
+/** Browsers buffer 30 seconds or 60 MB, whichever is longer, up to ten minutes (hls.js 1.7). */
 const BUFFER_S = 30;
 const BUFFER_BITS = 8 * 60_000_000;
 const BUFFER_S_MAX = 600;
-/** A line that nothing is known of is taken to carry the first rendition, up to this. */
+/** The initial bandwidth estimate is the bit rate of the first rendition, up to this limit. */
 const ASSUMED_BPS_MAX = 5_000_000;
-/** A live playlist that has brought nothing for so many target durations is stale. */
+/** A live playlist is stale if it has not advanced for this many target durations. */
 const STALE_TARGETS = 1.5;
 const RETRY_MS = 1000;
 
@@ -64,13 +64,13 @@ export class Player {
   readonly #retrying: Doze;
   readonly #main: Track;
   readonly #others: Track[] = [];
-  /** Of the tracks without which there is no picture; null while one has nothing. */
+  /** Buffer state of the tracks that playback requires. Null while a track has nothing buffered. */
   readonly #ready = new Map<Track, Readiness | null>();
   #base: Base;
   #renditions = new Renditions([]);
-  /** Where the main playlist wants viewers to begin. */
+  /** Start offset from the multivariant playlist (EXT-X-START). */
   #startS: number | null = null;
-  /** A playlist that stands is complained of once, until it goes on. */
+  /** A stale playlist is reported once, until it advances again. */
   #isStanding = false;
   #bandwidth = new Bandwidth(ASSUMED_BPS_MAX);
   #last: number | null = null;
@@ -97,7 +97,7 @@ export class Player {
     const main = this.#main.run();
     if (this.#main.timeline === null) await learnt;
     await Promise.all([main, ...this.#others.map((track) => track.run())]);
-    // After a failure the picture goes on standing: see stillSinceMs().
+    // After a failure the stall continues: see stalledSinceMs().
     if (this.#end !== 'failed') this.#playback.end(this.#terms.clock.nowMs());
     return this.#end ?? 'left';
   }
@@ -106,7 +106,7 @@ export class Player {
     this.#stop('left');
   }
 
-  /** To anywhere that can be played, 0 to 1. */
+  /** Seeks to a position in the playable range, from 0 to 1. */
   seek(share: number): void {
     const { timeline } = this.#main;
     if (timeline === null || !this.#playback.hasBegun) return;
@@ -115,7 +115,7 @@ export class Player {
     this.#goTo(timeline.beginS + share * Math.max(0, endS - timeline.beginS), nowMs);
   }
 
-  /** How far the picture is behind what is being made; null where nothing is, or there is no picture. */
+  /** Returns the distance from the live edge, or null if the stream is not live or playback has not started. */
   latencyMs(nowMs: number): number | null {
     const { timeline } = this.#main;
     if (timeline === null || timeline.isOver || !this.#playback.hasBegun) return null;
@@ -143,7 +143,7 @@ export class Player {
     for (const track of [this.#main, ...this.#others]) track.stop();
   }
 
-  /** The stream's own playlist; once more when it does not come. */
+  /** Loads the stream's first playlist, with one retry. */
   async #begin(dueMs: number): Promise<boolean> {
     const { clock, timeoutMs, read } = this.#terms;
     for (const tryMs of [dueMs, null]) {
@@ -191,7 +191,7 @@ export class Player {
   #expect(option: string, wanted: string | null, tracks: readonly Alternate[]): void {
     if (wanted === null || alternate(tracks, wanted) !== undefined) return;
     const known = tracks.map(({ language, name }) => language || name).join(', ');
-    this.#sink.complain('track-unknown', `${option}: ${wanted} is wanted, and the stream has ${known || 'none to choose from'}`);
+    this.#sink.complain('track-unknown', `${option}: ${wanted} was requested, but the stream offers ${known || 'no alternatives'}`);
   }
 
   #add(first: Variant, uriWith: (variant: Variant) => string | null, pieceName: RequestName): void {
@@ -209,7 +209,7 @@ export class Player {
     if (isNeeded) this.#ready.set(track, null);
   }
 
-  /** What all tracks have in common. */
+  /** The callbacks that all tracks share. */
   #common(pieceName: RequestName): Pick<TrackOwner, 'pieceName' | 'bufferS' | 'aheadS' | 'complain' | 'base'> {
     return {
       pieceName,
@@ -239,7 +239,10 @@ export class Player {
     };
   }
 
-  /** Follows the pictures from group to group. Its renditions go by the index of the first variant that has them. */
+  /**
+   * Callbacks for an alternate track, which follows the rendition group of the current variant. Its renditions are
+   * identified by the index of the first variant that uses them.
+   */
   #besides(uriWith: (variant: Variant) => string, pieceName: RequestName, isNeeded: boolean): TrackOwner {
     const uris = this.#renditions.variants.map(uriWith);
     const played = (pieceS: number): number => {
@@ -298,7 +301,7 @@ export class Player {
   #endWhenSeen(): void {
     if (this.#playback.isAtEnd(this.#terms.clock.nowMs())) this.#stop('over');
     if (this.#playback.hasBegun || this.#end !== null) return;
-    this.#sink.complain('playlist-malformed', `${shown(this.#base.place)}: it ends before there is a picture`);
+    this.#sink.complain('playlist-malformed', `${shown(this.#base.place)}: the stream ends before playback can start`);
     this.#stop('failed');
   }
 
@@ -309,10 +312,14 @@ export class Player {
     const complain = (cause: string, what: string): void => this.#sink.complain(cause, `${shown(this.#base.place)}: ${what}`);
     const isStanding = agoMs > 1000 * LAG_TARGETS * playlist.targetS;
     if (isStanding && !this.#isStanding) {
-      complain('playlist-stale', `no new segment for ${Math.round(agoMs / 1000)} s: the encoder stands, or a cache keeps the playlist`);
+      complain(
+        'playlist-stale',
+        `no new segment for ${Math.round(agoMs / 1000)} s: the encoder has stopped, or a cache is serving an old playlist`,
+      );
     }
     this.#isStanding = isStanding;
-    if (update === 'reset') complain('playlist-reset', `its media sequence went back to ${playlist.first}, as when an encoder begins anew`);
+    if (update === 'reset')
+      complain('playlist-reset', `the media sequence number went back to ${playlist.first}, as after an encoder restart`);
   }
 
   #bufferS(index: number): number {
@@ -327,7 +334,7 @@ export class Player {
     const last = this.#last;
     const aheadS = this.#playback.hasBegun ? this.#playback.aheadS(clock.nowMs()) : 0;
     return {
-      // With two pieces in hand, a peak does no harm.
+      // With two fragments buffered, a bit rate peak cannot cause a stall, so the average rates apply.
       rates: aheadS >= 2 * pieceS ? this.#renditions.averageRates : this.#renditions.rates,
       last,
       bandwidth: this.#bandwidth,
@@ -341,11 +348,11 @@ export class Player {
   #loaded(piece: Piece, index: number, loaded: Loaded): void {
     const { durationS, isHeld } = piece;
     const { bytes, firstByteMs, totalMs } = loaded;
-    // Until a held piece begins, nothing is said of the line.
+    // The wait for a preload hint to become available is not a measure of bandwidth.
     if (isHeld) this.#bandwidth.add(bytes, 0, totalMs - firstByteMs);
     else this.#bandwidth.add(bytes, firstByteMs, totalMs);
     const { variants } = this.#renditions;
-    // A spare is neither better nor worse.
+    // A change to a redundant variant with the same bit rate is not a quality switch.
     if (this.#last !== null && variants[this.#last]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#last);
     this.#last = index;
     this.#sink.pieceLoaded(variants[index]?.bps ?? 0, isHeld ? null : totalMs / (1000 * durationS));
@@ -363,7 +370,7 @@ export class Player {
     const load = { bytes, firstByteMs, forMs, bps: this.#renditions.variants[index]?.bps ?? 0, lowerBps };
     if (!isTooSlow(load, this.#facts(durationS))) return false;
     this.#bandwidth.add(bytes, firstByteMs, forMs);
-    // What was loaded well before must not lead to the same choice again.
+    // Reset the estimate so that earlier fast downloads do not select the same rendition again.
     if (this.#bandwidth.bps > lowerBps) this.#bandwidth.restart(lowerBps);
     return true;
   }

@@ -1,12 +1,12 @@
-// Playlists as the player uses them, whatever wrote them. They are read once and shared by all viewers of a worker, so
-// they hold nothing of a viewer: places are as written, and times count from the playlist's own first segment.
+// The player's model of HLS playlists. A playlist is parsed once and shared by all viewers of a worker, so it holds no
+// per-viewer state: URIs are unresolved, and times are relative to the playlist's first segment.
 
 export interface ByteRange {
   readonly offset: number;
   readonly length: number;
 }
 
-/** Something to fetch beside the media: an initialization section, a key. */
+/** A downloadable resource: a segment, a part, an initialization section or a key. */
 export interface Resource {
   readonly uri: string;
   readonly range: ByteRange | null;
@@ -14,12 +14,12 @@ export interface Resource {
 
 export interface Part extends Resource {
   readonly durationS: number;
-  /** A picture can begin with it. */
+  /** Playback can start at this part. */
   readonly isIndependent: boolean;
   readonly isGap: boolean;
 }
 
-/** What `{$name}` in an address stands for: said here, in the playlist's own query, or by the main playlist. */
+/** The source of a `{$name}` variable (EXT-X-DEFINE): a literal value, the playlist's query string, or the multivariant playlist. */
 export type Variable =
   | { readonly name: string; readonly from: 'value'; readonly value: string }
   | { readonly name: string; readonly from: 'query' | 'main' };
@@ -29,62 +29,62 @@ export interface Segment extends Resource {
   readonly number: number;
   readonly durationS: number;
   readonly map: Resource | null;
-  /** Null when it is not encrypted, or its key is no web address. */
+  /** Null if the segment is not encrypted or its key URI is not HTTP(S). */
   readonly keyUri: string | null;
   readonly isEncrypted: boolean;
-  /** Time stamps begin anew with it. */
+  /** EXT-X-DISCONTINUITY: timestamps restart with this segment. */
   readonly isBreak: boolean;
-  /** Says that there is nothing at its address. */
+  /** EXT-X-GAP: there is no media at the URI. */
   readonly isGap: boolean;
-  /** Of which it was put together: only the latest segments still say so. */
+  /** The partial segments. A playlist lists them only for the most recent segments. */
   readonly parts: readonly Part[];
 }
 
 export interface MediaPlaylist {
   readonly kind: 'media';
   readonly targetS: number;
-  /** More will come. */
+  /** True if more segments will be added. */
   readonly isLive: boolean;
   readonly segments: readonly Segment[];
-  /** When each segment ends, from the beginning of the first. */
+  /** End time of each segment, relative to the start of the first. */
   readonly endsS: readonly number[];
-  /** Number of the first segment, also when there is none. */
+  /** Media sequence number of the first segment, even if there is none. */
   readonly first: number;
-  /** How many segments a delta update left out at its beginning. */
+  /** Number of leading segments that a delta update omitted. */
   readonly skipped: number;
-  /** The segment behind the last, with the parts that are there already. It has no address and no length yet. */
+  /** The segment in production, with the parts that are already available. It has no URI or duration yet. */
   readonly open: Segment;
-  /** When the last segment ends, by the encoder's calendar; null when it does not say. */
+  /** Program date-time of the end of the last segment, or null if the playlist has none. */
   readonly endDateMs: number | null;
-  /** Will be there next, and may be asked for now. */
+  /** Preload hint: the next part, which may be requested before it exists. */
   readonly hint: Resource | null;
-  /** 0 when there are no parts. */
+  /** Part target duration, or 0 if there are no parts. */
   readonly partTargetS: number;
   readonly canBlock: boolean;
-  /** Delta updates leave out what is older; 0 when there are none. */
+  /** CAN-SKIP-UNTIL: delta updates omit segments older than this. 0 if they are not supported. */
   readonly skipUntilS: number;
-  /** How far behind the end players should stay; 0 when it does not say. */
+  /** HOLD-BACK: recommended distance from the live edge, or 0 if not specified. */
   readonly holdBackS: number;
   readonly partHoldBackS: number;
-  /** Where to begin, from the beginning or, when negative, from the end; null when it does not say. */
+  /** EXT-X-START offset from the beginning, or from the end if negative. Null if not specified. */
   readonly startS: number | null;
   readonly variables: readonly Variable[];
 }
 
 export interface Variant {
   readonly uri: string;
-  /** The same pictures as the one before, from elsewhere: for when that fails. */
+  /** True for a redundant stream: the same content as the previous variant at another URI, used for failover. */
   readonly isSpare: boolean;
   readonly bps: number;
   readonly averageBps: number;
-  /** For people: 1280x720, or its rate. */
+  /** Display name: the resolution, such as 1280x720, or the bit rate. */
   readonly name: string;
   readonly audio: readonly Alternate[];
   readonly subtitles: readonly Alternate[];
 }
 
 export interface Alternate {
-  /** Null: it is within the variants. */
+  /** Null if the media is muxed into the variants. */
   readonly uri: string | null;
   readonly name: string;
   readonly language: string;
@@ -93,11 +93,11 @@ export interface Alternate {
 
 export interface MainPlaylist {
   readonly kind: 'main';
-  /** By rate, lowest first. */
+  /** Sorted by bit rate, lowest first. */
   readonly variants: readonly Variant[];
-  /** Which of them was written first: players begin with it. */
+  /** Index of the variant listed first, with which players start. */
   readonly firstIndex: number;
-  /** As that of a media playlist, and before it. */
+  /** EXT-X-START offset. It takes precedence over that of a media playlist. */
   readonly startS: number | null;
   readonly variables: readonly Variable[];
 }

@@ -1,5 +1,6 @@
-// Playlists that were read already: all viewers of a stream get the same text within a second, and it is read once a
-// process. The oldest go, so signed links that differ from viewer to viewer fill no memory.
+// A cache of parsed playlists, keyed by their text. All viewers of a stream receive the same text within a second, so
+// each process parses it once. The oldest entries are evicted, so that playlists with per-viewer signed URLs do not
+// exhaust memory.
 
 import type { Playlist } from './playlist-types.ts';
 import { readPlaylist } from './read-playlist.ts';
@@ -10,7 +11,7 @@ export class Playlists {
   readonly #known = new Map<string, Playlist | string>();
   #characters = 0;
 
-  /** What the text says, or what is wrong with it. */
+  /** Returns the parsed playlist, or an error message. */
   read(text: string): Playlist | string {
     const known = this.#known.get(text);
     if (known !== undefined) return known;

@@ -1,31 +1,31 @@
-// Which rendition a viewer's next piece comes from. `auto` weighs the line and the buffer as hls.js 1.7 does; `buffer`
-// looks at the buffer alone (Huang and others, 2014: a map from its length to a rate); others are fixed. Pure.
+// Adaptive bit rate (ABR) selection, as pure functions. `auto` uses the bandwidth estimate and the buffer level, as
+// hls.js 1.7 does. `buffer` maps the buffer level to a bit rate (Huang et al., 2014). `highest` and `lowest` are fixed.
 
 import type { Bandwidth } from './bandwidth.ts';
 
 export type QualityRule = 'auto' | 'buffer' | 'highest' | 'lowest';
 
 export interface QualityFacts {
-  /** Rates of the renditions, lowest first; null for one that has failed, or is spared for that. */
+  /** Bit rates of the renditions, lowest first. Null for one that has failed or is kept for failover. */
   readonly rates: readonly (number | null)[];
-  /** The last that something was loaded of; null before. */
+  /** Index of the rendition loaded last, or null before the first download. */
   readonly last: number | null;
   readonly bandwidth: Pick<Bandwidth, 'bps' | 'firstByteMs'>;
-  /** In front of the picture. */
+  /** Forward buffer, in seconds. */
   readonly aheadS: number;
-  /** The most that there can be in front of it. */
+  /** Maximum forward buffer, in seconds. */
   readonly aheadSMax: number;
-  /** Length of what is to be loaded. */
+  /** Duration of the fragment to load. */
   readonly pieceS: number;
   readonly isLive: boolean;
 }
 
-/** Of the estimate, what is trusted when the quality stays or falls, and when it rises. */
+/** Safety factors for the bandwidth estimate: for keeping or lowering the quality, and for raising it. */
 const TRUSTED_SHARE = 0.95;
 const TRUSTED_SHARE_UP = 0.7;
-/** A standstill that a better picture is worth. */
+/** Longest stall that is accepted in exchange for a higher quality. */
 const STARVATION_S_MAX = 4;
-/** Of the longest buffer: below the first share the lowest rate, beyond the second the highest. */
+/** Fractions of the maximum buffer: below the first, the lowest bit rate is used; above the second, the highest. */
 const RESERVE_SHARE = 0.2;
 const FULL_SHARE = 0.9;
 
@@ -66,7 +66,8 @@ function byBuffer({ rates, last, aheadS, aheadSMax }: QualityFacts): number | nu
   const share = (aheadS / aheadSMax - RESERVE_SHARE) / (FULL_SHARE - RESERVE_SHARE);
   const bps = low + Math.min(1, Math.max(0, share)) * (high - low);
   const wanted = highestWhere(rates, (rate) => rate <= bps);
-  // Up as soon as the next one fits; down only when the one below is the better match: else it would go to and fro.
+  // Hysteresis: switch up as soon as the next rendition fits, but down only when the target rate has fallen to the one
+  // below.
   if (wanted === null || last === null || wanted >= last) return wanted;
   const below = rates.slice(0, last).findLast((rate) => rate !== null) ?? 0;
   return bps > below && rates[last] !== null ? last : wanted;
@@ -80,10 +81,7 @@ export interface SlowLoad {
   readonly lowerBps: number;
 }
 
-/**
- * Whether a piece comes so slowly that the picture will stand still before it is there, and a smaller one would come
- * sooner.
- */
+/** Returns true if a download is so slow that playback would stall before it completes, and a lower rendition would arrive sooner. */
 export function isTooSlow({ bytes, firstByteMs, forMs, bps, lowerBps }: SlowLoad, { aheadS, pieceS, bandwidth }: QualityFacts): boolean {
   const streamingMs = forMs - firstByteMs;
   const rateBps = bytes > 0 && streamingMs > 0 ? (8000 * bytes) / streamingMs : bandwidth.bps;

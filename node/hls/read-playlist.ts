@@ -1,5 +1,5 @@
-// A playlist's text as data, or what is wrong with it in words. The syntax is the parser library's; here is what a
-// player makes of it: renditions in order, times added up, and nothing that would lead it to wait for ever.
+// Parses playlist text into the player's model, or returns an error message. A library parses the syntax. This file
+// sorts the renditions, accumulates the segment times, and rejects playlists that would make a player wait forever.
 
 import { parse, setOptions, type types } from 'hls-parser';
 import { excerpt } from '../http/excerpt.ts';
@@ -17,20 +17,20 @@ import type {
   Variant,
 } from './playlist-types.ts';
 
-/** A day of segments of two seconds; reading more would hold up all the other viewers of the process. */
+/** Enough for a day of two-second segments. Parsing more would block the other viewers of the process. */
 const CHARACTERS_MAX = 8 * 1024 * 1024;
-/** Thirty years; in sums far beyond it a segment's length is lost, and a player would not get on. */
+/** Thirty years. In much larger sums, floating-point rounding loses a segment's duration and the player would not advance. */
 const LENGTH_S_MAX = 1e9;
 const EXAMPLE_CHARACTERS = 60;
 
-// Its complaints about things that players live with would go to the console.
+// Otherwise the library logs warnings to the console about defects that players tolerate.
 setOptions({ strictMode: false, silent: true });
 
 export function readPlaylist(text: string): Playlist | string {
-  if (text.length > CHARACTERS_MAX) return `a playlist of more than ${CHARACTERS_MAX >> 20} MiB`;
+  if (text.length > CHARACTERS_MAX) return `a playlist larger than ${CHARACTERS_MAX >> 20} MiB`;
   const source = text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
   if (!source.trimStart().startsWith('#EXTM3U')) {
-    if (/<MPD\s/.test(source)) return 'a DASH manifest, and only HLS is played';
+    if (/<MPD\s/.test(source)) return 'a DASH manifest, but only HLS is supported';
     return source.trim() === ''
       ? 'an empty response'
       : `not a playlist: ${JSON.stringify(excerpt(source, []).slice(0, EXAMPLE_CHARACTERS))}`;
@@ -66,13 +66,13 @@ function readMain({ variants: written, start }: types.MasterPlaylist, variables:
   };
 }
 
-/** Beside renditions with pictures, one of sound alone is for players in the background. */
+/** Audio-only variants are meant for background playback when the stream also has video variants. */
 const hasPictures = ({ codecs, resolution }: types.Variant): boolean =>
   resolution !== undefined || codecs === undefined || /avc|hvc|hev|av01|vp0?[89]|dvh/i.test(codecs);
 
 const codecOf = ({ codecs = '' }: types.Variant): string | undefined => /avc|hvc|av01|vp0?[89]|dvh/.exec(codecs.replace('hev', 'hvc'))?.[0];
 
-/** Players do not change the decoder while they play. */
+/** Players do not switch decoders during playback. */
 function isSameFamily(one: types.Variant, other: types.Variant): boolean {
   const [codec, otherCodec] = [codecOf(one), codecOf(other)];
   const isSameCodec = codec === undefined || otherCodec === undefined || codec === otherCodec;
@@ -115,7 +115,7 @@ function readMedia(parsed: types.MediaPlaylist, variables: readonly Variable[]):
     endS += segment.duration;
     endsS.push(endS);
   }
-  if (segments.length > 0 && !(endS > 0 && endS < LENGTH_S_MAX)) return 'segments without a length';
+  if (segments.length > 0 && !(endS > 0 && endS < LENGTH_S_MAX)) return 'segments without a valid duration';
   const last = written.at(-1) as types.Segment;
   const open = segmentOf(last);
   if (segments.length + open.parts.length + skip === 0) return 'a playlist without any segment';
@@ -155,7 +155,7 @@ const segmentOf = (segment: types.Segment): Segment => ({
 
 const NO_PARTS: readonly Part[] = [];
 
-/** A range that does not say where it begins follows the one before. */
+/** A byte range without an offset starts where the previous one ended. */
 function partsOf({ parts }: types.Segment): Part[] {
   let end = 0;
   return parts
@@ -173,7 +173,10 @@ function partsOf({ parts }: types.Segment): Part[] {
     });
 }
 
-/** Where parts are ranges, a hint without a length means all the rest of a segment: the parts are waited for instead. */
+/**
+ * If the parts are byte ranges, a hint without a length means the rest of the segment. The player then waits for the
+ * listed parts instead.
+ */
 function hintOf({ parts }: types.Segment, before: Part | undefined): Resource | null {
   const written = parts.find(({ hint }) => hint);
   if (written === undefined) return null;

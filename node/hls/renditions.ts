@@ -1,11 +1,11 @@
-// What one player has to choose from: the variants that have not failed it, with a spare in place of one that has, and
-// the sound and subtitles that go with each.
+// The renditions available to one player: the variants that have not failed, with redundant streams replacing those
+// that have, and their audio and subtitle renditions.
 
 import type { Alternate, MainPlaylist, Variant } from './playlist-types.ts';
 
 export class Renditions {
   readonly variants: readonly Variant[];
-  /** By variant; null for one that has failed, or is spared for that. */
+  /** Bit rate of each variant. Null for one that has failed or is kept for failover. */
   rates: readonly (number | null)[] = [];
   averageRates: readonly (number | null)[] = [];
   #left: readonly Variant[] = [];
@@ -15,7 +15,7 @@ export class Renditions {
     this.#keep(variants);
   }
 
-  /** False when none would be left. Then they stay: it may have been the place, or the moment. */
+  /** Removes failed variants. If none would remain, keeps them all and returns false, because the failure may be local or temporary. */
   maybeDiscard(hasFailed: (variant: Variant) => boolean): boolean {
     const left = this.#left.filter((variant) => !hasFailed(variant));
     if (left.length > 0) this.#keep(left);
@@ -30,11 +30,14 @@ export class Renditions {
   }
 }
 
-/** `wanted`: a language or a name. */
+/** `wanted` is a language or a name. */
 export const alternate = (tracks: readonly Alternate[], wanted: string | null): Alternate | undefined =>
   tracks.find(({ language, name }) => language === wanted || name === wanted);
 
-/** Null when the sound is within the variant. No sound need be the default. */
+/**
+ * Returns the URI of the audio rendition, or null if the audio is muxed into the variant. Uses the first one if none is
+ * marked as the default.
+ */
 export function soundUri({ audio, uri }: Variant, wanted: string | null): string | null {
   const sound = alternate(audio, wanted) ?? audio.find(({ isDefault }) => isDefault) ?? audio[0];
   return sound === undefined || sound.uri === uri ? null : sound.uri;

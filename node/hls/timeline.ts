@@ -1,15 +1,15 @@
-// One rendition's playlists over time, on the viewer's own time scale: reloads of a live stream begin later each time,
-// and a segment stays where it was. Says where the live edge is, what comes behind a position, and when to look again.
-// Without I/O; moments come in.
+// Maps the successive playlists of one rendition onto the viewer's timeline, so that a segment keeps its position while
+// the live window slides. It computes the live edge, the fragment at a position, and the time of the next reload. There
+// is no I/O; the caller passes the time.
 
 import type { MediaPlaylist, Part, Resource, Segment } from './playlist-types.ts';
 
-/** What is loaded next: a whole segment, or a part of one that is still being made. */
+/** A unit of download: a whole segment or a partial segment. */
 export interface Piece extends Resource {
   readonly segment: number;
   /** Null for a whole segment. */
   readonly part: number | null;
-  /** It is still being made, and the server answers when it is there. */
+  /** True for a preload hint: the server holds the response until the part is available. */
   readonly isHeld: boolean;
   readonly startS: number;
   readonly durationS: number;
@@ -20,29 +20,32 @@ export interface Piece extends Resource {
   readonly isGap: boolean;
 }
 
-/** `stale`: nothing new; `torn`: a delta update to something that is not here any more; `reset`: the numbers began anew. */
+/**
+ * Result of a reload. `stale`: nothing new. `torn`: a delta update that omits segments that the player does not have.
+ * `reset`: the media sequence restarted.
+ */
 export type Update = 'new' | 'stale' | 'torn' | 'reset';
 
-/** Players that follow the end stay so many target durations behind it, when the playlist does not say. */
+/** Default distance from the live edge, in target durations. */
 const HOLD_BACK_TARGETS = 3;
 const RELOAD_MS_MIN = 200;
-/** Target durations by which caches and encoders may lag; beyond them something else is the matter. */
+/** Tolerated lag of caches and encoders, in target durations. A longer lag indicates a failure. */
 export const LAG_TARGETS = 3;
-/** Renditions are not cut at the very same moments: so little of a piece's end is not worth loading it (as hls.js). */
+/** Renditions are not cut at exactly the same times. As in hls.js, a fragment is skipped if less than this remains of it. */
 const toleranceS = (durationS: number): number => Math.min(0.25, durationS / 4);
 
 export class Timeline {
   playlist: MediaPlaylist;
-  /** When something new last came. */
+  /** Time at which the playlist last advanced. */
   advancedMs: number;
   /** Start of the playlist's first segment. */
   #originS: number;
-  /** It was whole when the viewer came. */
+  /** True if the playlist was already complete when the viewer joined. */
   readonly isRecording: boolean;
-  /** Of the last reload, when that was older than what is known. */
+  /** End sequence number of the last reload, if it was older than the current playlist. */
   #olderEnd = Number.POSITIVE_INFINITY;
 
-  /** `beside`: another rendition, whose time scale this one takes. */
+  /** `beside` is another rendition with which this timeline is aligned. */
   constructor(playlist: MediaPlaylist, loadedMs: number, beside: Timeline | null) {
     this.playlist = playlist;
     this.advancedMs = loadedMs;
@@ -50,7 +53,7 @@ export class Timeline {
     this.#originS = beside === null || this.isRecording ? 0 : beside.#whereBegins(playlist, loadedMs);
   }
 
-  /** Numbers of renditions need not agree (RFC 8216, 6.3.2). Where dates bear them out, they are the more exact. */
+  /** Sequence numbers need not match across renditions (RFC 8216, 6.3.2). If the dates confirm them, they are the more precise source. */
   #whereBegins(other: MediaPlaylist, loadedMs: number): number {
     const { targetS } = this.playlist;
     const [byNumberS, byDateS, byEndS] = [this.#byNumber(other), this.#byDate(other), this.#byEnd(other, loadedMs)];
@@ -82,7 +85,7 @@ export class Timeline {
     if (whole === null) return 'torn';
     const lead = endOf(whole) - endOf(playlist) || whole.open.parts.length - playlist.open.parts.length;
     const isOlder = lead < 0 && whole.isLive;
-    // An older one is some cache's copy, unless such keep coming and go on by themselves.
+    // An older playlist is assumed to be a cached copy, unless older playlists keep arriving and advance.
     const isReset = isOlder && endOf(whole) > this.#olderEnd && loadedMs - this.advancedMs > 1000 * LAG_TARGETS * playlist.targetS;
     this.#olderEnd = isOlder && !isReset ? endOf(whole) : Number.POSITIVE_INFINITY;
     if (isOlder && !isReset) return 'stale';
@@ -93,7 +96,7 @@ export class Timeline {
     return isReset ? 'reset' : 'new';
   }
 
-  /** Start of the segment of this number; of the one behind the last, the end of all. */
+  /** Returns the start of the segment with this sequence number, or the end of the playlist for a later number. */
   startOf(number: number): number {
     const { first, endsS } = this.playlist;
     return this.#originS + (number <= first ? 0 : (endsS[Math.min(number - first, endsS.length) - 1] ?? 0));
@@ -103,33 +106,33 @@ export class Timeline {
     return this.#originS;
   }
 
-  /** End of the last whole segment. */
+  /** End of the last complete segment. */
   get #wholeS(): number {
     return this.#originS + (this.playlist.endsS.at(-1) ?? 0);
   }
 
-  /** End of what can be loaded. */
+  /** End of the available media, including parts. */
   get edgeS(): number {
     return this.#wholeS + sumS(this.playlist.open.parts);
   }
 
-  /** Where the stream is by now, though the playlist does not say so yet. */
+  /** Returns the current live edge, extrapolated from the last update. */
   liveS(nowMs: number): number {
     return this.edgeS + (nowMs - this.advancedMs) / 1000;
   }
 
-  /** How far behind the end a player stays. */
+  /** Returns the distance that a player keeps from the live edge. */
   holdBackS(isLowLatency: boolean): number {
     const { partHoldBackS, holdBackS, targetS } = this.playlist;
     return (isLowLatency ? partHoldBackS : 0) || holdBackS || HOLD_BACK_TARGETS * targetS;
   }
 
-  /** Where a stream that says so wants its viewers to begin: at its last segment at the latest. */
+  /** Converts an EXT-X-START offset to a position, no later than the start of the last segment. */
   offsetS(startS: number): number {
     return clamp((startS >= 0 ? this.#originS : this.edgeS) + startS, this.#originS, this.startOf(endOf(this.playlist) - 1));
   }
 
-  /** Where a player begins otherwise, or goes on when it had fallen out of a live stream. */
+  /** Returns the default start position, which is also where a player resumes after falling behind the live window. */
   syncS(nowMs: number, isLowLatency: boolean): number {
     const { isLive, targetS, partTargetS } = this.playlist;
     const edgeS = this.edgeS;
@@ -138,7 +141,7 @@ export class Timeline {
     return Math.max(this.#originS, Math.min(this.liveS(nowMs) - this.holdBackS(isLowLatency), nearestS));
   }
 
-  /** What holds this position; null when it is not there yet. */
+  /** Returns the fragment at this position, or null if it is not available yet. */
   pieceAt(positionS: number, isLowLatency: boolean): Piece | null {
     const { segments, endsS } = this.playlist;
     const atS = positionS - this.#originS + EPSILON_S;
@@ -147,7 +150,7 @@ export class Timeline {
       const segment = segments[index] as Segment;
       const startS = this.#originS + (endsS[index - 1] ?? 0);
       const whole = { ...segment, segment: segment.number, part: null, isHeld: false, startS };
-      // Who has the first parts of it goes on with the others.
+      // A player that has loaded the first parts of a segment continues with the remaining parts.
       const isWithin = isLowLatency && positionS > startS + EPSILON_S;
       const part = isWithin ? partAt(positionS, segment.parts, whole) : null;
       const endS = startS + segment.durationS;
@@ -166,7 +169,10 @@ export class Timeline {
     return { ...whole, ...hint, isHeld: true, part: parts.length, startS: this.edgeS, durationS: partTargetS };
   }
 
-  /** Where a part ends by what is known now: a hint's length was a guess. Null for what is not listed as a part. */
+  /**
+   * Returns the end of a part according to the current playlist, because the duration of a preload hint was an
+   * estimate. Returns null if it is not listed as a part.
+   */
   behindS({ segment, part }: Piece): number | null {
     const parts = this.#partsOf(segment);
     if (part === null || part >= parts.length) return null;
@@ -174,7 +180,7 @@ export class Timeline {
     return isLast ? this.startOf(segment + 1) : this.startOf(segment) + sumS(parts.slice(0, part + 1));
   }
 
-  /** From where there must be something for a picture at this position: not every part can be begun with. */
+  /** Returns the position from which to load in order to play this position, because only independent parts can start decoding. */
   entryS(positionS: number, isLowLatency: boolean): number {
     const piece = this.pieceAt(positionS, isLowLatency);
     if (piece === null || piece.part === null) return positionS;
@@ -192,7 +198,7 @@ export class Timeline {
     return !this.playlist.isLive;
   }
 
-  /** When a live playlist is to be loaded again, after a load that was asked for then (RFC 8216, 6.3.4). */
+  /** Returns the time of the next live playlist reload, given when the last one was requested (RFC 8216, 6.3.4). */
   reloadMs(askedMs: number, update: Update): number {
     const { targetS, endsS } = this.playlist;
     const lastS = (endsS.at(-1) ?? 0) - (endsS.at(-2) ?? 0);
@@ -200,7 +206,7 @@ export class Timeline {
     return askedMs + Math.max(RELOAD_MS_MIN, waitS * 1000);
   }
 
-  /** What a server that can wait is asked to wait for, and to leave out; '' for one that can do neither. */
+  /** Returns the delivery directives for blocking reload and delta updates, or '' if the server supports neither. */
   directives(update: Update, isLowLatency: boolean): string {
     const { canBlock, skipUntilS, open, partTargetS, first, segments } = this.playlist;
     const wishes: string[] = [];
@@ -213,7 +219,7 @@ export class Timeline {
   }
 }
 
-/** Lengths are written with rounded digits. */
+/** Tolerance for rounded durations. */
 const EPSILON_S = 0.002;
 
 const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));
@@ -224,7 +230,7 @@ const lengthOf = ({ endsS }: MediaPlaylist): number => endsS.at(-1) ?? 0;
 
 const sumS = (parts: readonly Part[]): number => parts.reduce((sum, { durationS }) => sum + durationS, 0);
 
-/** `segment`: what they are of. */
+/** `segment` is the parent of the parts. */
 function partAt(positionS: number, parts: readonly Part[], segment: Piece): Piece | null {
   let { startS } = segment;
   for (const [part, { uri, range, durationS, isGap }] of parts.entries()) {
@@ -234,7 +240,7 @@ function partAt(positionS: number, parts: readonly Part[], segment: Piece): Piec
   return null;
 }
 
-/** Index of the first end beyond this time. */
+/** Returns the index of the first end time after `atS`. */
 function firstBeyond(endsS: readonly number[], atS: number): number {
   let [low, high] = [0, endsS.length];
   while (low < high) {
@@ -245,10 +251,10 @@ function firstBeyond(endsS: readonly number[], atS: number): number {
   return low;
 }
 
-/** The last answer for each delta update: all viewers get the same one, and know the same before. */
+/** Caches the last merge of each delta update, because all viewers merge the same update into the same playlist. */
 const restoredFrom = new WeakMap<MediaPlaylist, { readonly known: MediaPlaylist; readonly whole: MediaPlaylist | null }>();
 
-/** A delta update with what it left out; null when that is not known here. */
+/** Merges a delta update with the segments that it omitted. Returns null if the known playlist lacks them. */
 function restored(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist | null {
   const last = restoredFrom.get(delta);
   if (last?.known === known) return last.whole;

@@ -1,7 +1,6 @@
-// One of the things that a viewer plays at the same time: the pictures (with their sound), another sound, subtitles. Two
-// loops: one keeps the playlist fresh, the other loads piece after piece until there is enough in front of the picture.
-// They wake each other, and whoever stops the track wakes both. Which rendition comes next, and what the whole makes of
-// it, is the player's (player.ts).
+// One track of a player: the video with its muxed audio, an alternate audio rendition, or subtitles. It runs two loops
+// that wake each other: one reloads the playlist, and the other loads fragments until the forward buffer is full. The
+// player (player.ts) selects the rendition and combines the tracks.
 
 import type { Clock } from '../base/clock.ts';
 import { type Base, baseOf, locate, shown, withoutQuery, withQuery } from './addresses.ts';
@@ -15,58 +14,58 @@ export interface TrackTerms {
   readonly isLowLatency: boolean;
   readonly timeoutMs: number;
   readonly read: (text: string) => Playlist | string;
-  /** What is loaded is looked into: see TrackOwner.described and .loaded. */
+  /** True if the loaded media is verified, through the callbacks initSegmentLoaded and loaded. */
   readonly isInspected: boolean;
-  /** As some players' pages do it: the stream's own query stands behind everything. */
+  /** Query string appended to every request, as some players do with tokens. */
   readonly query: string;
 }
 
-/** What a track asks of its player, and tells it. */
+/** The callbacks through which a track queries and notifies its player. */
 export interface TrackOwner {
-  /** Of the main playlist, and what that says of a rendition. */
+  /** The base of the multivariant playlist, and the URI that it lists for a rendition. */
   readonly base: () => Base;
   readonly uriOf: (index: number) => string;
   readonly pieceName: RequestName;
-  /** The one whose times this one shares; null for the first. */
+  /** Returns the timeline to align with, or null for the first track. */
   readonly beside: () => Timeline | null;
-  /** Where to begin, or to go on after falling out of a live stream. */
+  /** Returns the start position, or the position at which to resume after falling behind the live window. */
   readonly beginS: (track: Track, hasFallenOut: boolean) => number;
   readonly choose: (track: Track, pieceS: number) => number;
-  /** How much to load before it is wanted. */
+  /** Returns the target forward buffer. */
   readonly bufferS: (index: number) => number;
   readonly aheadS: (untilS: number) => number;
   readonly ready: (track: Track, untilS: number, isAll: boolean) => void;
-  /** So much is missing, and was passed over. */
+  /** A gap of this duration was skipped. */
   readonly skipped: (lengthS: number) => void;
   readonly updated: (update: Update, timeline: Timeline) => void;
-  /** An initialization section came. */
+  /** An initialization section was loaded. */
   readonly described: (loaded: Loaded) => void;
   readonly loaded: (piece: Piece, index: number, loaded: Loaded) => void;
-  /** Looked at while a piece is on its way: true when it is to be given up. */
+  /** Polled during a download. Returns true if it should be abandoned. */
   readonly isTooSlow: (piece: Piece, index: number, forMs: number) => boolean;
-  /** Whether that may be: there is a lower one. */
+  /** Returns true if a lower rendition is available to switch to. */
   readonly mayFall: (index: number) => boolean;
   readonly complain: (cause: string, example: string) => void;
-  /** A rendition has failed. Answers whether there is another one to go on with. */
+  /** Marks a rendition as failed. Returns whether another one is available. */
   readonly discard: (index: number) => boolean;
-  /** Nothing is left to try. */
+  /** All retries and renditions are exhausted. */
   readonly gaveUp: (track: Track) => void;
 }
 
-/** Failures in a row that end a rendition; each is waited after twice as long as the one before. */
+/** Consecutive failures after which a rendition is abandoned. Retries use exponential backoff. */
 const PLAYLIST_TRIES_MAX = 4;
 const PIECE_TRIES_MAX = 7;
 const RETRY_MS = 1000;
 const RETRY_MS_MAX = 8000;
-/** Segments take longer than what describes them, but begin sooner: 120 s and 10 s beside 20 s in hls.js. */
+/** Relative to the 20 s playlist timeout, hls.js allows a segment 120 s in total and 10 s for its first byte. */
 const SEGMENT_TIMEOUT_FACTOR = 6;
 const FIRST_BYTE_TIMEOUT_FACTOR = 0.5;
 const WATCH_MS = 250;
-/** Rounded lengths add up to this. */
+/** Tolerance for the accumulated rounding of durations. */
 const SLIP_S = 0.05;
 
 const pauseMs = (failures: number): number => Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** (failures - 1));
-/** What is not there, or is refused, will not come by asking again at once; what broke off may. */
+/** Returns true for a client error that an immediate retry will not fix. */
 const isRefusal = (status: number): boolean => status >= 400 && status < 500 && status !== 408 && status !== 429;
 
 export class Track {
@@ -77,23 +76,23 @@ export class Track {
   readonly #loading: Doze;
   readonly #refreshing: Doze;
   timeline: Timeline | null = null;
-  /** The rendition whose playlist is here, where it came from, and the one that is wanted. */
+  /** The rendition whose playlist is loaded, its base URL, and the selected rendition. */
   index = -1;
   #base: Base | null = null;
   #wanted = 0;
-  /** The one whose playlist is being seen to. */
+  /** The rendition whose playlist is being requested. */
   #asked = -1;
-  /** What ends where the next begins; null after a jump or a switch. */
+  /** The previous fragment. Null after a seek or a switch. */
   #last: Piece | null = null;
   #nextS = Number.NaN;
-  /** A choice is made once for each piece. */
+  /** Position of the last ABR decision, so that there is one decision per fragment. */
   #chosenS = Number.NaN;
   #reloadMs = Number.NEGATIVE_INFINITY;
   #tries = 0;
   #retryMs = Number.NEGATIVE_INFINITY;
-  /** Until the server fails to hold one. */
+  /** Preload hints are used until a request for one fails. */
   #isTakingHints = true;
-  /** The key and the initialization section that are here: as written in this rendition, and where that led. */
+  /** The loaded key and initialization section: their URIs as written in this rendition, and as resolved. */
   readonly #had = { key: { written: '', located: '' }, init: { written: '', located: '' } };
   #isStopped = false;
 
@@ -106,13 +105,13 @@ export class Track {
     this.#refreshing = new Doze(terms.clock);
   }
 
-  /** A playlist that is here already saves its first load. */
+  /** Passing an already loaded playlist avoids the first request. */
   begin(wanted: number, known: { readonly playlist: MediaPlaylist; readonly loaded: Loaded } | null): void {
     this.#wanted = wanted;
     if (known !== null) this.#take(wanted, known.playlist, known.loaded, this.#terms.clock.nowMs());
   }
 
-  /** Resolves when it was stopped. */
+  /** Resolves when the track is stopped. */
   async run(): Promise<void> {
     await Promise.all([this.#keepFresh(), this.#load()]);
   }
@@ -125,7 +124,7 @@ export class Track {
     this.#refreshing.wake();
   }
 
-  /** Goes on from elsewhere. */
+  /** Continues loading from another position. */
   seek(positionS: number): void {
     this.#goTo(positionS);
     this.#media.giveUp();
@@ -153,7 +152,7 @@ export class Track {
       }
       const isReload = isKnown && failures === 0;
       const dueMs = isReload && !hasChanged ? this.#reloadMs : clock.nowMs();
-      // After a failure it is asked for plainly: the directives may be what was refused.
+      // Retry without delivery directives, because they may have caused the failure.
       const directives = isReload ? (this.timeline?.directives(update, this.#terms.isLowLatency) ?? '') : '';
       const loaded = await this.#loadPlaylist(index, dueMs, directives);
       if (this.#isStopped) return;
@@ -174,7 +173,7 @@ export class Track {
     }
   }
 
-  /** Null, and a complaint, when it is not what was asked for. */
+  /** Reports an error and returns null if the response is not a usable media playlist. */
   #read(loaded: Loaded, directives: string): MediaPlaylist | null {
     const refuse = (why: string): null => {
       this.#owner.complain('playlist-malformed', `${shown(loaded.place)}: ${why}`);
@@ -182,11 +181,11 @@ export class Track {
     };
     const playlist = this.#terms.read(loaded.text());
     if (typeof playlist === 'string') return refuse(playlist);
-    if (playlist.kind === 'main') return refuse('it lists renditions again, and no segments');
-    return playlist.skipped > 0 && !directives.includes('_HLS_skip') ? refuse('a delta update that was not asked for') : playlist;
+    if (playlist.kind === 'main') return refuse('expected a media playlist, but got a multivariant playlist');
+    return playlist.skipped > 0 && !directives.includes('_HLS_skip') ? refuse('a delta update that was not requested') : playlist;
   }
 
-  /** For another rendition, if there is one. */
+  /** Fails over to another rendition, if there is one. */
   #maybeLeave(index: number): boolean {
     if (!this.#owner.discard(index)) return false;
     this.#wanted = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
@@ -209,7 +208,7 @@ export class Track {
   }
 
   #take(index: number, playlist: MediaPlaylist, loaded: Loaded, askedMs: number): Update {
-    // Caches that revalidate tell any age; a copy that is really older shows as stale.
+    // The Age of a revalidating cache is unreliable, so it is capped. A copy that really is older shows up as stale.
     const atMs = loaded.endMs - Math.min(loaded.ageS, playlist.targetS) * 1000;
     const isSame = this.timeline !== null && index === this.index;
     if (!isSame) {
@@ -220,7 +219,7 @@ export class Track {
     const update = isSame ? timeline.update(playlist, atMs) : 'new';
     if (!isSame || update === 'reset') this.#last = null;
     this.#base = baseOf(loaded.place, playlist.variables, this.#owner.base());
-    // A server that holds the answer back until there is something new is asked at once.
+    // With blocking playlist reload, the next request is sent immediately.
     const isHeld = timeline.playlist.canBlock && update === 'new';
     this.#reloadMs = timeline.isOver
       ? Number.POSITIVE_INFINITY
@@ -264,7 +263,7 @@ export class Track {
       }
       const nextS = this.#nextS;
       if (piece.isGap) this.#skip(piece);
-      // Somebody may have gone elsewhere meanwhile.
+      // The player may have seeked during the download.
       else if ((await this.#fetch(piece)) && this.#nextS === nextS) this.#goBehind(piece);
     }
   }
@@ -292,7 +291,7 @@ export class Track {
     this.#owner.ready(this, this.#nextS, false);
   }
 
-  /** False: it is to be looked at anew. */
+  /** Returns false if the next fragment must be selected again. */
   async #fetch(piece: Piece): Promise<boolean> {
     const { keyUri, map } = piece;
     const { index } = this;
@@ -306,7 +305,10 @@ export class Track {
     return true;
   }
 
-  /** Loads it unless it is here. Renditions use one name for different things, and different names for one. */
+  /**
+   * Loads a key or initialization section unless it is already loaded. Across renditions, the same URI can name
+   * different resources, and different URIs the same one.
+   */
   async #have(name: 'key' | 'init', resource: Resource): Promise<boolean> {
     const { uri, range } = resource;
     const written = `${this.index} ${uri} ${range?.offset}`;
@@ -327,7 +329,7 @@ export class Track {
     const { index } = this;
     const place = locate(this.#base as Base, uri);
     if (place === undefined) {
-      if (!this.#maybeLeave(index)) this.#giveUp('playlist-malformed', `${name}: not a web address: ${withoutQuery(uri)}`);
+      if (!this.#maybeLeave(index)) this.#giveUp('playlist-malformed', `${name}: not an http(s) URL: ${withoutQuery(uri)}`);
       return null;
     }
     const dueMs = clock.nowMs();
@@ -361,14 +363,14 @@ export class Track {
     this.#tries += 1;
     const isSpent = this.#tries >= PIECE_TRIES_MAX;
     if ((isRefused || isSpent) && this.#maybeLeave(index)) return;
-    if (isSpent) return this.#giveUp('segment-gone', `${what} could not be had`);
-    // The newest of a live stream may yet come; one that others have come after is lost.
+    if (isSpent) return this.#giveUp('segment-gone', `${what} could not be loaded`);
+    // The newest segment of a live stream may still appear. A missing segment that has successors is skipped.
     const { isOver, edgeS } = this.timeline as Timeline;
     if (isRefused && piece !== null && !isOver && piece.startS + piece.durationS < edgeS - SLIP_S) this.#skip(piece);
     else this.#retryMs = this.#terms.clock.nowMs() + pauseMs(this.#tries);
   }
 
-  /** Looks at a slow load from half its length on. */
+  /** Checks the progress of a download periodically, starting at half of the fragment's duration. */
   #watch(piece: Piece, index: number, fromMs: number): { readonly stop: () => void } {
     const { clock } = this.#terms;
     const look = (): void => {

@@ -1,5 +1,5 @@
-// A viewer in front of a stream: players one after the other, as people reload a page that does not go on, and jumps if
-// the scenario wants them. A group's viewers share connections' figures and what was read of playlists.
+// A viewer's playback session. It restarts the player after a fatal error, as a user reloads a stuck page, and seeks if
+// the scenario specifies it. The viewers of a group share the HTTP transport, the metrics and the playlist cache.
 
 import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
@@ -26,14 +26,14 @@ import { Playlists } from './playlists.ts';
 
 const RESTART = { distribution: 'fixed', ms: 3000 } as const;
 const RESTART_MS_MAX = 60_000;
-/** Who leaves sooner may have come only just now. */
+/** A viewer that leaves sooner than this without a first frame is not an error, because it may have only just started. */
 const PICTURE_MS_ENOUGH = 2000;
-/** Of one, and of those that a worker reads at the same time. */
+/** Size limits for one playlist, and for all playlists that a worker downloads concurrently. */
 const PLAYLIST_BYTES_MAX = 8 * 1024 * 1024;
 const PLAYLIST_BYTES_AT_ONCE = 256 * 1024 * 1024;
-/** Of so many viewers one looks into its segments. */
+/** One in this many viewers verifies its segments. */
 const INSPECTED_EVERY = 100;
-/** Seconds between two looks at how far a viewer is behind. */
+/** Interval between latency samples of one viewer, in seconds. */
 const LATENCY_EVERY = 5;
 
 export interface AudienceInit {
@@ -46,7 +46,7 @@ export interface AudienceInit {
   readonly trace?: Trace | undefined;
 }
 
-/** What the viewers of a group share in one worker. */
+/** State shared by the viewers of a group in one worker. */
 export class Audience {
   readonly init: AudienceInit;
   readonly transport: Transport;
@@ -78,13 +78,13 @@ export class Audience {
     this.headers = [...new Map([['user-agent', 'quilt-swarm'], ...own])].map(([name, value]) => [name, compileTemplate(value)]);
   }
 
-  /** For a viewer that looks into what it loads; null for the others. */
+  /** Returns a verifier for a sampled viewer, and null for the others. */
   inspector(fail: InspectorInit['fail']): Inspector | null {
     const { options, recorder } = this.init;
     return options.verify && this.#viewers++ % INSPECTED_EVERY === 0 ? new Inspector({ recorder, fail }) : null;
   }
 
-  /** Once a second: how everybody's picture went on since the last time. */
+  /** Records the playing time, stall time and latency of the viewers. Called once per second. */
   count(): void {
     const { series, clock } = this.init;
     const nowMs = clock.nowMs();
@@ -103,7 +103,7 @@ export class Audience {
 export interface WatchingInit {
   readonly context: EndpointContext;
   readonly captured: Values;
-  /** Of calls before, which may have logged the viewer in. */
+  /** Cookies from the `before` requests, which may have logged the viewer in. */
   readonly cookies: CookieJar | null;
 }
 
@@ -115,7 +115,7 @@ export class Watching {
   #dueMs = 0;
   #hasPicture = false;
   #hasFailed = false;
-  /** From a player that gave up to the picture of a later one: since when it stands, and up to when that is counted. */
+  /** The stall between a failed player and the first frame of a later one: its start, and the time up to which it has been counted. */
   #outage: { readonly sinceMs: number; countedMs: number } | null = null;
   readonly #line: SlowLine | null;
   readonly #delayMs: number;
@@ -133,7 +133,7 @@ export class Watching {
     this.#inspector = audience.inspector(init.context.fail);
   }
 
-  /** Until the stream is over or the viewer leaves; `onPicture` when there is one for the first time. */
+  /** Plays until the stream ends or the viewer leaves. `onFirstFrame` is called when playback starts. */
   async run(dueMs: number, onPicture: () => void): Promise<'over' | 'left'> {
     const { watchers, init } = this.#audience;
     this.#dueMs = dueMs;
@@ -153,13 +153,13 @@ export class Watching {
       const end = await this.#watch(dueMs, onPicture);
       if (end === 'over' && options.repeat) {
         if (this.#player?.isRecording === true) continue;
-        this.#complain('stream-ended', 'the live stream said that it is over (EXT-X-ENDLIST), and the viewer left');
+        this.#complain('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
       }
       if (end !== 'failed') return end;
       this.#player = null;
       series.restarts.add(1);
       context.session?.('lost');
-      // Who has watched for a while since has forgotten the last time.
+      // Reset the backoff after a long period of successful playback.
       if ((this.#outage?.sinceMs ?? dueMs) - dueMs > RESTART_MS_MAX) failures = 0;
       const waitMs = drawThinkMs(options.restart ?? RESTART, context.rng.float) * 2 ** Math.min(10, failures++);
       if (context.leaving === null) await this.#restarting.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
@@ -167,7 +167,7 @@ export class Watching {
     return 'left';
   }
 
-  /** How long the picture moved and stood since the last call. */
+  /** Records the time spent playing and stalled since the last call. */
   countTimes(nowMs: number): void {
     const { stalled } = this.#audience.init.series;
     let { movedMs = 0, stoodMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
@@ -200,7 +200,7 @@ export class Watching {
     this.#fail(cause, example);
   }
 
-  /** To be called when the endpoint is asked to leave. */
+  /** Call this when the endpoint is asked to leave. */
   leave(): void {
     this.#restarting.wake();
     this.#player?.leave();
@@ -218,7 +218,10 @@ export class Watching {
     const fields = renderFields(headers, context.values, captured);
     const place = written === undefined ? undefined : splitUrl(written);
     if (place === undefined || fields === undefined) {
-      context.broken('cannot-render', written === undefined ? `a name has no value in ${url.source}` : `not an http(s) URL: ${written}`);
+      context.broken(
+        'cannot-render',
+        written === undefined ? `a variable has no value in ${url.source}` : `not an http(s) URL: ${written}`,
+      );
       return 'left';
     }
     const jar = cookies ?? createCookieJar();
@@ -289,13 +292,13 @@ export class Watching {
     };
   }
 
-  /** A stream that never showed anything was waited for, and that counts. */
+  /** If playback never started, the whole wait is recorded as the startup time. */
   #complainOfNoPicture(): void {
     const { clock, series } = this.#audience.init;
     const waitedMs = clock.nowMs() - this.#dueMs;
     if (this.#hasPicture || waitedMs < PICTURE_MS_ENOUGH) return;
     series.firstFrame.record(waitedMs);
-    if (!this.#hasFailed) this.#complain(UNANSWERED, `no picture for ${Math.round(waitedMs)} ms, then the viewer left`);
+    if (!this.#hasFailed) this.#complain(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
   }
 
   #seekNow(player: Player): { isOver: boolean } {
@@ -314,7 +317,7 @@ export class Watching {
   }
 }
 
-/** Undefined for those beyond all shares. */
+/** Picks an entry by its fraction. Returns undefined if `at` is beyond the sum of all fractions. */
 function drawn<Share extends { readonly share: number }>(shares: readonly Share[], at: number): Share | undefined {
   let before = 0;
   return shares.find(({ share }) => {

@@ -1,4 +1,4 @@
-// Calls that an endpoint makes around what it is there for, compiled once a group, with one time for each name of them.
+// Compiles the `before` and `after` requests of an endpoint, once per group, with one duration series per request name.
 
 import type { z } from 'zod';
 import type { aroundShape } from '../plan/call-shape.ts';
@@ -9,7 +9,7 @@ import type { Step } from './steps.ts';
 
 export type AroundOptions = z.output<typeof aroundShape>;
 
-/** `metric`: of the type, a trend with the tag `name`. */
+/** `metric` is a trend of the endpoint type that has the tag `name`. */
 export function compileAround(calls: readonly AroundOptions[], recorder: Recorder, metric: string, readFile: FileReader): Step[] {
   return calls.map((written) => {
     const { method, timeout: timeoutMs, expect, think, repeat = 1 } = written;

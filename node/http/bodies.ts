@@ -1,5 +1,5 @@
-// Bodies as a scenario writes them, compiled: JSON, text, forms, and forms with files in them. Files are read once for
-// all participants, and go out as they are: no copy a request.
+// Compiles the request bodies of a scenario: JSON, text, URL-encoded forms and multipart forms. A file is read once for
+// all endpoints and sent without a copy per request.
 
 import { randomBytes } from 'node:crypto';
 import { basename, extname } from 'node:path';
@@ -7,12 +7,12 @@ import type { CallOptions, FormOptions, PartOptions } from '../plan/call-shape.t
 import { compileJsonTemplate, compileTemplate, joinTemplates, type Template } from '../plan/template.ts';
 import type { RequestBody } from './types.ts';
 
-/** The bytes of a file of the scenario: ./like/this. */
+/** Returns the contents of a scenario file, given a path such as ./like/this. */
 export type FileReader = (path: string) => Buffer;
 
 export interface CompiledBody {
   readonly body: Template<RequestBody>;
-  /** What it is, unless a header says otherwise. */
+  /** The default Content-Type. A header can override it. */
   readonly contentType: string | undefined;
 }
 
@@ -26,7 +26,7 @@ export function compileBody({ json, text, form, multipart, file }: CallOptions, 
   return { body: { source: file, names: [], constant: bytes, render: () => bytes }, contentType: typeOf(file) };
 }
 
-/** The files that a call sends, with their places in it. */
+/** Returns the files that a request sends, with their keys in its options. */
 export function filesOf({
   file,
   multipart = {},
@@ -38,7 +38,7 @@ export function filesOf({
   return file === undefined ? inParts : [{ key: 'file', path: file }, ...inParts];
 }
 
-/** application/x-www-form-urlencoded, of a body or behind a URL. */
+/** Compiles application/x-www-form-urlencoded data, for a body or a query string. */
 export function compileForm(written: FormOptions): Template {
   const fields = Object.entries(written).flatMap(([field, values]) => [values].flat().map((value) => [field, value] as const));
   return joinTemplates(
@@ -47,11 +47,11 @@ export function compileForm(written: FormOptions): Template {
   );
 }
 
-/** RFC 7578, with names as browsers write them (HTML standard, "multipart form data"). */
+/** RFC 7578, with names encoded as browsers do (HTML standard, "multipart form data"). */
 function compileMultipart(written: NonNullable<CallOptions['multipart']>, readFile: FileReader): CompiledBody {
   const boundary = `----quilt-swarm-${randomBytes(12).toString('hex')}`;
   const texts: Template[] = [];
-  /** Of each text: the file that follows it. */
+  /** For each text, the file that follows it, if any. */
   const files: (Buffer | null)[] = [];
   const parts = Object.entries(written).flatMap(([field, values]) => [values].flat().map((part) => [field, part] as const));
   for (const [field, part] of parts) {
@@ -81,7 +81,7 @@ function compileMultipart(written: NonNullable<CallOptions['multipart']>, readFi
   return { body, contentType: `multipart/form-data; boundary=${boundary}` };
 }
 
-/** `content`: a text, or the path of a file. */
+/** `content` is a text template or the path of a file. */
 function partOf(field: string, part: PartOptions): { readonly head: Template; readonly content: Template | string } {
   const name = `content-disposition: form-data; name="${quoted(field)}"`;
   if (typeof part === 'string') return { head: literal(name), content: compileTemplate(part) };
@@ -99,7 +99,7 @@ const literal = (text: string): Template => compileTemplate(text.replaceAll('${'
 
 const quoted = (text: string): string => text.replace(/["\r\n]/g, encodeURIComponent);
 
-/** What people upload; the rest is bytes. */
+/** Media types of common uploads. Other files are sent as application/octet-stream. */
 const types: Readonly<Record<string, string>> = {
   '.csv': 'text/csv',
   '.gif': 'image/gif',

@@ -1,5 +1,5 @@
-// An answer's body as the text that was meant: unpacked (Content-Encoding) and read by its charset. What cannot be read
-// is a sentence and no exception, because targets send what they like.
+// Decodes a response body to text: decompresses it by Content-Encoding and decodes it by charset. A body that cannot be
+// decoded yields an error message rather than an exception, because a target can send anything.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { TextDecoder } from 'node:util';
@@ -7,16 +7,19 @@ import { brotliDecompressSync, constants, gunzipSync, inflateRawSync, inflateSyn
 
 export interface BodyText {
   readonly text: string;
-  /** Why the text is not all that was sent; null when it is. */
+  /** Why the body could not be decoded, or null if it could. */
   readonly problem: string | null;
 }
 
 type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number; readonly finishFlush?: number }) => Buffer;
 
-/** Of what is unpacked: a small answer may hold gigabytes of zeros. */
+/** Limit on the decompressed size, as a defense against decompression bombs. */
 const TEXT_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Thousands of viewers get the same few playlists, and setting zlib up costs more than comparing them. */
+/**
+ * Cache of recently decompressed bodies. Thousands of viewers receive the same few playlists, and initializing zlib
+ * costs more than comparing them.
+ */
 const recent: { readonly packed: Buffer; readonly plain: Buffer }[] = [];
 const RECENT_MAX = 8;
 const RECENT_BYTES_MAX = 256 * 1024;
@@ -33,7 +36,7 @@ const gunzip: Unpack = (packed, options) => {
 const codings: Readonly<Record<string, Unpack>> = {
   gzip: gunzip,
   'x-gzip': gunzip,
-  // Half of all servers leave the zlib header out.
+  // Many servers omit the zlib header.
   deflate: (bytes, options) => ((bytes[0] ?? 0) % 16 === 8 ? inflateSync(bytes, options) : inflateRawSync(bytes, options)),
   br: brotliDecompressSync,
   zstd: zstdDecompressSync,
@@ -43,11 +46,11 @@ export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText 
   let body = bytes;
   for (const coding of codingsOf(headers)) {
     const unpack = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
-    if (unpack === undefined) return { text: '', problem: `its content-encoding ${coding.slice(0, 40)} is not known` };
+    if (unpack === undefined) return { text: '', problem: `unknown content-encoding ${coding.slice(0, 40)}` };
     try {
       body = unpack(body, { maxOutputLength: TEXT_BYTES_MAX });
     } catch (error) {
-      return { text: '', problem: `its ${coding} cannot be unpacked: ${(error as Error).message}` };
+      return { text: '', problem: `${coding} decompression failed: ${(error as Error).message}` };
     }
   }
   return { text: decoderFor(headers['content-type']).decode(body), problem: null };
@@ -74,7 +77,7 @@ export function bodyStart(bytes: Uint8Array, headers: IncomingHttpHeaders, bytes
   return decoderFor(headers['content-type']).decode(body.subarray(0, bytesMax));
 }
 
-/** In the order in which they are undone. */
+/** Returns the content codings in decoding order. */
 const codingsOf = (headers: IncomingHttpHeaders): string[] =>
   String(headers['content-encoding'] ?? '')
     .toLowerCase()
@@ -85,7 +88,7 @@ const codingsOf = (headers: IncomingHttpHeaders): string[] =>
 
 const utf8 = new TextDecoder();
 const decoders = new Map<string, TextDecoder>();
-/** There are some forty charsets; who invents names gets UTF-8. */
+/** There are about forty charsets, so this limits the cache when a server sends made-up names. Those are decoded as UTF-8. */
 const CHARSETS_MAX = 50;
 
 function decoderFor(contentType: string | undefined): TextDecoder {

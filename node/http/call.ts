@@ -1,6 +1,5 @@
-// From a call as a scenario writes it to what is made at run time: everything that can be worked out before the run is
-// worked out here once for all participants of a group - templates, header fields, paths, patterns, the series that
-// samples go to. At run time a call without names costs no string work at all.
+// Compiles a request of a scenario, once for all endpoints of a group: its templates, header fields, JSON paths,
+// patterns and metric series. At run time, a request without variables needs no string processing.
 
 import type { AuthOptions, CallOptions } from '../plan/call-shape.ts';
 import { urlEscape } from '../plan/filters.ts';
@@ -15,24 +14,24 @@ import { LongestAnswer } from './longest-answer.ts';
 import type { HttpAnswer, HttpRequest, HttpTerms, Place, RequestBody } from './types.ts';
 import { splitUrl, withLogin } from './url.ts';
 
-/** Where the figures of a call go; each endpoint type has its own names for them. */
+/** Records the metrics of a request. Each endpoint type has its own metric names. */
 export interface CallFigures {
   /**
-   * One request was over; one that a redirect asked for counts as well. What was interrupted is expected where no answer
-   * could be expected yet. Null: it is made again, and that will say.
+   * Records a finished request, including each redirect. An interrupted request counts as expected if its response was
+   * not yet overdue. `isExpected` is null if the request will be retried, in which case the retry decides.
    */
   readonly add: (answer: HttpAnswer, isExpected: boolean | null) => void;
-  /** One that was to be made again was not: its participant left. */
+  /** Records that a retry was canceled because the endpoint left. */
   readonly giveUp: () => void;
-  /** So many were due, the first `firstMs` and the last `lastMs` ago, and never sent. */
+  /** Records `count` requests that were never sent. The first was due `firstMs` ago, and the last `lastMs` ago. */
   readonly unsent?: (count: number, firstMs: number, lastMs: number) => void;
 }
 
-/** What a call has from the place where it is written. */
+/** Defaults and services that a request gets from the context in which it is defined. */
 export interface CallPlace {
   readonly baseUrl?: string | undefined;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Of calls that say nothing of their own. */
+  /** Defaults for requests that do not set their own. */
   readonly auth?: AuthOptions | undefined;
   readonly retries?: number | undefined;
   readonly readFile: FileReader;
@@ -40,14 +39,14 @@ export interface CallPlace {
   readonly timeoutMs: number;
   readonly expect: readonly StatusRange[];
   /**
-   * So many redirects are followed, each a request that `expect` judges. Left out: none, because an API that sends its
-   * client to a login page has not done what it was asked for.
+   * Maximum redirects to follow. Each one is a request whose status is checked against `expect`. The default is 0,
+   * because an API that redirects to a login page has not served the request.
    */
   readonly redirectsMax?: number;
-  /** Keeps the beginning of expected responses too, for the examples of failed checks and captures. Meant for rare calls. */
+  /** Keeps the beginning of expected responses too, for the examples of failed checks and captures. Meant for infrequent requests. */
   readonly quotesAnswers: boolean;
   readonly figuresOf?: (name: string, method: string) => CallFigures;
-  /** Where checks are counted; without it, one that does not hold is told as a failure and no more. */
+  /** Receives the check results. Without it, a failed check is only reported as an error. */
   readonly recorder?: Recorder;
 }
 
@@ -55,30 +54,30 @@ export interface Call {
   readonly name: string;
   readonly method: string;
   readonly url: Template;
-  /** What a captured link is seen from. */
+  /** Base for resolving a captured relative URL. */
   readonly baseUrl: Template | undefined;
   readonly headers: readonly (readonly [string, Template])[];
   readonly body: Template<RequestBody> | undefined;
-  /** Of a URL without names. */
+  /** The parsed URL, if it has no variables. */
   readonly place: Place | undefined;
-  /** Of header fields without names: names and values alternately. */
+  /** Header names and values, alternating, if they have no variables. */
   readonly fields: readonly string[] | undefined;
-  /** The whole request when nothing in it has a name. */
+  /** The complete request, if no part of it has variables. */
   readonly constant: HttpRequest | undefined;
   readonly terms: HttpTerms;
   readonly expect: readonly StatusRange[];
-  /** How often it is made again after 429 and 503. */
+  /** Maximum retries after a 429 or 503 response. */
   readonly retries: number;
   readonly digest: DigestLogin | null;
   readonly checks: readonly Check[];
   readonly captures: readonly Capture[];
   readonly figures: CallFigures | undefined;
-  /** Whoever made the call. */
+  /** The longest response time of this request over all endpoints. */
   readonly longest: LongestAnswer;
   readonly descriptions: ResponseDescriptions;
 }
 
-/** What a call is known by in every table and threshold. */
+/** Returns the name of a request in tables and thresholds. */
 export const nameOfCall = ({ name, method, url }: Pick<CallOptions, 'name' | 'method' | 'url'>, methodAround = 'GET'): string =>
   name || `${method ?? methodAround} ${url}`;
 
@@ -124,21 +123,21 @@ export function compileCall(written: CallOptions, around: CallPlace): Call {
   };
 }
 
-/** The URL as it will be requested, names unresolved. */
+/** Returns the absolute URL, with its variables unexpanded. */
 export function wholeUrl(baseUrl: string | undefined, url: string): string {
   return url.startsWith('/') && baseUrl !== undefined ? baseUrl.replace(/\/$/, '') + url : url;
 }
 
 function compileUrl(written: string, query: CallOptions['query']): Template {
-  // What stands behind # is never sent, and a query goes before it.
+  // The fragment is never sent, so it is removed before the query is appended.
   if (query === undefined) return compileTemplate(written, urlEscape);
   const parts = [compileTemplate(written.replace(/#.*$/, ''), urlEscape), compileForm(query)];
   return joinTemplates(parts, ([before = '', behind]) => `${before}${before.includes('?') ? '&' : '?'}${behind}`);
 }
 
 /**
- * The place's headers first, the call's own win; a content type that fits the body and a login, unless somebody said
- * one.
+ * Merges the headers: the request's own override the defaults. Content-Type and Authorization are derived from the body
+ * and `auth` unless a header sets them.
  */
 function compileHeaders(
   written: CallOptions,

@@ -1,6 +1,6 @@
-// Makes the calls that a scenario describes, for one participant: renders the request, sends it, counts what came of
-// each request, asks the checks and takes the captures, which later calls may use. Failures of the target are told to
-// the participant's context and answered as an outcome; nothing here throws for them.
+// Executes the requests of a scenario for one endpoint. It renders and sends each request, records its metrics, runs
+// the checks, and stores the captures for later requests. Target failures are reported to the endpoint's context and
+// returned as an outcome, never thrown.
 
 import type { ReportError } from '../base/error-fields.ts';
 import type { Rng } from '../base/rng.ts';
@@ -19,51 +19,51 @@ import { retryAfterMs } from './retry-after.ts';
 import type { Transport } from './transport.ts';
 import type { HttpAnswer, HttpRequest, Redirection, RequestObserver } from './types.ts';
 
-/** On whose behalf calls are made: an endpoint's context is one. */
+/** The part of an endpoint's context that is needed to make requests. */
 export interface CallerContext {
-  /** What templates know besides captures. */
+  /** Template values other than captures. */
   readonly values: Values;
-  /** The target did something wrong. */
+  /** Reports an error of the target. */
   readonly fail: ReportError;
-  /** The generator did. */
+  /** Reports an error of the generator. */
   readonly broken: (cause: string, example: string) => void;
-  /** Aborts when the participant is to leave: nothing is waited for any more. */
+  /** Aborts when the endpoint is asked to leave, which cancels any wait for a retry. */
   readonly signal: AbortSignal;
   readonly rng: Pick<Rng, 'float'>;
 }
 
-/** `no-answer`: nothing usable came back; `left`: the participant is leaving. */
+/** `no-answer`: no usable response. `left`: the endpoint is leaving. */
 export type Outcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
-/** When a target that is busy does not say how long; doubled each time. */
+/** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
 const RETRY_MS_FIRST = 1000;
 const BUSY: ReadonlySet<number> = new Set([429, 503]);
-/** Before the end, a request has time: this long it may take whatever others took. */
+/** Minimum time before a pending request counts as overdue, however fast the others were. */
 const OVERDUE_MS_MIN = 5000;
 const BEFORE_HINT_LENGTH_MAX = 150;
 
 export class Caller implements RequestObserver {
-  /** When the last call was over, whatever its outcome. */
+  /** Time at which the last request ended, whatever its outcome. */
   overMs = 0;
   readonly #transport: Transport;
   readonly #context: CallerContext;
   readonly #cookies: CookieJar | null;
   readonly #client: HttpClient;
-  /** The call that is being made. */
+  /** The request in progress. */
   #call: Call | null = null;
-  /** Since when an answer is waited for; NaN while none is. */
+  /** Start of the wait for the pending response, or NaN if none is pending. */
   #sinceMs = Number.NaN;
   #isExpected = false;
-  /** When the call is due once more; null when it is over. */
+  /** Time at which the request must be retried, or null if it is finished. */
   #againMs: number | null = null;
   #retries = 0;
   #isChallenged = false;
-  /** Null until a server asks. */
+  /** Null until a server sends a Digest challenge. */
   #digests: Digests | null = null;
-  /** How long the target asked to be left alone in its last answer to this call; 0 when it did not. */
+  /** Retry-After of the last 429 or 503 response to this request, or 0 if there was none. */
   retryAfterMs = 0;
   #captured: Record<string, string> = {};
-  /** What forget() leaves; null while it leaves nothing. */
+  /** The captures that resetIteration() keeps, or null if it keeps nothing. */
   #lasting: Values | null = null;
 
   constructor(transport: Transport, context: CallerContext, cookies: CookieJar | null) {
@@ -73,19 +73,19 @@ export class Caller implements RequestObserver {
     this.#client = new HttpClient({ transport, cookies, observer: this });
   }
 
-  /** What calls have captured, by the names that templates use: captured.NAME. */
+  /** The captured values, keyed by their template names (captured.NAME). */
   get captured(): Values {
     return this.#captured;
   }
 
-  /** What was captured by now lasts, and so does the participant's identity: all cookies, those to come included. */
+  /** Makes the current captures and all cookies, including future ones, persist across iterations. */
   settle(): void {
     this.#lasting = { ...this.#captured };
   }
 
   /**
-   * Without settle() a new visitor, without captures and cookies; with it the same one, without what came after. What was
-   * captured anew under a name that lasts, such as a token that had expired, lasts in its place.
+   * Starts a new iteration. Without persistState(), all captures and cookies are cleared. With it, only later captures
+   * are dropped, and a persistent name that was captured again, such as a refreshed token, keeps its new value.
    */
   forget(): void {
     const lasting = this.#lasting;
@@ -95,12 +95,12 @@ export class Caller implements RequestObserver {
     for (const name of Object.keys(lasting)) this.#captured[name] = latest[name] ?? (lasting[name] as string);
   }
 
-  /** Whether the target owes an answer for longer than it ever took for one. */
+  /** Returns true if the pending request has waited much longer than any recent response took. */
   isOverdue(nowMs: number): boolean {
     return nowMs - this.#sinceMs > (this.#call?.longest.patienceMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
   }
 
-  /** The participant leaves: see HttpClient. */
+  /** Sets the deadline for leaving. See HttpClient.leaveBy. */
   leaveBy(atMs: number): void {
     this.#client.leaveBy(atMs);
   }
@@ -113,7 +113,7 @@ export class Caller implements RequestObserver {
     this.#client.release();
   }
 
-  /** One call, with the redirects that follow it, and made again where the target asks for that. */
+  /** Performs one request, including its redirects and retries. */
   async perform(call: Call, dueMs: number): Promise<Outcome> {
     const request = renderCall(call, this.#context.values, this.#captured);
     if (typeof request === 'string') {
@@ -152,7 +152,7 @@ export class Caller implements RequestObserver {
 
   #send(request: HttpRequest, dueMs: number, { digest, terms }: Call): Promise<HttpAnswer> {
     this.#againMs = null;
-    // Behind a schedule, it goes out when the one before is over.
+    // A request that is behind schedule is sent when the previous one ends.
     this.#sinceMs = Math.max(dueMs, this.overMs);
     return this.#client.send(digest === null ? request : (this.#digests?.signed(request) ?? request), dueMs, terms);
   }
@@ -169,7 +169,7 @@ export class Caller implements RequestObserver {
     const { ended, status } = answer;
     this.#sinceMs = redirection === 'followed' ? answer.endMs : Number.NaN;
     this.#againMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#anotherTryMs(call, answer) : null;
-    // What it waited for its turn is no fault of this answer.
+    // Time spent waiting to be dispatched is not part of the server's response time.
     const waitedMs = answer.endMs - answer.dispatchedMs;
     if (ended === 'answered') call.longest.note(waitedMs, answer.endMs);
     this.#isExpected =
@@ -183,7 +183,7 @@ export class Caller implements RequestObserver {
     } else if (!this.#isExpected) this.#complain(call, answer);
   }
 
-  /** When the request is to be made once more, with credentials or because the target was busy; null: it is not. */
+  /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */
   #anotherTryMs({ digest, retries }: Call, answer: HttpAnswer): number | null {
     const { status, endMs } = answer;
     const isBusy = BUSY.has(status);
@@ -220,7 +220,7 @@ export class Caller implements RequestObserver {
     });
   }
 
-  /** The commonest reason of those who log in by a form. */
+  /** Hints at the most common cause of a 401 or 403 after a form login. */
   #hint({ status, request }: HttpAnswer): string {
     const isUnknown = (status === 401 || status === 403) && this.#cookies === null && !request.headers.includes('authorization');
     return isUnknown ? ' (cookies are not kept: `cookies: true`)' : '';
@@ -232,7 +232,10 @@ export class Caller implements RequestObserver {
     else this.#context.broken('target-refused', example);
   }
 
-  /** The answer through checks and captures; false when a capture found nothing, because later calls would miss it. */
+  /**
+   * Runs the checks and captures on a response. Returns false if a required capture found nothing, because later
+   * requests would lack its value.
+   */
   #examine(call: Call, answer: HttpAnswer): boolean {
     const { name, checks, captures, terms } = call;
     if (checks.length === 0 && captures.length === 0) return true;
@@ -256,7 +259,7 @@ export class Caller implements RequestObserver {
       if (!holds && !(check.needsBody && problem !== null))
         this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, answer)}`, { request: name });
     }
-    // What is not in the text may well have been in the answer.
+    // The body could not be decoded, so failed body checks would be misleading.
     if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
     let foundAll = true;
     for (const capture of captures) {
@@ -266,7 +269,7 @@ export class Caller implements RequestObserver {
         delete this.#captured[capture.key];
         if (capture.isOptional && problem === null) continue;
         foundAll = false;
-        // After another status than expected that is no wonder, and no fault of its own.
+        // After an unexpected status or an unreadable body, a missing value is not a separate error.
         if (problem !== null || !this.#isExpected) continue;
         const example = `${name}: no value at ${capture.says} for '${capture.name}'; the request ${this.#describe(call, answer)}`;
         this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });

@@ -1,6 +1,6 @@
-// Checks and captures, compiled: a check is a question about an answer, a capture takes a text out of it. Neither
-// throws whatever the target sent; a body that is not JSON simply has nothing at any path. The body is parsed at most
-// once an answer.
+// Compiles checks and captures. A check is an assertion about a response, and a capture extracts a value from it.
+// Neither throws, whatever the target sends; a body that is not JSON has no value at any path. The body is parsed at
+// most once per response.
 
 import { formatDuration } from '../base/duration.ts';
 import { type JsonPath, jsonText, lookUp, parseJson, parseJsonPath } from '../base/json-path.ts';
@@ -9,19 +9,19 @@ import { isStatusIn } from '../plan/option-shapes.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../plan/template.ts';
 import type { Recorder } from '../report/stats-types.ts';
 
-/** An answer as checks see it. */
+/** The view of a response that checks and captures use. */
 export interface Answer {
   readonly status: number;
-  /** Parsed when first asked for. */
+  /** Parsed on first use. */
   readonly headers: () => Readonly<Record<string, string | string[] | undefined>>;
   /** Empty unless a check or capture of the request needs it. */
   readonly text: string;
-  /** The text as JSON, parsed when first asked for. */
+  /** The body as JSON, parsed on first use. */
   readonly json: () => unknown;
   readonly durationMs: number;
-  /** A text of the scenario with the participant's values; undefined when a name has none. */
+  /** Renders a template with the endpoint's values. Returns undefined if a variable has no value. */
   readonly fill: (template: Template) => string | undefined;
-  /** In [0, 1), from the participant's own seeded randomness. */
+  /** Returns a number in [0, 1) from the endpoint's seeded generator. */
   readonly random: () => number;
 }
 
@@ -32,19 +32,19 @@ export interface Check {
   /** The part of the response that the check examines, and its value. Only traces use them. */
   readonly source: string;
   readonly find: (answer: Answer) => string | undefined;
-  /** Undefined where nobody counts checks. */
+  /** Undefined if check results are not recorded. */
   readonly series: ReturnType<Recorder['rate']> | undefined;
 }
 
 export interface Capture {
   readonly name: string;
-  /** As templates name it: captured.NAME. */
+  /** The template name: captured.NAME. */
   readonly key: string;
-  /** Where it looks, for messages. */
+  /** Description of where the value is taken from, for messages. */
   readonly says: string;
   readonly needsBody: boolean;
   readonly take: (answer: Answer) => string | undefined;
-  /** Where nothing is there, nothing is wrong. */
+  /** True if a missing value is not an error. */
   readonly isOptional: boolean;
 }
 
@@ -102,13 +102,10 @@ interface Comparison {
   readonly holds: (value: unknown, answer: Answer) => boolean;
 }
 
-/** Stands for a value that nobody has: it is in no answer. */
+/** Replaces a template that has no value, so that the comparison fails. */
 const UNKNOWN = '\u0000';
 
-/**
- * What `equals`, `contains`, `matches` and `exists` ask of a value; without any of them, that it is there. All given
- * ones must hold.
- */
+/** Compiles `equals`, `contains`, `matches` and `exists`. All given comparisons must pass. Without any, the value must exist. */
 function comparisonOf(options: CheckOptions): Comparison {
   const { equals, contains, matches, exists } = options;
   const parts: Comparison[] = [];
@@ -132,7 +129,10 @@ function comparisonOf(options: CheckOptions): Comparison {
   return { says: parts.map((part) => part.says).join(' and '), holds: (value, answer) => parts.every((part) => part.holds(value, answer)) };
 }
 
-/** Null when a name in it has no value, or when the values make it no regular expression. */
+/**
+ * The returned function yields null if the rendered pattern is not a valid regular expression. A pattern with an
+ * undefined variable does not match.
+ */
 function compilePattern(written: string): (answer: Answer) => RegExp | null {
   const template = compileTemplate(written);
   if (template.constant !== undefined) {
@@ -173,7 +173,7 @@ function placeOf(options: Exclude<CaptureOptions, string>): Place {
   const textIn = (answer: Answer): string | undefined => (lower === undefined ? answer.text : headerText(answer, lower));
   if (lower !== undefined && regex === undefined) return { says: `header ${header}`, needsBody: false, take: textIn };
   if (regex === undefined) return { says: 'the body', needsBody: true, take: (answer) => answer.text };
-  // The first match is found without looking at the rest of a long page.
+  // For the first match, the rest of a long page need not be scanned.
   const isFirst = pick === undefined || pick === 'first';
   const pattern = new RegExp(regex, isFirst ? '' : 'g');
   const take = (answer: Answer): string | undefined => {
@@ -184,7 +184,7 @@ function placeOf(options: Exclude<CaptureOptions, string>): Place {
   return { says: lower === undefined ? regex : `${regex} in header ${header}`, needsBody: lower === undefined, take };
 }
 
-/** One item of a list, or of the values of a map, and what to keep of it. */
+/** Captures a value from one item of a JSON array, or from one value of an object. */
 function itemOf(json: string, { where = {}, pick, value = '$' }: Exclude<CaptureOptions, string>): Place {
   const path = parseJsonPath(json) as JsonPath;
   const wanted = Object.entries(where).map(([at, is]) => ({
@@ -211,7 +211,7 @@ function picked<Item>(items: readonly Item[], pick: 'first' | 'last' | 'random' 
   return pick === 'random' ? items[Math.floor(random() * items.length)] : items.at(pick === 'first' ? 0 : -1);
 }
 
-/** An answer's body as JSON, parsed on demand. */
+/** Returns a function that parses the body as JSON on first use. */
 export function lazyJson(text: string): () => unknown {
   let value: unknown;
   let isParsed = false;

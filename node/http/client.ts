@@ -1,7 +1,7 @@
-// One participant's HTTP client: a request goes out on the participant's connections with its cookies, redirects are
-// followed, and what came of it is the answer. It carries one request at a time, as a connection does; who needs several
-// at once (a player that loads a playlist beside a segment) makes several clients with the same cookies. A class, because
-// a worker holds thousands of them and they share their functions.
+// The HTTP client of one endpoint. It sends a request over the endpoint's connections with its cookies, follows
+// redirects, and returns the final response. It handles one request at a time; for concurrent requests, such as a
+// playlist and a segment, create several clients with the same cookie jar. This is a class so that the thousands of
+// clients in a worker share their methods.
 
 import { assert } from '../base/assert.ts';
 import { noClients, type OwnClients } from './connections.ts';
@@ -15,7 +15,7 @@ import type { HttpAnswer, HttpRequest, HttpTerms, RequestObserver } from './type
 
 export interface HttpClientInit {
   readonly transport: Transport;
-  /** Null: none are kept. */
+  /** Null if cookies are not stored. */
   readonly cookies: CookieJar | null;
   readonly observer: RequestObserver | null;
   readonly line?: SlowLine | null;
@@ -25,9 +25,9 @@ export class HttpClient implements ExchangeOwner {
   readonly #init: HttpClientInit;
   readonly #own: OwnClients;
   #exchange: Exchange;
-  /** Of the request that is on its way; null when none is. */
+  /** Options of the request in flight, or null if there is none. */
   #terms: HttpTerms | null = null;
-  /** As it was asked for, without the jar's cookies. */
+  /** The request as given, without the cookies from the jar. */
   #request: HttpRequest | null = null;
   #resolve: (answer: HttpAnswer) => void = () => {};
   #leaveByMs = Number.POSITIVE_INFINITY;
@@ -39,11 +39,11 @@ export class HttpClient implements ExchangeOwner {
   }
 
   /**
-   * Resolves when the last answer is complete or nothing more will come; never rejects for what a target does. A request
-   * that a redirect asks for is due when the redirect was complete.
+   * Resolves when the final response is complete or the request has failed. Never rejects because of the target. A
+   * redirected request is due when the redirect response has ended.
    */
   send(request: HttpRequest, dueMs: number, terms: HttpTerms): Promise<HttpAnswer> {
-    assert(this.#terms === null, 'an HTTP client carries one request at a time');
+    assert(this.#terms === null, 'an HTTP client handles one request at a time');
     this.#terms = terms;
     return new Promise((resolve) => {
       this.#resolve = resolve;
@@ -81,13 +81,13 @@ export class HttpClient implements ExchangeOwner {
     const terms = this.#terms as HttpTerms;
     transport.sweeper.remove(exchange);
     if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
-    // A connection that is still being made is given up, and another made next time.
+    // Abandon a connection that is still being established. The next request opens a new one.
     if (exchange.isSpent && !exchange.wasSent) transport.connections.discard(this.#own, request.origin);
     if (ended === 'answered') cookies?.take(request, exchange.headers, exchange.endMs);
     const next = ended === 'answered' && terms.redirectsMax > 0 ? redirected(request, exchange) : undefined;
     const redirection = next === undefined ? 'none' : redirects < terms.redirectsMax ? 'followed' : 'too-many';
     if (ended !== 'refused') observer?.requestOver(exchange, redirection);
-    // Not at once: the connection may still be busy with the bytes that ended this answer.
+    // Deferred, because the connection may still be processing the bytes that ended this response.
     if (next !== undefined && redirection === 'followed')
       return queueMicrotask(() => this.#start(next, exchange.endMs, redirects + 1, terms));
     this.#terms = null;
@@ -95,8 +95,8 @@ export class HttpClient implements ExchangeOwner {
   }
 
   /**
-   * The participant leaves: what is in flight, and what is still sent, may take until then, and is cut off as
-   * interrupted. A moment that has passed cuts it now.
+   * Sets a deadline for leaving. The request in flight and any later ones end as interrupted at that time, or
+   * immediately if it has passed.
    */
   leaveBy(atMs: number): void {
     this.#leaveByMs = atMs;
@@ -106,28 +106,28 @@ export class HttpClient implements ExchangeOwner {
     if (atMs <= this.#init.transport.clock.nowMs()) exchange.cut('interrupted');
   }
 
-  /** Of the request that is on its way, what has come of it. */
+  /** Progress of the request in flight. */
   get progress(): Pick<HttpAnswer, 'bodyBytes' | 'dispatchedMs' | 'firstByteMs'> {
     return this.#exchange;
   }
 
-  /** Nobody wants the answer any more: the request ends as interrupted. */
+  /** Aborts the request in flight, which ends as interrupted. */
   giveUp(): void {
     this.#exchange.cut('interrupted');
   }
 
-  /** The last answer was looked at: its body need not be kept until the next one. */
+  /** Releases the body of the last response. */
   forgetBody(): void {
     this.#exchange.forgetBody();
   }
 
-  /** What is on its way fails, and the next request needs a new connection unless those are shared. */
+  /** Injects the fault `cut`: the request in flight fails, and the next one needs a new connection unless connections are shared. */
   cut(): void {
     this.#exchange.sever();
     this.release();
   }
 
-  /** Gives up the participant's own connections. */
+  /** Closes the endpoint's own connections. */
   release(): void {
     this.#init.transport.connections.release(this.#own);
   }

@@ -1,5 +1,5 @@
-// Describes a failed HTTP request as errors are counted: which side is at fault, a short cause, an example for people,
-// and the fields from which a report chooses its diagnosis.
+// Classifies a failed HTTP request for error counting: the side at fault, a short cause, a readable example, and the
+// fields from which a report chooses its diagnosis.
 
 import type { ErrorFields } from '../base/error-fields.ts';
 import { type NetworkCause, networkCause, networkDetail, networkFields } from '../base/network-cause.ts';
@@ -33,7 +33,7 @@ export function complaintOf(name: string, answer: HttpAnswer, describe: (answer:
   return { ...networkCause(error), example, fields: { ...fields, ...networkFields(error) } };
 }
 
-/** `returned 404: {"error":...`. `otherSecrets` are masked in addition to those that the request itself carries. */
+/** Returns text such as `returned 404: {"error":...`. `otherSecrets` are masked in addition to those that the request itself carries. */
 export function describeResponse(answer: HttpAnswer, otherSecrets: () => readonly string[] = () => []): string {
   const secrets = (): string[] => [...secretsSent(answer.request), ...otherSecrets()];
   return `returned ${answer.status}${answer.bodyBytes === 0 ? '' : bodySuffix(answer.content(), answer.headers, secrets)}`;

@@ -1,5 +1,5 @@
-// Who sends over which connection. `per-endpoint`: every client has one connection an origin, as a browser tab would
-// hold its own; `shared`: one pool an origin for all of a group in this worker.
+// Assigns requests to connections. With `per-endpoint`, each client has one connection per origin, like a browser tab.
+// With `shared`, all endpoints of a group in this worker use one pool per origin.
 
 import type { Socket } from 'node:net';
 import type { Wire } from './exchange.ts';
@@ -12,15 +12,15 @@ import { WirePool } from './wire-pool.ts';
 
 export interface ConnectionsOptions {
   readonly connections: 'per-endpoint' | 'shared';
-  /** Of a shared pool, for each origin. */
+  /** Maximum size of a shared pool, per origin. */
   readonly connectionsMax: number;
   readonly keepAlive: boolean;
 }
 
 export interface Connections {
-  /** The dispatcher of one endpoint for one origin; `own` keeps what belongs to that endpoint. */
+  /** Returns an endpoint's dispatcher for an origin. `own` holds that endpoint's connections. */
   readonly dispatcherOf: (own: OwnClients, origin: string) => Wire;
-  /** Gives up an endpoint's connection to an origin at once; a shared pool stays. */
+  /** Closes an endpoint's connection to an origin immediately. A shared pool is not affected. */
   readonly discard: (own: OwnClients, origin: string) => void;
   readonly release: (own: OwnClients) => void;
   readonly close: () => Promise<void>;
@@ -31,13 +31,13 @@ interface Connection extends Wire {
 }
 
 interface Taking {
-  /** A connection that is made already, and has carried nothing yet. */
+  /** Adopts an established connection that has not been used yet. */
   take(socket: Socket, reading: Reading): void;
 }
 
-/** Clients of one endpoint by origin. Nothing is made before the first request: many endpoints only wait. */
+/** The connections of one endpoint, by origin. They are created on first use, because many endpoints are idle. */
 export interface OwnClients {
-  /** The participant's line; null: as fast as it goes. */
+  /** The endpoint's bandwidth limit, or null if it has none. */
   readonly line: SlowLine | null;
   origin: string;
   client: Connection | null;
@@ -54,7 +54,7 @@ export function createConnections(options: ConnectionsOptions, sockets: Sockets,
     clients.delete(client);
     void client.destroy();
   };
-  /** For an origin that may speak HTTP/2: then one connection carries what others need several for. */
+  /** Offers HTTP/2 where it is enabled. One multiplexed connection then replaces several HTTP/1.1 connections. */
   const withHttp2 = (origin: string, connectionsMax: number, create: (origin: string) => Connection & Taking): Connection => {
     const { http2 } = sockets.link;
     const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));

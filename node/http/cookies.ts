@@ -1,11 +1,11 @@
-// The cookies of one participant, as browsers keep them (RFC 6265): by domain and path and not by port, until they
-// expire. Clocks are compared by the answer's own Date, so a generator whose clock is wrong keeps nobody logged in. What
-// a browser needs against strangers (public suffixes, requests across sites) has no place in a load test: every host is a
-// target. What browsers would not keep is not kept, because a login that fails for people must fail here.
+// The cookie jar of one endpoint (RFC 6265): cookies are scoped by domain and path, not by port, and kept until they
+// expire. Expiry is computed relative to the response's Date header, so a wrong generator clock has no effect. Public
+// suffix and cross-site rules are omitted, because every host is a target of the test. Cookies that browsers reject are
+// also rejected here, so that a login that fails for users fails in the test.
 
 import type { Place } from './types.ts';
 
-/** The fields of an answer that cookies are made of. */
+/** The response headers that are needed to store cookies. */
 export interface CookieFields {
   readonly 'set-cookie'?: readonly string[] | string | undefined;
   readonly date?: string | undefined;
@@ -22,16 +22,16 @@ interface Cookie {
   readonly name: string;
   readonly value: string;
   readonly domain: string;
-  /** Without a Domain attribute it goes back to the very host alone. */
+  /** Without a Domain attribute, the cookie is sent only to the host that set it. */
   readonly isHostOnly: boolean;
   readonly path: string;
   readonly isSecure: boolean;
   readonly endsMs: number;
 }
 
-/** As many as browsers keep for a site. A target that sets more would grow the generator's memory with every answer. */
+/** The per-site limit of browsers. Without it, a target could grow the generator's memory with every response. */
 const COOKIES_MAX = 180;
-/** Who sends no Date still means a long past one to remove a cookie. */
+/** If the response has no Date header, an expiry before this date still deletes the cookie. */
 const LONG_PAST_MS = Date.UTC(2000, 0);
 
 export function createCookieJar(): CookieJar {
@@ -62,7 +62,7 @@ export function createCookieJar(): CookieJar {
           (isSafe || !cookie.isSecure),
       );
       if (sent.length === 0) return undefined;
-      // Longer paths first; the order in which they were set otherwise.
+      // Longer paths first, otherwise in creation order.
       if (sent.length > 1) sent.sort((one, other) => other.path.length - one.path.length);
       return sent.map(({ name, value }) => (name === '' ? value : `${name}=${value}`)).join('; ');
     },
@@ -75,7 +75,7 @@ export function createCookieJar(): CookieJar {
 const isSame = (one: Cookie, other: Cookie): boolean =>
   one.name === other.name && one.domain === other.domain && one.path === other.path && one.isHostOnly === other.isHostOnly;
 
-/** RFC 6265, 5.2 and 5.3; undefined when it is none, or not for that host to set. */
+/** RFC 6265, 5.2 and 5.3. Returns undefined if the cookie is invalid or this host may not set it. */
 function parseCookie(line: string, from: Place, date: string | undefined, nowMs: number): Cookie | undefined {
   const [pair = '', ...written] = line.split(';');
   const equals = pair.indexOf('=');
@@ -111,7 +111,7 @@ function parseCookie(line: string, from: Place, date: string | undefined, nowMs:
 const mustBeSecure = (name: string, attributes: ReadonlyMap<string, string>): boolean =>
   /^__(secure|host)-/i.test(name) || attributes.get('samesite')?.toLowerCase() === 'none';
 
-/** Max-Age wins over Expires; what cannot be read counts for nothing. */
+/** Max-Age takes precedence over Expires. Unparsable values are ignored. */
 function lifetimeMs(attributes: ReadonlyMap<string, string>, date: string | undefined): number {
   const maxAge = attributes.get('max-age');
   if (maxAge !== undefined && /^-?\d+$/.test(maxAge)) return Number(maxAge) * 1000;
@@ -123,7 +123,7 @@ function lifetimeMs(attributes: ReadonlyMap<string, string>, date: string | unde
   return endMs < LONG_PAST_MS ? 0 : Number.POSITIVE_INFINITY;
 }
 
-/** RFC 6265, 5.1.4: the path of a cookie that names none. */
+/** RFC 6265, 5.1.4: the default path of a cookie. */
 function folderOf(path: string): string {
   const end = path.search(/[?#]/);
   const slash = (end < 0 ? path : path.slice(0, end)).lastIndexOf('/');
@@ -138,7 +138,7 @@ const hostOf = (origin: string): string =>
 
 const isAddress = (host: string): boolean => host.startsWith('[') || /^[\d.]+$/.test(host);
 
-/** RFC 6265, 5.1.3. A name without a dot would be shared by everybody below it. */
+/** RFC 6265, 5.1.3. A domain without a dot matches only itself, because it would otherwise cover a whole top-level domain. */
 const isWithin = (host: string, domain: string): boolean =>
   host === domain || (domain.includes('.') && host.endsWith(`.${domain}`) && !isAddress(host));
 
@@ -147,13 +147,13 @@ function isBelow(path: string, folder: string): boolean {
   return folder.endsWith('/') || path.length === folder.length || '/?'.includes(path[folder.length] as string);
 }
 
-/** Browsers take loopback for a safe line, so that people can develop on it. */
+/** Browsers treat loopback as a secure context, to support local development. */
 const isTrustworthy = (origin: string, host: string): boolean =>
   origin.startsWith('https:') || host === 'localhost' || host.endsWith('.localhost') || host === '[::1]' || /^127(\.\d+){3}$/.test(host);
 
 /**
- * Header fields (names in lower case and values alternately) with what the jar holds for a place; the same list when
- * that is nothing. Cookies that the fields have already win, and all go into one field (RFC 6265, 5.4).
+ * Adds the jar's cookies for a URL to a list of alternating lowercase header names and values. Returns the same list if
+ * there are none. Cookies already in the list take precedence, and all are sent in one header (RFC 6265, 5.4).
  */
 export function withCookies(fields: readonly string[], to: Place, jar: CookieJar, nowMs: number): readonly string[] {
   const kept = jar.headerFor(to, nowMs);

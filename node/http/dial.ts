@@ -1,5 +1,5 @@
-// Makes connections: plain, with TLS, and through a proxy's tunnel (RFC 9110, 9.3.6). One attempt ends in one call back,
-// with a socket that is ready for requests or with why there is none.
+// Opens connections: plain TCP, TLS, or through a proxy's CONNECT tunnel (RFC 9110, 9.3.6). Each attempt calls back
+// exactly once, with a socket that is ready for requests or with an error.
 
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
@@ -8,14 +8,14 @@ import type { Reading } from './reading.ts';
 
 export interface DialInit {
   readonly link: Link;
-  /** http(s)://host[:port] that is to be reached. */
+  /** The origin to connect to: http(s)://host[:port]. */
   readonly origin: string;
-  /** Names of protocols that are offered with TLS, best first. */
+  /** ALPN protocols to offer, in order of preference. */
   readonly protocols: readonly string[];
-  /** Of this participant's last connection there: the next is made faster, as a browser's. */
+  /** TLS session of this endpoint's previous connection to the origin, for session resumption as in a browser. */
   readonly session: Buffer | undefined;
   readonly timeoutMs: number;
-  /** For what comes over TLS; without it, in the common way. */
+  /** Reads TLS data into the shared buffer. If omitted, the socket emits ordinary 'data' events. */
   readonly reading?: Reading;
 }
 
@@ -46,7 +46,7 @@ export function dial({ link, origin, protocols, session, timeoutMs, reading }: D
       ...safelyTo(link, host),
       ALPNProtocols: [...protocols],
       ...(session === undefined ? {} : { session }),
-      // Known to Node, and not to its types. Over a socket of ours it has no effect.
+      // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
       ...(reading === undefined || socket !== null ? {} : { onread: reading.options() }),
     };
     const safe = connectSafely(options);
@@ -65,7 +65,7 @@ export function dial({ link, origin, protocols, session, timeoutMs, reading }: D
   }
 }
 
-/** What TLS with a target is made of. */
+/** Returns the TLS options for connecting to a target. */
 export const safelyTo = (link: Pick<Link, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
   servername: link.serverName ?? (isIP(host) === 0 ? host : ''),
   secureContext: link.secureContext,
@@ -74,7 +74,7 @@ export const safelyTo = (link: Pick<Link, 'isVerified' | 'secureContext' | 'serv
 
 function whenReady(socket: Socket, event: 'connect' | 'secureConnect', dialled: Dialled): void {
   const failed = (error: Error): void => dialled(error, null);
-  const closed = (): void => failed(new DialError('ECONNRESET', 'closed while the connection was being made'));
+  const closed = (): void => failed(new DialError('ECONNRESET', 'closed while connecting'));
   socket.once('error', failed);
   socket.once('close', closed);
   socket.once(event, () => {
@@ -83,13 +83,13 @@ function whenReady(socket: Socket, event: 'connect' | 'secureConnect', dialled: 
     socket.setNoDelay(true);
     dialled(null, socket);
   });
-  // An error is followed by a close, which is no second answer.
+  // An error is followed by 'close', which must not trigger a second callback.
   socket.once('error', () => socket.off('close', closed));
 }
 
 const HEAD_BYTES_MAX = 16 * 1024;
 
-/** `target`: host:port. The socket that is returned can be destroyed to give up. */
+/** `target` is host:port. Destroy the returned socket to abort. */
 export function openTunnel(
   proxy: ForwardProxy,
   link: Pick<Link, 'isVerified' | 'secureContext'>,
@@ -127,15 +127,15 @@ function readAnswer(socket: Socket, target: string, dialled: Dialled): void {
     if (error !== null) socket.destroy();
     dialled(error, error === null ? socket : null);
   };
-  const refused = (what: string): void => end(new DialError('QUILT_PROXY', `the proxy does not connect to ${target}: ${what}`));
+  const refused = (what: string): void => end(new DialError('QUILT_PROXY', `the proxy did not connect to ${target}: ${what}`));
   const closed = (): void => refused('it closed the connection');
   const take = (bytes: Buffer): void => {
     head = Buffer.concat([head, bytes]);
     const at = head.indexOf('\r\n\r\n');
-    if (at < 0) return head.length > HEAD_BYTES_MAX ? refused('its answer has no end') : undefined;
+    if (at < 0) return head.length > HEAD_BYTES_MAX ? refused('its response header is too long') : undefined;
     const line = head.toString('latin1', 0, head.indexOf('\r\n'));
     if (!/^HTTP\/1\.[01] 2\d\d\b/.test(line)) return refused(line.slice(0, 100));
-    // Nothing follows: who has asked for the tunnel speaks first, in TLS, HTTP and WebSocket alike.
+    // No data follows the header, because the client sends first in TLS, HTTP and WebSocket.
     end(null);
   };
   socket.on('data', take);

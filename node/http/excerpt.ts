@@ -39,7 +39,7 @@ export function bodySuffix(bytes: Uint8Array, headers: IncomingHttpHeaders, secr
   return shown === '' ? '' : `: ${shown}`;
 }
 
-/** A multipart body comes in pieces. */
+/** A multipart body consists of several buffers. */
 function searchedText(body: HttpRequest['body']): string {
   if (typeof body === 'string') return body.slice(0, REQUEST_BODY_LENGTH_MAX);
   return [body ?? []]

@@ -1,7 +1,7 @@
-// One request and its answer. The exchange is what a connection tells of it, and is used again for the endpoint's next
-// request, so a request costs no closures. It ends in exactly one way - answered, failed, timed out or interrupted - and
-// tells when each part happened. Deadlines of all exchanges of a group are swept together (sweeper.ts): no timer a
-// request.
+// One HTTP request and its response. The connection reports its progress to the exchange, which is reused for the
+// endpoint's next request so that a request allocates no closures. An exchange ends exactly once (answered, failed,
+// timed out or interrupted) and records the time of each phase. One sweeper checks the deadlines of a whole group, so
+// there is no timer per request.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../base/clock.ts';
@@ -11,10 +11,10 @@ import { type BodyText, bodyText } from './body.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
 import type { HttpAnswer, HttpRequest, HttpTerms, RequestEnd, SharedMemory } from './types.ts';
 
-/** Body bytes kept; the rest of a longer body is counted, not kept. */
+/** Maximum body bytes kept. The rest of a longer body is only counted. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 
-/** What carries requests: a connection (wire.ts), or many (wire-pool.ts). */
+/** Sends requests: a single connection or a pool. */
 export interface Wire {
   dispatch(request: HttpRequest, exchange: Exchange): unknown;
 }
@@ -29,7 +29,7 @@ export interface ExchangeTerms {
   readonly memory: SharedMemory | null;
 }
 
-/** Who is told once that it is over. */
+/** Notified once when the exchange ends. */
 export interface ExchangeOwner {
   exchangeOver(exchange: Exchange): void;
 }
@@ -42,7 +42,7 @@ const NO_TEXT: BodyText = { text: '', problem: null };
 const noFields = (): IncomingHttpHeaders => ({});
 const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], body: undefined };
 
-/** A class, because thousands of endpoints share its functions. */
+/** A class, so that thousands of endpoints share its methods. */
 export class Exchange implements HttpAnswer {
   ended: RequestEnd = 'refused';
   request = noRequest;
@@ -57,30 +57,27 @@ export class Exchange implements HttpAnswer {
   sentMs = Number.NaN;
   firstByteMs = Number.NaN;
   endMs = Number.NaN;
-  /** Swept: passes -> timeout, or interrupted when the life is ending. */
+  /** Checked by the sweeper. When it passes, the exchange times out, or is interrupted if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
-  /** Swept too: passes before the answer has begun -> timeout. */
+  /** Checked by the sweeper. The exchange times out if the response has not started by then. */
   beginByMs = Number.POSITIVE_INFINITY;
   isLeaving = false;
-  /**
-   * True from a timeout or interruption on: a connection may still tell of it, and an exchange that is over must not
-   * hear that.
-   */
+  /** True after a timeout or interruption. The connection may still report events, so they are ignored and the exchange is not reused. */
   isSpent = false;
 
   readonly #clock: Clock;
   readonly #owner: ExchangeOwner;
-  /** While start() lasts: a request that goes out within it went out when it was dispatched. */
+  /** True during start(). A request that is sent synchronously uses the dispatch time as its send time. */
   #isDispatching = false;
   #carrier: Carrier | null = null;
   #fields: () => IncomingHttpHeaders = noFields;
   #chunks: Buffer[] = [];
-  /** Of the chunks, once it was asked for. */
+  /** The decoded body, cached on first use. */
   #text: BodyText | null = null;
   #body: HttpTerms['body'] = 'count';
   #expect: HttpTerms['expect'];
   #memory: SharedMemory | null = null;
-  /** Of it, what the chunks take. */
+  /** Bytes of the shared memory budget that the chunks use. */
   #bytesKept = 0;
   #isOpen = false;
 
@@ -89,7 +86,10 @@ export class Exchange implements HttpAnswer {
     this.#owner = owner;
   }
 
-  /** `headers`: as they go out, cookies included. Reading the clock costs a percent of a request, so what happens at once is read once. */
+  /**
+   * `headers` are the final headers, including cookies. Reading the clock costs one percent of a request, so
+   * simultaneous events share one reading.
+   */
   start(wire: Wire, request: HttpRequest, headers: readonly string[], terms: ExchangeTerms): void {
     this.#begin(request, terms);
     this.#isOpen = true;
@@ -103,7 +103,7 @@ export class Exchange implements HttpAnswer {
     this.#isDispatching = false;
   }
 
-  /** It is over before it began: nothing may be sent there. */
+  /** Ends the exchange without sending, because the target is not allowed. */
   refuse(request: HttpRequest, terms: ExchangeTerms): void {
     this.#begin(request, terms);
     this.#isOpen = true;
@@ -132,7 +132,7 @@ export class Exchange implements HttpAnswer {
     this.#fields = noFields;
   }
 
-  /** Header fields of the answer, parsed when first asked for. */
+  /** Response headers, parsed on first use. */
   get headers(): IncomingHttpHeaders {
     return this.#fields();
   }
@@ -146,8 +146,7 @@ export class Exchange implements HttpAnswer {
   }
 
   get bodyProblem(): string | null {
-    if (this.#body === 'text' && this.bodyBytes > BODY_BYTES_MAX)
-      return `it is longer than ${BODY_BYTES_MAX >> 20} MiB, which is what is read`;
+    if (this.#body === 'text' && this.bodyBytes > BODY_BYTES_MAX) return `it exceeds the limit of ${BODY_BYTES_MAX >> 20} MiB`;
     return this.#read().problem;
   }
 
@@ -158,7 +157,7 @@ export class Exchange implements HttpAnswer {
     return this.#text;
   }
 
-  /** Nobody asks for the body any more: a participant may think for minutes. */
+  /** Releases the body, because an endpoint's think time can last minutes. */
   forgetBody(): void {
     if (this.#memory !== null) this.#memory.bytes -= this.#bytesKept;
     this.#bytesKept = 0;
@@ -166,12 +165,12 @@ export class Exchange implements HttpAnswer {
     this.#text = null;
   }
 
-  /** Whether the request had reached a connection. */
+  /** Whether the request was written to a connection. */
   get wasSent(): boolean {
     return !Number.isNaN(this.sentMs);
   }
 
-  /** Ends it from this side. The exchange is spent: the endpoint takes a new one. */
+  /** Ends the exchange from the client side. It cannot be reused, so the endpoint creates a new one. */
   cut(ended: 'timeout' | 'interrupted'): void {
     if (!this.#isOpen) return;
     this.isSpent = true;
@@ -180,14 +179,14 @@ export class Exchange implements HttpAnswer {
     carrier?.abort(new Error(ended));
   }
 
-  /** The fault `cut`: it fails, as with a connection that breaks. */
+  /** Injects the fault `cut`: the exchange fails as if its connection had broken. */
   sever(): void {
     if (this.#isOpen) this.#giveUp('QUILT_CUT', CUT.example);
   }
 
-  /** The request goes out now, on what can still take it back. */
+  /** Records that the request is being sent. `carrier` can abort it. */
   sent(carrier: Carrier): void {
-    if (!this.#isOpen) return carrier.abort(new Error('given up before it was sent'));
+    if (!this.#isOpen) return carrier.abort(new Error('aborted before it was sent'));
     this.#carrier = carrier;
     this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
   }
@@ -205,7 +204,7 @@ export class Exchange implements HttpAnswer {
     this.bodyBytes += bytes.length;
     if (this.#body === 'count') return;
     const room = (this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES) - (this.bodyBytes - bytes.length);
-    // A copy: the bytes are the connection's.
+    // Copy the bytes, because the connection owns the buffer.
     if (room <= 0) return;
     const kept = Math.min(room, bytes.length);
     if (this.#memory !== null && !this.#takeMemory(this.#memory, kept)) return;
@@ -217,13 +216,13 @@ export class Exchange implements HttpAnswer {
     if (this.#bytesKept + bytes > bodyBytesMax)
       return this.#giveUp('UND_ERR_RES_EXCEEDED_MAX_SIZE', `a body of more than ${bodyBytesMax >> 20} MiB`);
     if (memory.bytes + bytes > bytesMax)
-      return this.#giveUp('QUILT_MEMORY', `bodies of ${bytesMax >> 20} MiB are being read at once already`);
+      return this.#giveUp('QUILT_MEMORY', `concurrent downloads already use the limit of ${bytesMax >> 20} MiB for response bodies`);
     memory.bytes += bytes;
     this.#bytesKept += bytes;
     return true;
   }
 
-  /** Nothing more of it is wanted; whose fault that is, its code says. */
+  /** Fails the exchange and aborts the transfer. The error code determines which side is at fault. */
   #giveUp(code: string, message: string): false {
     const carrier = this.#carrier;
     this.isSpent = true;

@@ -1,7 +1,7 @@
-// Requests over HTTP/2: to one origin, on one connection for as many at once as the server allows, and on more only when
-// that is full. A server that does not speak it says so while the connection is made; then the connection is used for
-// HTTP/1 as any other. A request that the server has not looked at is sent again, as browsers do it; which those are,
-// it says before it closes a connection (RFC 9113, 6.8).
+// Sends requests to one origin over HTTP/2. Requests are multiplexed on one connection up to the server's stream limit,
+// and further connections open only when that is reached. If ALPN selects HTTP/1.1, the connection is handed to an
+// HTTP/1.1 client. As in browsers, a request is retried if the server's GOAWAY shows that it was not processed (RFC
+// 9113, 6.8).
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
@@ -20,18 +20,18 @@ export interface Http2WireInit {
   readonly sockets: Sockets;
   readonly nowMs: () => number;
   readonly connectionsMax: number;
-  /** What goes on with a connection on which HTTP/1 was agreed. */
+  /** Creates the client for a connection that negotiated HTTP/1.1. */
   readonly fallBack: (socket: Socket, reading: Reading) => Wire & { destroy(): unknown };
 }
 
 interface Waiting {
   readonly request: HttpRequest;
   readonly exchange: Exchange;
-  /** How often it has been sent without anybody looking at it. */
+  /** Number of times the request was sent but not processed. */
   readonly resends: number;
 }
 
-/** As browsers: a server may take the first one for too old a connection, and the second as well. */
+/** As in browsers, several retries are allowed, because the retry can also land on a connection that the server is retiring. */
 const RESENDS_MAX = 3;
 
 export class Http2Wire implements Wire {
@@ -40,7 +40,7 @@ export class Http2Wire implements Wire {
   #waiting: Waiting[] = [];
   #connecting = 0;
   #other: ReturnType<Http2WireInit['fallBack']> | null = null;
-  /** The server speaks HTTP/2 and wants HTTP/1.1, for some of what it has at least: for all from then on. */
+  /** True once the server has answered HTTP_1_1_REQUIRED. All later requests use HTTP/1.1. */
   #isHttp1Wanted = false;
   #session: Buffer | undefined;
   #isDestroyed = false;
@@ -61,7 +61,7 @@ export class Http2Wire implements Wire {
     this.#grow();
   }
 
-  /** One at a time: the first tells how many requests it takes, and whether it is HTTP/2 at all. */
+  /** Opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
   #grow(): void {
     if (this.#connecting === 0 && (this.#isHttp1Wanted || this.#links.size < this.#init.connectionsMax)) this.#connect();
   }
@@ -107,7 +107,8 @@ export class Http2Wire implements Wire {
         this.#place({ ...missed, resends: missed.resends + 1 });
       },
       onHttp1: (missed) => {
-        if (sockets.link.http2 === 'prior-knowledge') return missed.exchange.fail(new Failure('ECONNRESET', 'the target wants HTTP/1.1'));
+        if (sockets.link.http2 === 'prior-knowledge')
+          return missed.exchange.fail(new Failure('ECONNRESET', 'the target requires HTTP/1.1'));
         this.#isHttp1Wanted = true;
         sockets.countResent();
         this.#place(missed);
@@ -117,9 +118,9 @@ export class Http2Wire implements Wire {
   }
 
   #next(): void {
-    // Only as many as find a place: thousands may wait, and this is asked after each answer.
+    // Stop at the first request that finds no free stream: thousands may be queued, and this runs after every response.
     for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
-      // Its participant did not wait so long.
+      // The request timed out or was interrupted while it was queued.
       const isGone = first.exchange.isSpent;
       if (!isGone && this.#other === null && this.#free() === undefined) return this.#grow();
       this.#waiting.shift();
@@ -140,7 +141,7 @@ interface LinkInit extends Pick<Http2WireInit, 'origin' | 'nowMs'> {
   readonly onHttp1: (missed: Waiting) => void;
 }
 
-/** One connection. */
+/** One HTTP/2 connection. */
 class Http2Link {
   readonly #init: LinkInit;
   readonly #socket: Socket;
@@ -149,9 +150,9 @@ class Http2Link {
   readonly #authority: string;
   #outgoing: Buffer[] = [];
   #isOpen = true;
-  /** When the bytes came that are being read. */
+  /** Arrival time of the bytes being parsed. */
   readMs = 0;
-  /** Why the connection is over; null while it is not, or when this side has ended it. */
+  /** The error that closed the connection. Null while it is open, or if the client closed it. */
   error: Error | null = null;
 
   constructor(socket: Socket, reading: Reading, init: LinkInit) {
@@ -180,7 +181,7 @@ class Http2Link {
     if (unsendableField(fields) !== undefined || /[\x00-\x20\x7f]/.test(path)) return exchange.fail(unsendable(request));
     const stream = new Stream(waiting, this);
     exchange.sent(stream);
-    // Its participant had given up.
+    // The endpoint has already abandoned the request.
     if (exchange.isSpent) return;
     const pieces = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
     stream.id = this.#client.request({ method, path, scheme: this.#scheme, authority: this.#authority, fields, body: pieces }, stream);
@@ -191,13 +192,13 @@ class Http2Link {
     this.rest();
   }
 
-  /** What waits may find room now: here, or where this connection held a place after the server's goodbye. */
+  /** Closes the connection if it has drained after GOAWAY, and lets queued requests use the freed capacity. */
   rest(): void {
     if (this.#client.isSpent && this.#client.busy === 0) this.destroy();
     this.#init.onRoom();
   }
 
-  /** The request got no answer: it failed, or is sent again where nobody can have looked at it. */
+  /** Handles a request that got no response: retries it if the server did not process it, and otherwise fails it. */
   lost(waiting: Waiting, error: Error, isUntouched: boolean): void {
     const { exchange, resends } = waiting;
     if (isUntouched && resends < RESENDS_MAX && !exchange.isSpent) this.#init.onMissed(waiting);
@@ -214,7 +215,7 @@ class Http2Link {
     this.#socket.destroy();
   }
 
-  /** What one turn of the loop has to say goes out at once. */
+  /** Coalesces the writes of one event loop tick. */
   #write(bytes: Buffer): void {
     this.#outgoing.push(bytes);
     if (this.#outgoing.length === 1) process.nextTick(() => this.#flush());
@@ -246,7 +247,7 @@ class Http2Link {
   }
 }
 
-/** One request on it. */
+/** The stream of one request. */
 class Stream implements StreamSink, Carrier {
   readonly waiting: Waiting;
   readonly #link: Http2Link;

@@ -1,8 +1,9 @@
-// How long servers hold idle connections, learnt from those that they closed while nothing was on its way. Such a
-// closing is seen many times before one crosses a request, so a server that was never seen doing it does not do it.
-// The longest time counts: a restart closes what is not due yet, and must not make later losses look like its habit.
+// Learns each server's keep-alive timeout from the idle connections that it closes. Such a close is observed many times
+// before one races with a request, so a server that was never seen closing an idle connection is assumed not to. The
+// longest idle time is used, because a restart closes connections early and must not make later failures look like
+// keep-alive timeouts.
 
-/** Servers look at their connections now and then, not at each one when it is due. */
+/** Margin for servers that sweep idle connections periodically rather than at an exact time. */
 const EARLY = 0.8;
 
 export class IdleEnds {
@@ -12,7 +13,7 @@ export class IdleEnds {
     this.#longestMs.set(origin, Math.max(idleMs, this.#longestMs.get(origin) ?? 0));
   }
 
-  /** Whether the server may be closing a connection that has been idle for so long. */
+  /** Returns true if the server may be closing a connection that has been idle this long. */
   isDue(origin: string, idleMs: number): boolean {
     return idleMs >= EARLY * (this.#longestMs.get(origin) ?? Number.POSITIVE_INFINITY);
   }

@@ -1,5 +1,5 @@
-// How connections to a target are made, from what a scenario says of it: which certificates are trusted and shown,
-// whether a proxy stands between, which protocol is spoken. Loaded once for all participants of a group.
+// Loads the connection settings of a scenario: trusted and client certificates, the proxy, and the HTTP version. They
+// are loaded once for all endpoints of a group.
 
 import { createSecureContext, getCACertificates, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { decodeText, withLineFeeds } from '../base/decode-text.ts';
@@ -12,17 +12,17 @@ export interface ForwardProxy {
   readonly hostname: string;
   readonly port: number;
   readonly isSecure: boolean;
-  /** Value of proxy-authorization; undefined when its URL has no user. */
+  /** Value of the Proxy-Authorization header, or undefined if the proxy URL has no user. */
   readonly authorization: string | undefined;
 }
 
 export interface Link {
   readonly isVerified: boolean;
   readonly secureContext: SecureContext;
-  /** Instead of the host in the URL. */
+  /** Overrides the URL's host for SNI and certificate verification. */
   readonly serverName: string | undefined;
   readonly proxy: ForwardProxy | null;
-  /** `true`: offered to https:// targets; `prior-knowledge`: spoken to all. */
+  /** `true`: offered to https:// targets through ALPN. `prior-knowledge`: used for all targets without negotiation. */
   readonly http2: boolean | 'prior-knowledge';
 }
 
@@ -43,7 +43,7 @@ function secureOptions(tls: LinkOptions['tls'], readFile: FileReader): SecureCon
   if (tls === undefined) return {};
   const { ca, cert, key, pfx, passphrase } = tls;
   return {
-    // Given ones replace those of the system, and a target may have some of each.
+    // Passing `ca` replaces the system's certificates, so both are combined: the targets may need either.
     ...(ca === undefined ? {} : { ca: [...getCACertificates('default'), certificatesIn(pemOf(readFile(ca)))] }),
     ...(cert === undefined || key === undefined ? {} : { cert: pemOf(readFile(cert)), key: pemOf(readFile(key)) }),
     ...(pfx === undefined ? {} : { pfx: readFile(pfx) }),
@@ -51,15 +51,15 @@ function secureOptions(tls: LinkOptions['tls'], readFile: FileReader): SecureCon
   };
 }
 
-/** Whatever editor saved it; what is no text stays as it is. */
+/** Normalizes the encoding and line endings of a PEM file. Binary content is returned unchanged. */
 function pemOf(bytes: Buffer): string | Buffer {
   const decoded = decodeText(bytes);
   return decoded.ok ? withLineFeeds(decoded.value.text) : bytes;
 }
 
-/** A file without any is taken without a word, and then every connection fails. */
+/** Node silently accepts a file without certificates, after which every connection fails. */
 function certificatesIn(pem: string | Buffer): string | Buffer {
-  if (!pem.includes('-----BEGIN')) throw new Error('the file under ca holds no certificate');
+  if (!pem.includes('-----BEGIN')) throw new Error('the ca file contains no certificate');
   return pem;
 }
 
@@ -76,7 +76,7 @@ function proxyOf(written: string): ForwardProxy {
   };
 }
 
-/** Files that are not there, or are not what they should be. `at`: where the options stand, for messages. */
+/** Reports TLS files that are missing or invalid. `at` is the key prefix of the options, for messages. */
 export function linkProblems({ tls }: LinkOptions, facts: FileFacts, at = ''): Problem[] {
   if (tls === undefined) return [];
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {
@@ -89,7 +89,7 @@ export function linkProblems({ tls }: LinkOptions, facts: FileFacts, at = ''): P
     createSecureContext(secureOptions(tls, (path) => bytesOf(facts, path)));
     return [];
   } catch (error) {
-    const hint = 'certificates and keys are PEM files; a locked key needs its passphrase';
+    const hint = 'certificates and keys must be PEM files; an encrypted key needs its passphrase';
     return [{ code: 'QUILT_TLS_FILES', message: `cannot be used: ${(error as Error).message}`, hint, key: `${at}tls` }];
   }
 }
@@ -110,4 +110,9 @@ export const missingFiles = (
 ): Problem[] =>
   files
     .filter(({ path }) => !facts.fileExists(path))
-    .map(({ key, path }) => ({ code: 'QUILT_FILE', message: `there is no file ${path}`, hint: 'paths are relative to the scenario', key }));
+    .map(({ key, path }) => ({
+      code: 'QUILT_FILE',
+      message: `file ${path} does not exist`,
+      hint: 'paths are relative to the scenario',
+      key,
+    }));

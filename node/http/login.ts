@@ -1,5 +1,5 @@
-// Who a request says it is from. Basic and bearer are a header field like others; digest (RFC 7616) is a conversation: a
-// challenge is answered with a request of its own, and from then on credentials go along unasked, as browsers do it.
+// HTTP authentication. Basic and Bearer are ordinary header fields. Digest (RFC 7616) is challenge-response: the
+// request is repeated with credentials after a 401, and later requests send them preemptively, as browsers do.
 
 import type { AuthOptions } from '../plan/call-shape.ts';
 import { compileTemplate, joinTemplates, type Template, type Values } from '../plan/template.ts';
@@ -13,7 +13,7 @@ export interface DigestLogin {
   readonly password: Template;
 }
 
-/** The field `authorization`; undefined for digest, which depends on what the server asks. */
+/** Returns the Authorization header template, or undefined for Digest, which depends on the server's challenge. */
 export function authorizationOf({ basic, bearer }: AuthOptions): Template | undefined {
   if (bearer !== undefined) return joinTemplates([compileTemplate(bearer)], ([token]) => `Bearer ${token}`);
   if (basic === undefined) return undefined;
@@ -24,7 +24,10 @@ export function authorizationOf({ basic, bearer }: AuthOptions): Template | unde
 export const digestLoginOf = ({ digest }: AuthOptions): DigestLogin | null =>
   digest === undefined ? null : { user: compileTemplate(digest.user), password: compileTemplate(digest.password) };
 
-/** `Basic realm="a", Digest realm="b", nonce="c"` -> what begins with Digest; quoted text may look like anything. */
+/**
+ * Extracts the Digest challenges from a header such as `Basic realm="a", Digest realm="b", nonce="c"`. Quoted strings
+ * may contain any text.
+ */
 function digestChallenges(field: string | string[] | undefined): string[] {
   const text = [field ?? []].flat().join(', ');
   const plain = text.replace(/"(?:[^"\\]|\\.)*"/g, (quoted) => '"'.repeat(quoted.length));
@@ -32,12 +35,12 @@ function digestChallenges(field: string | string[] | undefined): string[] {
   return starts.map((from, index) => text.slice(from, starts[index + 1]).replace(/,\s*$/, '')).filter((part) => /^digest\s/i.test(part));
 }
 
-/** Of one participant: what it knows of the servers that asked. */
+/** One endpoint's Digest state for the servers that have challenged it. */
 export class Digests {
-  /** By origin. */
+  /** Keyed by origin. */
   readonly #known = new Map<string, DigestClient>();
 
-  /** The request as it goes out: with credentials where they were asked for before. */
+  /** Returns the request with credentials added, if its origin has sent a challenge. */
   signed(request: HttpRequest): HttpRequest {
     const client = this.#known.get(request.origin);
     if (client === undefined) return request;
@@ -47,13 +50,13 @@ export class Digests {
     return { ...request, headers: [...others, 'authorization', formatCredentials(credentials)] };
   }
 
-  /** After a 401. True: the request should go out once more. `isSecond`: credentials have just been refused. */
+  /** Handles a 401 and returns true if the request should be retried. `isSecond` means that credentials were just rejected. */
   learn(login: DigestLogin, answer: HttpAnswer, isSecond: boolean, values: Values, captured: Values, cnonce: string): boolean {
     const challenge = strongestOf(digestChallenges(answer.headers['www-authenticate']));
     const username = login.user.render(values, captured);
     const password = login.password.render(values, captured);
     if (challenge === null || username === undefined || password === undefined) return false;
-    // A nonce that is too old is no wrong password.
+    // A stale nonce does not mean that the password is wrong.
     if (isSecond && !challenge.isStale) return false;
     this.#known.set(answer.request.origin, createDigestClient({ challenge, username, password, cnonce }));
     return true;

@@ -1,14 +1,16 @@
-// How long answers took lately: the measure for those that do not come. Lately, because a slow start long ago must not
-// excuse a target that is dead now; and of some answers at least, because a slow target gives few.
+// Tracks the longest recent response time, which is the reference for deciding that a request is overdue. Only recent
+// responses count, so that a slow start does not excuse a target that is dead now. Each period includes a minimum
+// number of responses, because a slow target produces few.
 
 const SPAN_MS = 2_000;
 const ANSWERS_MIN = 20;
 /**
- * Who leaves while an answer is on its way has no figure for it; but a target that answers nobody any more must not
- * look well. So what was cut off has failed when it had waited this many times as long as any answer lately.
+ * A request that is interrupted because its endpoint leaves has no response time, but a target that has stopped
+ * responding must not look healthy. An interrupted request therefore fails if it had waited this many times the longest
+ * recent response time.
  */
 const PATIENCE_FACTOR = 2;
-/** What went out just before may still be on its way. */
+/** A request sent shortly before the interruption may still be in flight. */
 const PATIENCE_MS_MIN = 500;
 
 export class LongestAnswer {
@@ -17,12 +19,12 @@ export class LongestAnswer {
   #answers = 0;
   #sinceMs = Number.NEGATIVE_INFINITY;
 
-  /** Of one span at least, and of two at most; 0 before the first answer. */
+  /** The maximum over the current and the previous period, or 0 before the first response. */
   get ms(): number {
     return Math.max(this.#now, this.#before);
   }
 
-  /** How long an answer may take before it counts as none; `minMs`: whatever others took. */
+  /** Returns how long a request may wait before it counts as unanswered, but at least `minMs`. */
   patienceMs(minMs = PATIENCE_MS_MIN): number {
     return Math.max(minMs, PATIENCE_FACTOR * this.ms);
   }

@@ -1,24 +1,24 @@
-// Bytes of a socket, read into a buffer that all sockets of the process share: a fresh one for each read is what reading
-// costs most (tools/bench/hls-density.ts). They are valid until the listener returns.
+// Reads socket data into one buffer that all sockets of the process share, because allocating a buffer per read is the
+// main cost of reading (tools/bench/hls-density.ts). The bytes are valid only until the listener returns.
 
 import type { OnReadOpts, Socket } from 'node:net';
 
-/** Filled by whichever socket has bytes, one at a time. */
+/** Filled by one socket at a time. */
 const shared = Buffer.allocUnsafe(64 * 1024);
 
 export class Reading {
   readonly #buffer: Buffer;
   #isUsed = false;
   #listener: ((bytes: Buffer) => void) | null = null;
-  /** What came before anybody listened. */
+  /** Data that arrived before a listener was attached. */
   #early: Buffer[] = [];
 
-  /** `bytesMax`: read at once. */
+  /** `bytesMax` is the maximum size of one read. */
   constructor(bytesMax = shared.length) {
     this.#buffer = shared.subarray(0, bytesMax);
   }
 
-  /** For the options of a socket that is about to be made. */
+  /** Returns the `onread` option for a socket that is about to be created. */
   options(): OnReadOpts {
     this.#isUsed = true;
     const callback = (length: number): true => {
@@ -30,7 +30,7 @@ export class Reading {
     return { buffer: this.#buffer, callback };
   }
 
-  /** A socket that was made without these options tells its bytes in the common way. */
+  /** A socket that was created without these options delivers ordinary 'data' events instead. */
   listen(socket: Socket, listener: (bytes: Buffer) => void): void {
     if (!this.#isUsed) return void socket.on('data', listener);
     this.#listener = listener;

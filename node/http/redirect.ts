@@ -1,21 +1,22 @@
-// A redirect as the request that follows it. Pure: request and answer in, request out.
+// Computes the request that follows a redirect response, as a pure function.
 
 import type { HttpAnswer, HttpRequest } from './types.ts';
 import { resolveLocation } from './url.ts';
 
 export const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
-/** Never sent to another origin than the one they were written for, as browsers and curl do it. */
+/** As in browsers and curl, these headers are never forwarded to another origin. */
 const PRIVATE_HEADERS: ReadonlySet<string> = new Set(['authorization', 'cookie', 'proxy-authorization', 'host']);
 
 /**
- * What a redirect asks for; undefined when the answer is none, or does not say. As browsers do it (Fetch standard,
- * "HTTP-redirect fetch"): 301 and 302 make a GET of a POST, 303 of everything but HEAD; the rest is repeated as it was.
+ * Returns the next request, or undefined if the response is not a redirect or has no usable Location. As in the Fetch
+ * standard ("HTTP-redirect fetch"), 301 and 302 change POST to GET, and 303 changes every method except HEAD to GET.
+ * Other requests are repeated unchanged.
  */
 export function redirected(from: HttpRequest, answer: HttpAnswer): HttpRequest | undefined {
   const { status } = answer;
-  // Fields are parsed when they are asked for, and most answers are none of these.
+  // Headers are parsed lazily, and most responses are not redirects.
   const location = REDIRECTS.has(status) ? answer.headers.location : undefined;
-  // To browsers an empty one is none; resolved it would be this very page, for ever.
+  // Browsers ignore an empty Location. Resolving it would redirect to the same page forever.
   const place = location === undefined || location === '' ? undefined : resolveLocation(from, location);
   if (place === undefined) return undefined;
   const isChanged = status === 303 ? from.method !== 'GET' && from.method !== 'HEAD' : status < 303 && from.method === 'POST';

@@ -1,11 +1,12 @@
-// A call as the request that goes out. Pure: values in, request out. A call without names was rendered before the run.
+// Renders a compiled request with an endpoint's values, as a pure function. A request without variables was already
+// rendered before the run.
 
 import { missingNames, type Template, type Values } from '../plan/template.ts';
 import type { Call } from './call.ts';
 import type { HttpRequest, Place } from './types.ts';
 import { resolveLocation, splitUrl, withLogin } from './url.ts';
 
-/** The request, or why it cannot be made: a name that nobody gave a value, or something that is no URL. */
+/** Returns the request, or an error message if a variable has no value or the URL is invalid. */
 export function renderCall(call: Call, values: Values, captured: Values): HttpRequest | string {
   if (call.constant !== undefined) return call.constant;
   const url = call.place === undefined ? call.url.render(values, captured) : undefined;
@@ -19,7 +20,7 @@ export function renderCall(call: Call, values: Values, captured: Values): HttpRe
   return { ...place, method: call.method, headers, body };
 }
 
-/** `/items?page=2`, as answers name what comes next. */
+/** Resolves a relative link from a response, such as `/items?page=2`. */
 function linkFrom(baseUrl: string | undefined, link: string): Place | undefined {
   const base = baseUrl === undefined ? undefined : splitUrl(baseUrl);
   return base === undefined ? undefined : resolveLocation(base, link);
@@ -29,7 +30,7 @@ function templatesOf({ url, headers, body }: Call): Pick<Template, 'names'>[] {
   return [url, ...headers.map(([, template]) => template), ...(body === undefined ? [] : [body])];
 }
 
-/** Header fields with their templates, as names and values alternately; undefined when a name has no value. */
+/** Renders header templates to alternating names and values. Returns undefined if a variable has no value. */
 export function renderFields(headers: Call['headers'], values: Values, captured: Values): string[] | undefined {
   const fields: string[] = [];
   for (const [name, template] of headers) {

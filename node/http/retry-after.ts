@@ -1,6 +1,7 @@
-// How long a target asks to be left alone (RFC 9110, 10.2.3): seconds, or a date, which is read by the answer's own Date.
+// Parses the Retry-After header (RFC 9110, 10.2.3): either seconds, or a date, which is taken relative to the
+// response's Date header.
 
-/** Longer is no load test's business. */
+/** Longer waits are not meaningful in a load test. */
 const RETRY_AFTER_MS_MAX = 3_600_000;
 
 export function retryAfterMs(headers: { readonly 'retry-after'?: string | undefined; readonly date?: string | undefined }): number {

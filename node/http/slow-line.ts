@@ -1,11 +1,10 @@
-// A participant behind a slow line: what has come is read no faster than the line would carry it, over all connections
-// of the participant. The rest waits in the kernel's buffers until they are full, and then at the server, as with a line
-// that is really slow. HTTP/1.1 only.
+// Simulates a slow downlink by limiting the read rate across all connections of an endpoint. Unread data fills the
+// kernel's buffers and then applies backpressure to the server, as a real slow link does. It supports HTTP/1.1 only.
 
 import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
 
-/** Read at once over such a line. */
+/** Maximum size of one read on a throttled link. */
 export const SLOW_READ_BYTES = 8 * 1024;
 
 export class SlowLine {
@@ -18,7 +17,7 @@ export class SlowLine {
     this.#bps = bps;
   }
 
-  /** These bytes were read. Holds the socket back until the line has carried them. */
+  /** Accounts for bytes that were read, and pauses the socket until the link would have delivered them. */
   carry(socket: Socket, bytes: number): void {
     const nowMs = this.#clock.nowMs();
     this.#freeMs = Math.max(nowMs, this.#freeMs) + (8000 * bytes) / this.#bps;

@@ -1,6 +1,6 @@
-// The connections of a group's HTTP clients, with the time that making them took measured and the bytes of every socket
-// counted, for who wants to know. Bytes are read from the sockets' own counters, so they include headers; a sweep now
-// and then costs less than counting at each request.
+// Tracks the sockets of a group's HTTP clients, and records their connect times and byte counts. Bytes are taken from
+// the sockets' own counters, so they include headers. Collecting them periodically is cheaper than counting per
+// request.
 
 import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
@@ -11,19 +11,19 @@ import type { Link } from './link.ts';
 
 export interface Sockets {
   readonly link: Link;
-  /** A connection for all but plain requests, which wire.ts makes in a cheaper way. */
+  /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
   readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reading'>, dialled: Dialled) => void;
-  /** Counts a connection that somebody else made, and how long that took. */
+  /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
   readonly adopt: (socket: Socket, tookMs: number) => void;
-  /** A request was sent again, because the connection that it went out on was closed already. */
+  /** Counts a request that was retried because its connection had already been closed. */
   readonly countResent: () => void;
   readonly idleEnds: IdleEnds;
-  /** Brings the figures up to date with what went over all sockets since the last call. */
+  /** Records the bytes transferred on all sockets since the last call. */
   readonly countBytes: () => void;
   readonly destroyAll: () => void;
 }
 
-/** Where the figures of connections go. */
+/** The metric series of connections. */
 export interface SocketFigures {
   readonly bytesSent: ReturnType<Recorder['counter']>;
   readonly bytesReceived: ReturnType<Recorder['counter']>;

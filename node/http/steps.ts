@@ -1,6 +1,6 @@
-// Calls that an endpoint makes one after the other around what it is there for: before it, to log in, and after it, to
-// sign off. The first that fails ends them, as the next ones build on it. A journey with its loops and its patience for
-// failures is the http type's own.
+// Performs the `before` or `after` requests of an endpoint in sequence, for example to log in or out. The first failure
+// ends the sequence, because later requests depend on earlier ones. Loops and failure handling exist only in the
+// journeys of the `http` type.
 
 import type { Clock } from '../base/clock.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
@@ -18,13 +18,19 @@ export interface StepsInit {
   readonly caller: Caller;
   readonly clock: Clock;
   readonly context: Pick<EndpointContext, 'signal' | 'rng'>;
-  /** When the first call is due. */
+  /** Scheduled start of the first request. */
   readonly dueMs: number;
-  /** `before`: leaving ends them. `after`: they belong to leaving, which only cuts think times short; `now` ends them. */
+  /**
+   * `before` steps end when the endpoint is asked to leave. `after` steps are part of leaving, so only their think
+   * times are skipped, unless the reason is 'now'.
+   */
   readonly place: 'before' | 'after';
 }
 
-/** When what follows is due, or null when a call failed (told to the caller's context) or was not made any more. */
+/**
+ * Returns when the next action is due, or null if a request failed or the sequence was aborted. A failure has already
+ * been reported to the endpoint's context.
+ */
 export async function performSteps(steps: readonly Step[], { caller, clock, context, dueMs, place }: StepsInit): Promise<number | null> {
   const { signal, rng } = context;
   const isOver = (): boolean => signal.aborted && (place === 'before' || signal.reason === 'now');

@@ -64,7 +64,7 @@ export const httpMetrics: readonly MetricDeclaration[] = [
     kind: 'gauge',
     unit: 'count',
     help: 'requests pending for more than 5 s and for twice as long as the slowest response',
-    alarm: 'have waited longer for a response than any before',
+    alarm: 'waiting longer for a response than any request before',
   },
   {
     name: 'http_reqs_resent',
