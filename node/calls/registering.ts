@@ -3,6 +3,7 @@
 // sends the requests and the periodic refreshes.
 
 import type { Clock } from '../base/clock.ts';
+import { retryWaits } from '../base/retry.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import type { CallSeries, RequestSeries } from './metrics.ts';
 import { tell, UNANSWERED_MS } from './telling.ts';
@@ -112,7 +113,7 @@ export class Registering implements CallRegistration {
     tell({ ...failure, cause: `register-${failure.cause}` }, series, context);
     if (!isPassing || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
     if (this.#failures === 0) this.#failedMs = atMs - responseMs;
-    const waitMs = Math.min(RETRY_MS_MAX, RETRY_MS_FIRST * 2 ** this.#failures++) * (0.5 + context.rng.float() / 2);
+    const waitMs = retryWaits({ firstMs: RETRY_MS_FIRST, maxMs: RETRY_MS_MAX })(++this.#failures, context.rng.float());
     clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), () => {
       if (!context.signal.aborted) this.#binding?.refresh();
     });

@@ -3,6 +3,7 @@
 // player (player.ts) selects the rendition and combines the tracks.
 
 import type { Clock } from '../base/clock.ts';
+import { exponentialBackoffMs } from '../base/retry.ts';
 import { type Base, baseOf, locate, shown, withoutQuery, withQuery } from './addresses.ts';
 import type { Channel, Loaded, RequestName } from './channel.ts';
 import { Doze } from './doze.ts';
@@ -64,7 +65,7 @@ const WATCH_MS = 250;
 /** Tolerance for the accumulated rounding of durations. */
 const SLIP_S = 0.05;
 
-const pauseMs = (failures: number): number => Math.min(RETRY_MS_MAX, RETRY_MS * 2 ** (failures - 1));
+const pauseMs = (failures: number): number => exponentialBackoffMs(RETRY_MS, failures - 1, RETRY_MS_MAX);
 /** Returns true for a client error that an immediate retry will not fix. */
 const isRefusal = (status: number): boolean => status >= 400 && status < 500 && status !== 408 && status !== 429;
 

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
+import { exponentialBackoffMs } from '../base/retry.ts';
 import type { Trace } from '../base/trace.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
@@ -161,7 +162,7 @@ export class Watching {
       context.session?.('lost');
       // Reset the backoff after a long period of successful playback.
       if ((this.#outage?.sinceMs ?? dueMs) - dueMs > RESTART_MS_MAX) failures = 0;
-      const waitMs = drawThinkMs(options.restart ?? RESTART, context.rng.float) * 2 ** Math.min(10, failures++);
+      const waitMs = exponentialBackoffMs(drawThinkMs(options.restart ?? RESTART, context.rng.float), Math.min(10, failures++));
       if (context.leaving === null) await this.#restarting.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
     }
     return 'left';

@@ -3,6 +3,7 @@
 // returned as an outcome, never thrown.
 
 import type { ReportError } from '../base/error-fields.ts';
+import { exponentialBackoffMs } from '../base/retry.ts';
 import type { Rng } from '../base/rng.ts';
 import { isStatusIn } from '../plan/option-shapes.ts';
 import type { Values } from '../plan/template.ts';
@@ -198,7 +199,7 @@ export class Caller implements RequestObserver {
       return this.#digests.learn(digest, answer, isSecond, values, this.#captured, cnonce) ? endMs : null;
     }
     if (!isBusy || this.#retries >= retries) return null;
-    const waitMs = RETRY_MS_FIRST * 2 ** this.#retries++;
+    const waitMs = exponentialBackoffMs(RETRY_MS_FIRST, this.#retries++);
     return endMs + (this.retryAfterMs || waitMs);
   }
 

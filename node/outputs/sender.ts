@@ -4,7 +4,7 @@
 // receiver that is away for an hour is two notes. An address is shown without its query, where tokens may stand;
 // headers are never shown.
 
-import { retryWaits } from '../base/retry.ts';
+import { parseRetryAfterMs, retryWaits } from '../base/retry.ts';
 import type { OutputComponents } from './output.ts';
 
 export interface SenderInit extends OutputComponents {
@@ -71,11 +71,7 @@ const postByFetch: Post = async (url, headers, body, signal) => {
 
 /** Seconds or a date (RFC 9110, 10.2.3); 0 when it says nothing. */
 export function retryAfterMs(text: string | null, wallMs: number): number {
-  if (text === null) return 0;
-  // Date.parse alone takes nearly anything for a date.
-  const dateMs = /GMT\s*$/.test(text) ? Date.parse(text) - wallMs : Number.NaN;
-  const ms = /^\s*\d+\s*$/.test(text) ? Number(text) * 1000 : dateMs;
-  return Number.isFinite(ms) ? Math.min(RETRY_AFTER_MS_MAX, Math.max(0, ms)) : 0;
+  return Math.min(RETRY_AFTER_MS_MAX, parseRetryAfterMs(text, wallMs) ?? 0);
 }
 
 export const createSender = (init: SenderInit): Sender => new Sending(init);

@@ -3,6 +3,7 @@
 // person can act on (exit 100); one that cannot be removed is counted and the rest is still removed.
 
 import type { Clock } from '../base/clock.ts';
+import { exponentialBackoffMs } from '../base/retry.ts';
 import { createRng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { MeetingFacts } from '../core/messages.ts';
@@ -72,7 +73,7 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
     let outcome: CallOutcome = STOPPED;
     for (let tries = 0; tries < TRIES_MAX && !signal.aborted; tries++) {
       const askedMs = 'facts' in outcome ? 0 : outcome.retryAfterMs;
-      if (tries > 0) await clock.until(clock.nowMs() + Math.max(askedMs, RETRY_MS_FIRST * 2 ** tries), signal);
+      if (tries > 0) await clock.until(clock.nowMs() + Math.max(askedMs, exponentialBackoffMs(RETRY_MS_FIRST, tries)), signal);
       await turn();
       if (signal.aborted) break;
       outcome = await callOnce(init, call, transport, meeting);

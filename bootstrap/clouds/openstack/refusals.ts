@@ -5,6 +5,7 @@
 // {"NeutronError": {type, message}}, and Glance HTML. A scheduling failure is not an API error but a server in status
 // ERROR with a `fault`. Nova distinguishes quota from permission errors only in the message text, so that is matched.
 
+import { parseRetryAfterMs } from '../../../node/base/retry.ts';
 import type { Refusal, RefusalCause } from '../../cloud.ts';
 
 export interface VendorError {
@@ -73,8 +74,7 @@ export function refusal(vendor: string, cause: RefusalCause, message: string, hi
 export const isUnclear = ({ status }: VendorError): boolean => status === null || status >= 500;
 
 export function errorIn(status: number, text: string, retryAfter: string | null): VendorError {
-  const waitS = Number(retryAfter ?? Number.NaN);
-  const given = { status, retryAfterMs: retryAfter === null || !Number.isFinite(waitS) ? null : waitS * 1000 };
+  const given = { status, retryAfterMs: parseRetryAfterMs(retryAfter) };
   try {
     const [[key, value] = ['', null]] = Object.entries(JSON.parse(text) as Readonly<Record<string, unknown>>);
     const { type, message, retryAfter: waits } = (typeof value === 'object' ? (value ?? {}) : {}) as Readonly<Record<string, unknown>>;

@@ -3,6 +3,7 @@
 // schedule. Latency is measured from that time, which avoids coordinated omission. This is a class so that the
 // thousands of endpoints in a worker share their methods.
 
+import { exponentialBackoffMs } from '../../base/retry.ts';
 import { Caller } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
 import { performSteps } from '../../http/steps.ts';
@@ -102,7 +103,7 @@ export class Journey implements Endpoint {
         return true;
       }
       if (options.onFailure === 'leave' || failures + 1 === options.beforeAttemptsMax || signal.aborted) return false;
-      const pauseMs = Math.min(LOGIN_PAUSE_MS_MAX, Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) * 2 ** failures);
+      const pauseMs = exponentialBackoffMs(Math.max(RETRY_PAUSE_MS_MIN, options.retryPause), failures, LOGIN_PAUSE_MS_MAX);
       this.#dueMs = Math.max(clock.nowMs(), this.#caller.overMs) + pauseMs;
       this.#caller.forget();
       if ((await clock.until(this.#dueMs, signal)) === 'aborted') return false;
