@@ -1,31 +1,32 @@
-// The engine's ports: one socket where RTCP is multiplexed (RFC 5761), else an even one for RTP and the next for RTCP
-// (RFC 3550, 11). A port's number is what a packet brings along; it is used again after closing.
+// Opens the packet engine's ports: one socket if RTCP is multiplexed (RFC 5761), or else an even port for RTP and the
+// next one for RTCP (RFC 3550, 11). Each received packet is tagged with its port's ID, which is reused after the port
+// closes.
 
 import type { MediaPort, MediaPortInit } from './engine-types.ts';
 import type { PacketNetwork, PacketSocket } from './packet-batch.ts';
 import type { SeriesCounts } from './series-counts.ts';
 
-/** Free ports come at random: so many may be odd ones, or have a taken neighbour, before something is wrong. */
+/** Attempts to find a port pair. Ephemeral ports are random, so many are odd or have a neighbor in use. */
 const PAIR_ATTEMPTS = 64;
 
 export interface EnginePort extends MediaPort {
   readonly id: number;
   readonly isMuxed: boolean;
   readonly rtpSocket: PacketSocket;
-  /** The same when multiplexed. */
+  /** The same as `rtpSocket` when multiplexed. */
   readonly rtcpSocket: PacketSocket;
-  /** Of the last stream opened on it: where packets that belong to nobody are counted. */
+  /** Counts of the last stream opened on this port. Packets that match no stream are counted there. */
   counts: SeriesCounts | null;
-  /** Index of the last address that sent RTP and was no stream's; -1: one that has no index; null: there was none. */
+  /** Address index of the last RTP sender that matched no stream: -1 if it has no index, and null if there was none. */
   strangeFrom: number | null;
   isOpen: boolean;
 }
 
-/** What sockets are tagged with: port number and whether it is the RTCP socket of a pair. */
+/** A socket's tag encodes the port ID and whether it is the RTCP socket of a pair. */
 export const portOfTag = (tag: number): number => tag >> 1;
 export const isRtcpTag = (tag: number): boolean => (tag & 1) === 1;
 
-/** `close` is told before the sockets close. Throws what the network throws: EMFILE, EADDRINUSE ... */
+/** Opens a port. `onClose` is called before the sockets close. Throws network errors such as EMFILE and EADDRINUSE. */
 export async function openEnginePort(
   network: PacketNetwork,
   id: number,
@@ -44,9 +45,9 @@ export async function openEnginePort(
     strangeFrom: null,
     stranger() {
       if (opened.strangeFrom === null) return null;
-      if (opened.strangeFrom < 0) return 'RTP came from an address or port that nobody told us of';
+      if (opened.strangeFrom < 0) return 'RTP arrived from an address or port that was not signaled';
       const { host, port: from } = network.addressAt(opened.strangeFrom);
-      return `RTP came from ${host}:${from}, which nobody told us of`;
+      return `RTP arrived from ${host}:${from}, which was not signaled`;
     },
     isOpen: true,
     close() {

@@ -1,35 +1,35 @@
-// What the engine needs of a stream for every single packet: one row of 64 bytes, which is one cache line. With
-// thousands of streams a packet's own work is small beside fetching what belongs to its stream, and an object's fields
-// lie in several lines. Everything else of a stream is engine-stream.ts.
+// Per-packet stream state, stored as one 64-byte row (a cache line) per stream. With thousands of streams, cache misses
+// cost more than processing a packet, and an object's fields span several lines. All other stream state is in
+// engine-stream.ts.
 
 /** EnginePort.id. */
 export const PORT = 0;
 /** Index in the engine's list of counts. */
 export const COUNTS = 1;
-/** As a signed number. */
+/** Stored as a signed integer. */
 export const SSRC = 2;
-/** NetAddress.index of where RTP goes. */
+/** NetAddress.index of the RTP destination. */
 export const REMOTE = 3;
 export const SEND_TYPE = 4;
-/** The payload type that comes most; -1 for none. */
+/** The most common incoming payload type, or -1. */
 export const RECEIVE_TYPE = 5;
-/** Of telephone-events; -1 when not negotiated. */
+/** Payload type of telephone events, or -1 if not negotiated. */
 export const DTMF_TYPE = 6;
-/** 1: SRTP, so packets take the long way. */
+/** 1 for SRTP, whose packets take the slow path. */
 export const IS_PROTECTED = 7;
-/** 0: what comes in is not looked at. */
+/** 0 if incoming packets are ignored. */
 export const IS_RECEIVING = 8;
 export const PACKETS_SENT = 9;
-/** Of payload (RFC 3550, 6.4.1), modulo 2^32, as in RTCP. */
+/** Payload octets modulo 2^32, as in RTCP (RFC 3550, 6.4.1). */
 export const OCTETS_SENT = 10;
-/** On the wire, modulo 2^32. */
+/** Bytes on the wire, modulo 2^32. */
 export const BYTES_RECEIVED = 11;
-/** 1: what is sent, or received, takes the stream's detour (engine-detour.ts). */
+/** 1 if outgoing (or incoming) packets pass through the impaired link (engine-impairment.ts). */
 export const IS_UP_IMPAIRED = 12;
 export const IS_DOWN_IMPAIRED = 13;
 export const ROW_INTS = 16;
 
-/** What is known of a stream when it begins; each field is the column of its name. */
+/** Initial values of a row. Each field sets the column of the same name. */
 export interface StreamBeginning {
   readonly port: number;
   readonly counts: number;
@@ -43,10 +43,10 @@ export interface StreamBeginning {
 }
 
 export class StreamRows {
-  /** Replaced when it grows: not to be kept. */
+  /** Replaced when it grows, so callers must not retain it. */
   ints = new Int32Array(0);
 
-  /** Begins a row anew. */
+  /** Resets and initializes a row. */
   open(row: number, beginning: StreamBeginning): void {
     if ((row + 1) * ROW_INTS > this.ints.length) {
       const grown = new Int32Array(Math.max(64, 2 ** Math.ceil(Math.log2(row + 1))) * ROW_INTS);

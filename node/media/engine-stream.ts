@@ -1,6 +1,6 @@
-// One media stream of the engine: what it sends (script, digits, RTCP), what it makes of each packet that is its own,
-// and what its owner may do with it. The shared machinery - pacing, receive statistics, whose packet it is, periodic
-// chores - comes from the engine; this file decides for one stream.
+// One media stream of the packet engine: what it sends (script, DTMF, RTCP), how it handles its incoming packets, and
+// the controls for its owner. Pacing, receive statistics, demultiplexing and periodic timers are shared, and come from
+// the engine.
 
 import { createDtmfDetector, type DtmfDetector } from '../wire/dtmf.ts';
 import type { RtcpPacket } from '../wire/rtcp.ts';
@@ -39,10 +39,10 @@ import type { NetAddress } from './udp.ts';
 import type { Wheel } from './wheel.ts';
 
 const PACKET_BYTES_MAX = 2_048;
-/** Of a stream that is closed: its peer may have stopped a moment before we heard that the call is over. */
+/** Minimum trailing silence that counts as a gap when a stream closes. The peer may stop shortly before the hang-up arrives. */
 const LAST_SILENCE_MS = 1000;
 
-/** Outcomes of receiving that are counted as rejections, by kind. */
+/** Receive outcomes that count as rejected packets, with their `kind` tag. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
   [TOO_LATE, 'late'],
   [OUT_OF_RANGE, 'sequence'],
@@ -50,24 +50,24 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
   [RESTARTED, 'restart'],
 ]);
 
-/** What all streams of an engine share. */
+/** State shared by all streams of an engine. */
 export interface StreamParts extends DetourParts {
   readonly nowMs: () => number;
   readonly random: () => number;
   readonly network: PacketNetwork;
   readonly pacer: Pacer<PayloadStore>;
   readonly table: ReceiveTable;
-  /** By stream; made when its last mile is first impaired. */
+  /** Indexed by stream. Created when the stream's link is first impaired. */
   readonly detours: (Detour | null)[];
   readonly demux: Demux;
-  /** Entry 2 x id: end of an interval; 2 x id + 1: RTCP report. */
+  /** Entry 2 * id ends a quality interval, and entry 2 * id + 1 sends an RTCP report. */
   readonly chores: Wheel;
   readonly intervalMs: number;
   readonly rtcpIntervalMs: number;
   readonly forget: (stream: EngineStream) => void;
 }
 
-/** SRTP works on a copy, so that stored payloads stay what they are. */
+/** SRTP encrypts a copy, so that stored payloads stay intact. */
 const scratch = new PacketScratch(PACKET_BYTES_MAX);
 
 const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
@@ -87,7 +87,7 @@ export class EngineStream implements MediaStream {
   #quality: QualityMeter | null;
   readonly #srtpSender: SrtpSender | null;
   readonly #dtmfReceiver: DtmfDetector | null;
-  /** Of the session, for RTCP's share of it. */
+  /** Session bandwidth, from which the RTCP interval is derived. */
   readonly #bitsPerSecond: number;
   readonly #store: PayloadStore | null;
   #detour: Detour | null = null;
@@ -98,11 +98,11 @@ export class EngineStream implements MediaStream {
   #hasSentBye = false;
   #hasFirst = false;
   #isSending = true;
-  /** None is awaited while we send nothing: a peer that holds may send none. */
+  /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
   readonly #peerReports = new PeerReports();
   #lastTotals: MediaTotals | null = null;
 
-  /** `countsIndex`: of `counts` in the engine's list. */
+  /** `countsIndex` is the index of `counts` in the engine's list. */
   constructor(
     id: number,
     init: MediaStreamInit,
@@ -194,7 +194,7 @@ export class EngineStream implements MediaStream {
 
   // ---- sending ----
 
-  /** A packet of the script, where the payload cannot go out as it is stored. */
+  /** Sends a script packet with SRTP, which cannot use the stored payload directly. */
   sendProtected(markerAndType: number, sequence: number, timestamp: number, store: PayloadStore, payload: number, dueMs: number): void {
     this.#sendCopied(markerAndType, sequence, timestamp, store.bytes.subarray(store.offsets[payload], store.offsets[payload + 1]), dueMs);
   }
@@ -219,7 +219,7 @@ export class EngineStream implements MediaStream {
     this.counts.bytesSent += length + IP_UDP_BYTES;
   }
 
-  /** A packet that was counted as sent did not leave. */
+  /** Corrects the counts for a packet that could not be sent. */
   uncountSent(code: string): void {
     this.#parts.rows.add(this.id, PACKETS_SENT, -1);
     this.counts.packetsSent -= 1;
@@ -241,7 +241,7 @@ export class EngineStream implements MediaStream {
     return endMs;
   }
 
-  /** Digits that are due leave. */
+  /** Sends the DTMF packets that are due. */
   sendDueDigits(nowMs: number): void {
     const { pacer } = this.#parts;
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
@@ -257,14 +257,14 @@ export class EngineStream implements MediaStream {
     return this.demuxStream.payloadTypes.includes(payloadType);
   }
 
-  /** What became of an RTP packet of ours that was not simply accepted; `wireBytes`: with IP and UDP headers. */
+  /** Counts an RTP packet with an outcome other than ACCEPTED. `wireBytes` includes the IP and UDP headers. */
   receiveOther(outcome: number, atMs: number, wireBytes: number): void {
     const { counts } = this;
     const refusal = REFUSALS.get(outcome);
     if (refusal !== undefined) counts.reject(refusal);
     if (outcome === DUPLICATE) counts.duplicates += 1;
     if (outcome === REORDERED) counts.reordered += 1;
-    // A packet on probation is counted with the one that confirms it, of about the same size.
+    // A packet on probation is counted together with the one that validates it, assuming the same size.
     const packets = outcome === VALIDATED ? 2 : outcome === REORDERED || outcome === RESTARTED ? 1 : 0;
     counts.packetsReceived += packets;
     counts.bytesReceived += packets * wireBytes;
@@ -283,7 +283,7 @@ export class EngineStream implements MediaStream {
     if (this.#dtmfReceiver?.packet(payload, timestamp) === false) this.counts.reject('event');
   }
 
-  /** `isProven`: its sender has the SSRC that this stream's RTP has. */
+  /** `isProven` means that the sender's SSRC is that of this stream's incoming RTP. */
   receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
     if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
     if (packet.type === 'bye') this.#peerReports.forget();
@@ -301,7 +301,7 @@ export class EngineStream implements MediaStream {
     if (roundTripMs !== null) this.counts.series.roundTripMs.record(roundTripMs);
   }
 
-  // ---- periodic chores ----
+  // ---- periodic tasks ----
 
   endInterval(atMs: number): void {
     this.#quality?.end(this.#facts(atMs));
@@ -340,7 +340,7 @@ export class EngineStream implements MediaStream {
     scratch.bytes.set(bytes);
     const length = this.#srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
     const detour = this.#detour;
-    // A goodbye cannot wait: its port may be closed next.
+    // A BYE bypasses the impaired link, because its port may close immediately afterwards.
     if (detour?.up && !this.#hasSentBye) detour.rtcpOut.carry(detour.up, scratch.bytes, 0, length, this.#parts.nowMs());
     else this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
   }
@@ -373,7 +373,7 @@ export class EngineStream implements MediaStream {
     return this.init.script?.clockRateHz ?? this.init.receive?.clockRateHz ?? 8000;
   }
 
-  // ---- what the owner may do ----
+  // ---- owner controls ----
 
   setSending(isSending: boolean): void {
     if (!this.#isOpen) return;
@@ -425,7 +425,7 @@ export class EngineStream implements MediaStream {
     const before = this.init.receive;
     if (!this.#isOpen || before === null) return;
     const { rows, table } = this.#parts;
-    // Digits may be under way.
+    // The previous DTMF payload type is kept, because digits may still be queued.
     this.init = { ...this.init, receive, dtmfPayloadType: dtmfPayloadType ?? this.init.dtmfPayloadType };
     this.demuxStream.payloadTypes = payloadTypesOf(this.init);
     rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);

@@ -1,6 +1,6 @@
-// The packet engine's face: ports, streams, and what is told about each stream. A stream is one m-line's media in both
-// directions with its RTCP. engine.ts implements it; endpoint types use it and know nothing of batches, wheels and
-// arenas. One engine a worker process, shared by all groups.
+// Public interface of the packet engine: ports, streams and their measurements. A stream is the media of one m-line in
+// both directions, with its RTCP. engine.ts implements it, and hides batching, timer wheels and arenas from the
+// endpoint types. Each worker process has one engine, shared by all groups.
 
 import type { SrtpKey } from '../wire/srtp.ts';
 import type { Mile } from './mile.ts';
@@ -14,7 +14,7 @@ export interface MediaPort {
   readonly rtp: NetAddress;
   /** Same as `rtp` when multiplexed (RFC 5761). */
   readonly rtcp: NetAddress;
-  /** Who sent RTP here that was no stream's, in words; null: nobody did. */
+  /** Describes the last RTP sender that matched no stream, or returns null. */
   readonly stranger: () => string | null;
   readonly close: () => void;
 }
@@ -22,100 +22,103 @@ export interface MediaPort {
 export interface MediaPortInit {
   /** Local IP literal. */
   readonly host: string;
-  /** RTCP on the RTP port; otherwise the pair is an even port and the next one (RFC 3550, 11). */
+  /** RTCP shares the RTP port. Otherwise the pair is an even port and the next one (RFC 3550, 11). */
   readonly isMuxed: boolean;
-  /** 0 or absent: any. */
+  /** 0 or absent picks any free port. */
   readonly port?: number;
 }
 
 export interface RemoteMedia {
   readonly host: string;
   readonly port: number;
-  /** Null: RTCP goes to the RTP port (muxed). */
+  /** Null if RTCP is multiplexed on the RTP port. */
   readonly rtcpPort: number | null;
-  /** Its SSRC where the SDP told it (a=ssrc); lets many streams share one pair of addresses. */
+  /** The SSRC signaled in SDP (a=ssrc), if any. It lets many streams share one address pair. */
   readonly ssrc: number | null;
 }
 
 export interface MediaStreamInit {
   /**
-   * May be shared by many streams: what comes in is told apart by remote address, then by SSRC (told, or our own where
-   * a peer echoes).
+   * May be shared by many streams. Incoming packets are matched by remote address and then by SSRC (the signaled one,
+   * or the local one if the peer echoes).
    */
   readonly port: MediaPort;
   readonly remote: RemoteMedia;
-  /** Random 32 bits, and random 16 and 32 bits to start at (RFC 3550, 5.1). */
+  /** The SSRC, initial sequence number and initial timestamp must be random (RFC 3550, 5.1). */
   readonly ssrc: number;
   readonly firstSequence: number;
   readonly firstTimestamp: number;
   readonly cname: string;
-  /** Null: receive only. */
+  /** Null for a receive-only stream. */
   readonly script: PacketScript | null;
   readonly sendPayloadType: number;
-  /** Clock time of the script's first packet; all others are due relative to it. */
+  /** Clock time of the script's first packet. All others are scheduled relative to it. */
   readonly startAtMs: number;
-  /** Null: what comes in is counted as a stranger's. */
+  /** If null, incoming RTP is rejected as coming from an unknown sender. */
   readonly receive: {
     readonly payloadTypes: readonly number[];
     readonly clockRateHz: number;
-    /** For the E-model's Ie and Bpl; null = no MOS (video). */
+    /** Selects the E-model's Ie and Bpl. Null disables MOS (video). */
     readonly codec: string | null;
-    /** What should come in, bit/s on the wire, to compare with; null when unknown. */
+    /** Expected incoming bitrate on the wire, or null if unknown. */
     readonly expectedBitsPerSecond: number | null;
-    /** In so many packets, where the peer may pack the same sound into more or fewer: then headers are left out of it. */
+    /**
+     * Expected packet rate. Set it if the peer may packetize the same audio differently; headers are then excluded from
+     * the bitrate comparison.
+     */
     readonly expectedPacketsPerSecond?: number | undefined;
   } | null;
-  /** Payload type of telephone-event (RFC 4733), null when not negotiated. */
+  /** Payload type of telephone-event (RFC 4733), or null if not negotiated. */
   readonly dtmfPayloadType: number | null;
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
   readonly series: MediaSeries;
-  /** Of the caller whose stream it is. */
+  /** The impaired link of the endpoint that owns the stream. */
   readonly mile?: Mile | undefined;
-  /** Once: the first valid packet. */
+  /** Called once, for the first valid packet. */
   readonly onFirstPacket?: (atMs: number) => void;
-  /** Each value that goes to `series.mos`. */
+  /** Called with each value recorded in `series.mos`. */
   readonly onMos?: (mos: number) => void;
   readonly onDtmf?: (digit: string, durationMs: number) => void;
 }
 
 export interface MediaStream {
-  /** Off: nothing is due; on again: the script goes on where it would be (hold, mute without silence). */
+  /** Pauses or resumes sending, for hold and mute. The script resumes where it would have been. */
   readonly setSending: (isSending: boolean) => void;
-  /** Off: what comes in is neither measured nor missed (hold). */
+  /** While off (hold), incoming packets are neither measured nor expected. */
   readonly setReceiving: (isReceiving: boolean) => void;
-  /** After a re-INVITE. */
+  /** Changes the remote address, as after a re-INVITE. */
   readonly retarget: (remote: RemoteMedia) => void;
-  /** What comes in, or how digits go, is agreed on anew; what is sent goes on. Not for streams opened without `receive`. */
+  /**
+   * Applies a renegotiated receive format or DTMF payload type. Sending is unaffected. Has no effect on a stream opened
+   * without `receive`.
+   */
   readonly recode: (receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null) => void;
-  /** The next frame is a keyframe, where the script is known to have one. */
+  /** Makes the next frame a keyframe, if the script is known to have one. */
   readonly sendKeyframe: () => void;
   /**
-   * Digits 0-9 * # A-D. Returns the clock time at which the last one ends. Audio packets of that time are left out, as
-   * RFC 4733 asks.
+   * Sends the digits 0-9 * # A-D and returns the clock time at which the last one ends. Audio packets are suppressed
+   * meanwhile, as RFC 4733 specifies.
    */
   readonly sendDtmf: (digits: string, options?: { readonly durationMs?: number; readonly gapMs?: number }) => number;
-  /**
-   * Sends RTCP BYE, and nothing after it (RFC 3550, 6.3.7); what still comes in is measured until `close`. For who is
-   * about to leave.
-   */
+  /** Sends an RTCP BYE and nothing after it (RFC 3550, 6.3.7). Incoming packets are measured until `close`. */
   readonly sendBye: () => void;
-  /** The owner takes the present silence for an outage: its intervals get a MOS, as far back as `forMsMax`. */
+  /** Treats the current silence as an outage. Its intervals get a MOS, going back at most `forMsMax`. */
   readonly markLost: (forMsMax?: number) => void;
   readonly totals: () => MediaTotals;
-  /** Sends RTCP BYE where `sendBye` has not, records the last, unfinished interval, and forgets the stream. */
+  /** Sends an RTCP BYE unless `sendBye` has, records the final partial interval, and removes the stream. */
   readonly close: () => MediaTotals;
 }
 
-/** Of the whole stream so far. */
+/** Totals since the stream opened. */
 export interface MediaTotals {
   readonly packetsSent: number;
   readonly packetsReceived: number;
-  /** By extended sequence numbers; duplicates are not received twice (RFC 3550, A.3). */
+  /** Derived from extended sequence numbers. Duplicates count as received only once (RFC 3550, A.3). */
   readonly packetsExpected: number;
   readonly lost: number;
   readonly reordered: number;
   readonly duplicates: number;
-  /** RFC 3550, A.8, ms. */
+  /** Interarrival jitter (RFC 3550, A.8). */
   readonly jitterMs: number;
   readonly roundTripMs: number | null;
   readonly mosMin: number | null;
@@ -125,30 +128,30 @@ type Trend = { record(value: number): void };
 type Counter = { add(n: number): void };
 type Rate = { add(pass: boolean, count?: number): void };
 
-/** Where a stream's measurements go: made once a group and media kind (metrics.ts). */
+/** The series that receive a stream's measurements. Created once per group and media kind (metrics.ts). */
 export interface MediaSeries {
   readonly packetsSent: Counter;
   readonly packetsReceived: Counter;
   readonly bytesSent: Counter;
   readonly bytesReceived: Counter;
-  /** Per packet expected: true = lost on the way. */
+  /** One sample per expected packet, true if it was lost. */
   readonly lost: Rate;
-  /** One value a stream and interval. */
+  /** One value per stream and interval. */
   readonly lossShare: Trend;
   readonly sentLossShare: Trend;
   readonly jitterMs: Trend;
   readonly roundTripMs: Trend;
   readonly mos: Trend;
-  /** Received against expected bit rate, share. */
+  /** Received bitrate as a fraction of the expected bitrate. */
   readonly bitrateShare: Trend;
-  /** Silence between two packets that was longer than three packet times and than 60 ms, ms. */
+  /** Gaps between packets that exceed both three packet times and 60 ms. */
   readonly gapMs: Trend;
   readonly firstPacketMs: Trend;
-  /** How late our own packets left, ms: the generator's, not the target's. */
+  /** How late outgoing packets were sent. This measures the generator, not the target. */
   readonly sendLatenessMs: Trend;
   readonly reordered: Counter;
   readonly duplicates: Counter;
-  /** Packets that are no RTP for us, by kind: version, truncated, stranger, payload-type, ssrc, auth, rtcp ... */
+  /** Counts unusable packets by kind: version, truncated, stranger, payload-type, ssrc, auth, rtcp and others. */
   readonly rejected: (kind: string, count: number) => void;
 }
 
@@ -156,9 +159,9 @@ export interface MediaEngineInit {
   readonly nowMs: () => number;
   readonly network: PacketNetwork;
   readonly random: () => number;
-  /** A stream and interval gives one value of each quality metric, ms. */
+  /** Each stream yields one value of each quality metric per interval. */
   readonly qualityIntervalMs?: number;
-  /** Least mean time between a stream's RTCP reports; absent: 5,000 (RFC 3550, 6.2). */
+  /** Minimum mean interval between a stream's RTCP reports. Defaults to 5,000 (RFC 3550, 6.2). */
   readonly rtcpIntervalMs?: number;
   readonly health: { readonly taint: (reason: string) => void; readonly socketDrops: (count: number) => void };
 }
@@ -167,7 +170,7 @@ export interface MediaEngine {
   readonly network: PacketNetwork;
   readonly openPort: (init: MediaPortInit) => Promise<MediaPort>;
   readonly openStream: (init: MediaStreamInit) => MediaStream;
-  /** Brings the series up to date; called before every delta. */
+  /** Updates the series. Called before every metrics delta. */
   readonly flush: () => void;
   readonly streamCount: () => number;
   readonly close: () => void;

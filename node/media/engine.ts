@@ -1,8 +1,9 @@
-// The packet engine: thousands of RTP streams on a few sockets, paced by one wheel and measured packet by packet. It
-// puts the parts together and is what the network calls for each packet; the parts decide (pacer.ts when to send,
-// demux.ts whose a packet is, receive-stats.ts what it means, engine-stream.ts one stream's life). One engine a worker
-// process. It tells the generator's health when media left late, was left out, could not be sent, or was dropped at our
-// own sockets: then the generator, not the target, shaped what was measured (P8).
+// The packet engine: thousands of RTP streams on a few sockets, paced by one timer wheel and measured per packet. It
+// receives each packet from the network and connects the parts: pacer.ts schedules sending, demux.ts finds the stream,
+// receive-stats.ts updates its statistics, and engine-stream.ts holds the rest of its state.
+//
+// It taints the run if media is sent late, skipped, fails to send or is dropped at a local socket, because the
+// measurements then reflect the generator instead of the target.
 
 import { parseRtcp } from '../wire/rtcp.ts';
 import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../wire/rtp.ts';
@@ -39,15 +40,15 @@ import { RTCP_INTERVAL_MS } from './rtcp-session.ts';
 import { LatenessMeter, SeriesCounts } from './series-counts.ts';
 import { Wheel } from './wheel.ts';
 
-/** RFC 3389: said in place of silence, whether it was agreed on or not. */
+/** Comfort noise (RFC 3389), which peers send during silence even if it was not negotiated. */
 const COMFORT_NOISE = 13;
 const INTERVAL_MS = 5_000;
-/** Chores may be a little late; so far ahead their wheel is searched. */
+/** How far ahead the wheel of periodic tasks is searched. These tasks may run slightly late. */
 const CHORE_HORIZON_MS = 50;
 /**
- * When one packet in twenty of a second leaves this late, a receiver hears our scheduling: a packet leaves together
- * with the one after it. A single stall of 30 ms, as garbage collection and busy neighbours on a shared core make them,
- * touches 3 % and is told by sip_rtp_send_lateness alone; a core that is full is late with most of its packets.
+ * If 5% of one second's packets are this late, receivers notice the generator's scheduling, because a packet leaves
+ * together with the next one. A single 30 ms stall (garbage collection, a busy shared core) affects 3% and shows only
+ * in sip_rtp_send_lateness, whereas a saturated core delays most packets.
  */
 export const LATENESS_P95_MS_MAX = 20;
 
@@ -63,10 +64,10 @@ class Engine implements MediaEngine, PacketSink {
   readonly #view: DataView;
   readonly #lateness = new LatenessMeter();
   readonly #rows = new StreamRows();
-  /** Position in `#counts` of each series. */
+  /** Index of each series in `#counts`. */
   readonly #countsOf = new Map<MediaSeries, number>();
   readonly #counts: SeriesCounts[] = [];
-  /** By payload memory: a script is shared by all streams of a group, and forgotten with it. */
+  /** Weakly keyed by script, which all streams of a group share, so an entry is freed with its group. */
   readonly #scripts = new WeakMap<PacketScript, CompiledScript<PayloadStore>>();
   readonly #streams: (EngineStream | undefined)[] = [];
   readonly #detours: (Detour | null)[] = [];
@@ -277,7 +278,7 @@ class Engine implements MediaEngine, PacketSink {
     if (isOther) {
       const isValid = this.#table.isValid(id);
       if (!isValid || payloadType !== COMFORT_NOISE) counts.reject('payload-type');
-      // It is numbered with the others, and not missing from them (RFC 3550, A.3).
+      // It still uses a sequence number, so it must not count as lost (RFC 3550, A.3).
       if (!isValid) return;
     }
     const outcome = this.#table.receive(id, view.getUint16(offset + 2), timestamp, atMs, !isDigit && !isOther);
@@ -291,7 +292,7 @@ class Engine implements MediaEngine, PacketSink {
     if (isDigit && outcome !== DUPLICATE) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp);
   }
 
-  /** A packet of no flow that is known: whose it is now, or -1 with the reason counted. */
+  /** Finds the stream for a packet with no cached flow. Returns -1 after counting the reason if there is none. */
   #learn(port: EnginePort, offset: number, from: number, ssrc: number, atMs: number): number {
     if ((this.#received[offset] as number) >> 6 !== 2) {
       port.counts?.reject('version');
@@ -317,12 +318,12 @@ class Engine implements MediaEngine, PacketSink {
     else this.#receiveRtcp(port, this.#received.slice(offset, offset + length), from, atMs);
   }
 
-  /** A peer that sends no RTP is known only by whom its receiver report speaks of. */
+  /** A peer that sends no RTP can be identified only by the SSRC in its receiver report. */
   #firstReportedOn(port: EnginePort, offset: number, length: number): DemuxStream | undefined {
     return length < 12 ? undefined : this.#demux.byOwnSsrc(port.id, this.#view.getUint32(offset + 8));
   }
 
-  /** `copy`: callbacks may see it later. */
+  /** Takes a copy, because callbacks may access it later. */
   #receiveRtcp(port: EnginePort, copy: Uint8Array, from: number, atMs: number): void {
     let bytes = copy;
     const sender = new DataView(copy.buffer, copy.byteOffset).getUint32(4);
@@ -353,7 +354,7 @@ class Engine implements MediaEngine, PacketSink {
     const { health, network } = this.#init;
     for (const counts of this.#counts) counts.flush();
     if (this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX) health.taint('media sent late');
-    if (this.#skipped > 0) health.taint('media left out: it was more than 200 ms late');
+    if (this.#skipped > 0) health.taint('media skipped: it was more than 200 ms late');
     this.#skipped = 0;
     const taint = this.#parts.line.takeTaint();
     if (taint !== null) health.taint(taint);
@@ -375,7 +376,7 @@ class Engine implements MediaEngine, PacketSink {
   }
 }
 
-/** One for a network at a time: it takes the packets of all engine sockets. */
+/** Creates an engine. A network can have only one at a time, because the engine receives the packets of all engine sockets. */
 export function createMediaEngine(init: MediaEngineInit): MediaEngine {
   return new Engine(init);
 }

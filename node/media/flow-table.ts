@@ -1,19 +1,18 @@
-// Which stream a packet belongs to, by local port, sender's address and SSRC: an open-addressing hash table of
-// integers, so that the way of every packet through it costs one look and no allocation. It holds only what was learned
-// to be right (demux.ts); everything else is looked at closely.
+// Maps local port, source address and SSRC to a stream. It is an open-addressing hash table of integers, so each packet
+// costs one lookup and no allocation. It holds only flows that demux.ts has validated.
 
-/** Slots for each entry: probes stay short. */
+/** Slots per entry, which keeps probe sequences short. */
 const SPACE = 4;
 const WORDS = 4;
 const START = 256;
 
 export class FlowTable {
-  /** port, address, SSRC, stream + 1 (0 = empty slot). */
+  /** Each slot holds port, address, SSRC and stream + 1 (0 means empty). */
   #slots = new Int32Array(START * WORDS);
   #mask = START - 1;
   #size = 0;
 
-  /** Stream of a flow, -1 when not known. */
+  /** Returns the flow's stream, or -1. */
   find(port: number, address: number, ssrc: number): number {
     return (this.#slots[this.#slotOf(port, address, ssrc | 0) + 3] as number) - 1;
   }
@@ -31,7 +30,7 @@ export class FlowTable {
     let hole = this.#slotOf(port, address, ssrc | 0) / WORDS;
     if (slots[hole * WORDS + 3] === 0) return;
     this.#size -= 1;
-    // What probing carried past the hole moves back into it, so that no look-up ends too early.
+    // Backward-shift deletion: entries that probed past the hole move into it, so that no lookup stops early.
     for (let slot = (hole + 1) & mask; slots[slot * WORDS + 3] !== 0; slot = (slot + 1) & mask) {
       const at = slot * WORDS;
       const home = hashOf(slots[at] as number, slots[at + 1] as number, slots[at + 2] as number) & mask;
@@ -64,7 +63,7 @@ export class FlowTable {
 
 export const NO_STREAM = -1;
 
-/** SSRCs are random, but a benchmark's or a broken peer's count up. */
+/** SSRCs should be random, but benchmarks and broken peers use sequential ones. */
 function hashOf(port: number, address: number, ssrc: number): number {
   const mixed = Math.imul(ssrc ^ Math.imul(address, 0x9e3779b1) ^ Math.imul(port, 0x85ebca6b), 0xc2b2ae35);
   return mixed ^ (mixed >>> 15);

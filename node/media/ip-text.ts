@@ -1,7 +1,7 @@
-// IP addresses as text and as big-endian words (IPv4 one, IPv6 four). IPv6 is read by RFC 4291 (2.2) and written by RFC
-// 5952.
+// Converts IP addresses between text and big-endian words (one for IPv4, four for IPv6). IPv6 is parsed per RFC 4291
+// (2.2) and formatted per RFC 5952.
 
-/** The text has passed isIP, here and below. */
+/** The parsers in this file assume that the text has passed isIP. */
 export function parseIpv4(host: string): number {
   return host.split('.').reduce((word, part) => (word << 8) | Number(part), 0);
 }

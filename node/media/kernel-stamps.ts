@@ -1,20 +1,20 @@
-// When the kernel received something, in the clock's time. Its stamps are CLOCK_REALTIME, which may be set at any moment:
-// they are turned by an offset that is measured with every batch of reading, and not used for a second after that offset
-// jumped. Then the batch's own time stands in.
+// Converts kernel receive timestamps to clock time. They use CLOCK_REALTIME, which can be stepped at any moment, so the
+// offset is measured for every read batch. For one second after the offset jumps, the batch's read time is used
+// instead.
 
 import { createArena } from './arena.ts';
 import type { LinuxCalls } from './udp-linux-calls.ts';
 import { CLOCK_REALTIME, CMSG_DATA, CMSG_LEVEL, CMSG_TYPE, SO_TIMESTAMPNS, SOL_SOCKET } from './udp-linux-layout.ts';
 
-/** A step of the wall clock between two batches; slewing moves it by 0.5 ms a second at most. */
+/** An offset change above this is a clock step. Slewing moves the clock by at most 0.5 ms per second. */
 const STEP_MS = 2;
-/** What was stamped before a step and is read after it is older than this only when the generator has stopped. */
+/** A packet stamped before a step waits longer than this only if the generator has stalled. */
 const MISTRUST_MS = 1_000;
 
 export interface Stamps {
-  /** A batch was read: to be called before its stamps are asked for. */
+  /** Must be called after reading a batch and before requesting its timestamps. */
   readonly begin: () => void;
-  /** By the control message at a word index; when the batch was read where there is no stamp. */
+  /** Returns the time from the control message at a word index, or the batch's read time if there is no timestamp. */
   readonly receivedAtMs: (words: Int32Array, controlWord: number) => number;
 }
 

@@ -1,10 +1,10 @@
-// Which of this machine's addresses a peer sees: what SDP and Contact must say. Asks the kernel's routing table by
+// Finds the local address that a peer sees, for use in SDP and Contact. It queries the kernel's routing table by
 // connecting a UDP socket, which sends nothing.
 
 import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 
-/** The local IP literal that packets to `host` (an IP literal) leave from. Rejects when there is no route. */
+/** Returns the source IP of packets to `host`, an IP literal. Rejects if there is no route. */
 export function localAddressToward(host: string, port: number): Promise<string> {
   const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
   return new Promise((resolve, reject) => {

@@ -1,52 +1,52 @@
-// What every endpoint type with media measures of it, under the type's own prefix: `mediaMetrics` declares the metrics,
-// `createMediaSeries` resolves them once a group and kind of media. Quality metrics have one value for each stream and
-// interval of five seconds; times are the kernel's.
+// RTP metrics common to the endpoint types with media, each under its own prefix. `mediaMetrics` declares them, and
+// `createMediaSeries` resolves the series once per group and media kind. Quality metrics have one value per stream and
+// five-second interval, and use kernel timestamps.
 
 import type { MetricDeclaration, Recorder } from '../report/stats-types.ts';
 import type { MediaSeries } from './engine-types.ts';
 
 const MEDIA = ['media'];
 
-/** The type `rtp` has nothing but RTP to measure: its names say it once. */
+/** The `rtp` type does not repeat "rtp" in its metric names. */
 const rtpPrefix = (prefix: string): string => (prefix === 'rtp' ? prefix : `${prefix}_rtp`);
 
-/** `prefix`: the endpoint type's, as `sip` in sip_mos. */
+/** `prefix` is the endpoint type's prefix, such as `sip` in sip_mos. */
 export function mediaMetrics(prefix: string): MetricDeclaration[] {
   const rtp = rtpPrefix(prefix);
   const metrics: MetricDeclaration[] = [
-    { name: `${prefix}_mos`, kind: 'trend', unit: 'mos', help: "mean opinion score by the E-model (G.107), of each stream's interval" },
-    { name: `${rtp}_lost`, kind: 'rate', unit: 'percent', help: 'share of all packets expected that never came' },
-    { name: `${rtp}_loss`, kind: 'trend', unit: 'percent', help: "share of packets lost in each stream's interval" },
+    { name: `${prefix}_mos`, kind: 'trend', unit: 'mos', help: 'mean opinion score from the E-model (G.107), per stream and interval' },
+    { name: `${rtp}_lost`, kind: 'rate', unit: 'percent', help: 'rate of expected packets that never arrived' },
+    { name: `${rtp}_loss`, kind: 'trend', unit: 'percent', help: 'packet loss per stream and interval' },
     {
       name: `${rtp}_sent_loss`,
       kind: 'trend',
       unit: 'percent',
-      help: 'share of our own packets that the peer missed since its last report (RTCP)',
+      help: 'loss of sent packets since the previous RTCP report, as reported by the peer',
     },
     { name: `${rtp}_jitter`, kind: 'trend', unit: 'ms', help: "interarrival jitter (RFC 3550, A.8) at the end of each stream's interval" },
-    { name: `${rtp}_rtt`, kind: 'trend', unit: 'ms', help: 'round trip, from RTCP reports' },
+    { name: `${rtp}_rtt`, kind: 'trend', unit: 'ms', help: 'round-trip time, from RTCP reports' },
     {
       name: `${rtp}_bitrate`,
       kind: 'trend',
       unit: 'percent',
       percentScale: 'factor',
-      help: "received bit rate as a share of what is promised, of each stream's interval",
+      help: 'received bitrate relative to the expected bitrate, per stream and interval',
     },
-    { name: `${rtp}_gap`, kind: 'trend', unit: 'ms', help: 'silences longer than three packet times, and than 60 ms' },
-    { name: `${rtp}_first_packet`, kind: 'trend', unit: 'ms', help: 'from the start of the stream to its first packet' },
-    { name: `${rtp}_send_lateness`, kind: 'trend', unit: 'ms', help: "how late our own packets left: the generator's doing" },
+    { name: `${rtp}_gap`, kind: 'trend', unit: 'ms', help: 'gaps between packets longer than both three packet times and 60 ms' },
+    { name: `${rtp}_first_packet`, kind: 'trend', unit: 'ms', help: 'time from the start of a stream to its first received packet' },
+    { name: `${rtp}_send_lateness`, kind: 'trend', unit: 'ms', help: 'how late the generator sent its packets' },
     { name: `${rtp}_packets_sent`, kind: 'counter', unit: 'count', help: 'RTP packets sent' },
-    { name: `${rtp}_packets_received`, kind: 'counter', unit: 'count', help: 'RTP packets received, each once' },
+    { name: `${rtp}_packets_received`, kind: 'counter', unit: 'count', help: 'RTP packets received, excluding duplicates' },
     { name: `${rtp}_bytes_sent`, kind: 'counter', unit: 'bytes', help: 'RTP bytes sent, IP and UDP headers included' },
     { name: `${rtp}_bytes_received`, kind: 'counter', unit: 'bytes', help: 'RTP bytes received, IP and UDP headers included' },
-    { name: `${rtp}_reordered`, kind: 'counter', unit: 'count', help: 'packets that came after a later one' },
-    { name: `${rtp}_duplicates`, kind: 'counter', unit: 'count', help: 'packets that came twice' },
+    { name: `${rtp}_reordered`, kind: 'counter', unit: 'count', help: 'packets that arrived out of order' },
+    { name: `${rtp}_duplicates`, kind: 'counter', unit: 'count', help: 'duplicate packets' },
   ];
   const rejected: MetricDeclaration = {
     name: `${rtp}_rejected`,
     kind: 'counter',
     unit: 'count',
-    help: 'packets that were no use: malformed, from strangers, too late, of another beginning, or refused by the kernel on sending',
+    help: 'unusable packets: malformed, from an unknown sender, too late, from a restarted sequence, or rejected by the kernel on sending',
     tags: [...MEDIA, 'kind'],
   };
   return [...metrics.map((metric) => ({ ...metric, tags: MEDIA })), rejected];

@@ -1,37 +1,37 @@
-// One direction of one caller's last mile: it decides of each packet whether it is lost, when it arrives, and whether it
-// comes twice. All streams of the caller share it, and so its bursts, its bandwidth and its order. Pure: time comes in,
-// and the same seed and packets give the same fates. Who holds a packet until its time is delay-line.ts.
+// Models one direction of an endpoint's impaired link. For each packet it decides loss, arrival time and duplication.
+// All streams of the endpoint share it, and thus its loss bursts, bandwidth and ordering. It is deterministic for a
+// given seed and packet sequence; delay-line.ts holds the packets until they are due.
 
 import { mix32 } from '../base/rng.ts';
 import type { Conditions } from '../plan/impairment.ts';
 
-/** IPv4 20, UDP 8: what a datagram has on the wire beside its own bytes. */
+/** Header overhead of a datagram on the wire: 20 bytes for IPv4 and 8 for UDP. */
 export const IP_UDP_BYTES = 28;
-/** Behind the next packet of a voice. */
+/** Enough to arrive after the next audio packet. */
 const REORDER_MS = 30;
 /**
- * A delay holds for just under a packet time of voice. Drawn for each packet of a video and kept in order, it would always
- * be near its largest.
+ * A sampled delay applies for just under one audio packet time. If it were sampled per video packet with order
+ * preserved, it would stay near its maximum.
  */
 const JITTER_STEP_MS = 19;
-/** So late a packet that was held may leave, and nothing may pass it meanwhile. */
+/** A delayed packet may leave this late, and no packet may overtake it meanwhile. */
 const CLEARING_MS = 200;
-/** After a silence of so many bursts, the past says nothing of the next one. */
+/** After this many burst periods without a packet, the burst state is sampled afresh. */
 const BURSTS_REMEMBERED = 10;
 
 export class Lane {
-  /** Of the packet that passed last. A time that was returned would be an object on the heap for each packet. */
+  /** Due time of the last packet passed. As a return value, it would be boxed on the heap for every packet. */
   dueMs = Number.NaN;
-  /** False: it goes on at once. */
+  /** False if the last packet can be delivered immediately. */
   mustWait = false;
   #conditions: Conditions;
-  /** Of splitmix32: a generator of its own would be three more cache lines for each packet. */
+  /** State of an inline splitmix32. A separate generator object would cost three more cache lines per packet. */
   #random: number;
   #isInBurst = false;
   #flipMs = Number.NEGATIVE_INFINITY;
   #delayMs = Number.NaN;
   #redrawMs = Number.NEGATIVE_INFINITY;
-  /** When the bandwidth is free again. */
+  /** When the rate-limited link is idle again. */
   #freeMs = Number.NEGATIVE_INFINITY;
   #lastDueMs = Number.NEGATIVE_INFINITY;
 
@@ -40,7 +40,7 @@ export class Lane {
     this.#random = seed | 0;
   }
 
-  /** From then on nothing that has passed so far is on its way. */
+  /** The time after which no packet passed so far is still in flight. */
   get emptyMs(): number {
     return this.#lastDueMs + CLEARING_MS;
   }
@@ -51,7 +51,7 @@ export class Lane {
     this.#redrawMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** How often a datagram of so many bytes that sets out at `atMs` arrives: 0, 1 or 2 times. */
+  /** Returns how many copies of a datagram sent at `atMs` arrive: 0, 1 or 2. */
   pass(atMs: number, bytes: number): number {
     const { loss, bursts, delayMs, jitterMs, reorder, duplicate, rateBps, queueMs } = this.#conditions;
     if (loss > 0 && this.#happens(loss)) return 0;
@@ -77,7 +77,7 @@ export class Lane {
     return duplicate > 0 && this.#happens(duplicate) ? 2 : 1;
   }
 
-  /** Gilbert and Elliott's two states, each for a time without memory. */
+  /** The two-state Gilbert-Elliott model, with exponentially distributed durations. */
   #flip({ everyMs, lengthMs }: NonNullable<Conditions['bursts']>, atMs: number): void {
     if (atMs - this.#flipMs > everyMs * BURSTS_REMEMBERED) {
       this.#isInBurst = !this.#happens(lengthMs / everyMs);

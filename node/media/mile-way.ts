@@ -1,15 +1,16 @@
-// Datagrams on their way over a lane to one place: each is lost, or copied and handed over when its time has come. Who gets
-// one is told the time at which it was due, not that of the turn, so our own scheduling is in nothing that it measures.
+// Carries datagrams over one direction of an impaired link to one receiver. Each is either dropped, or copied and
+// delivered when due. The receiver gets the due time instead of the actual time, so the generator's scheduling does not
+// affect its measurements.
 
 import type { DelayLine, Due, Taker } from './delay-line.ts';
 import type { Lane } from './mile-lane.ts';
 import { CELL_BYTES_MAX, NO_ROOM } from './packet-cells.ts';
 import { PacketScratch } from './packet-scratch.ts';
 
-/** The packet begins at 0, may be changed, and lasts until the call returns. */
+/** The packet starts at offset 0, may be modified, and is valid only during the callback. */
 export type Arrival = (packet: PacketScratch, length: number, atMs: number, note: number) => void;
 
-/** One for each direction: who receives may answer, and then read on. */
+/** One buffer per direction, because a receiver may send a response and then continue reading. */
 const scratches = { up: new PacketScratch(CELL_BYTES_MAX), down: new PacketScratch(CELL_BYTES_MAX) };
 
 export class Way implements Taker {
@@ -25,7 +26,7 @@ export class Way implements Taker {
     this.#arrive = arrive;
   }
 
-  /** `note`: an integer that arrives with it. */
+  /** `note` is an integer that is delivered with the packet. */
   carry(lane: Lane, bytes: Uint8Array, start: number, end: number, atMs: number, note = 0): void {
     const line = this.#line;
     const length = end - start;
@@ -44,7 +45,7 @@ export class Way implements Taker {
     this.#arrive?.(this.#scratch, length, due.dueMs, note);
   }
 
-  /** What is still on it arrives nowhere. */
+  /** Packets still in flight are discarded. */
   close(): void {
     this.#arrive = null;
   }

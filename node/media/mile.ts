@@ -1,6 +1,6 @@
-// The last mile of one caller, for as long as it lives: a lane for each direction that is impaired, and none otherwise. The
-// worker says what holds now; the caller's streams and links look here. Several impairments at once add up. When the last
-// one ends, its lane stays until what is on the way has arrived, so that healing brings nothing out of order.
+// The emulated access link of one endpoint, with a model for each direction that is currently impaired. The worker sets
+// the active impairments, which combine, and the endpoint's streams and connections watch for changes. When the last
+// impairment ends, its direction stays until the packets in flight have arrived, so that healing does not reorder them.
 
 import type { Clock } from '../base/clock.ts';
 import { hashInts } from '../base/rng.ts';
@@ -8,7 +8,7 @@ import { type Conditions, type Impairment, WAIT_MS_MAX } from '../plan/impairmen
 import { Lane } from './mile-lane.ts';
 
 export interface MileWatcher {
-  /** A lane may have come or gone. */
+  /** Called when a direction may have become impaired or clear. */
   mileChanged(mile: Mile): void;
 }
 
@@ -18,7 +18,7 @@ const CLEAR: Conditions = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reor
 export class Mile {
   up: Lane | null = null;
   down: Lane | null = null;
-  /** While the caller's connections are being cut: what closes now says no goodbye. */
+  /** True while the endpoint's connections are being cut. Anything that closes then skips its graceful teardown. */
   isCut = false;
   readonly #clock: Pick<Clock, 'nowMs' | 'at'>;
   readonly #seed: number;
@@ -30,7 +30,7 @@ export class Mile {
     this.#seed = seed;
   }
 
-  /** All that hold from now on. */
+  /** Replaces the active impairments. */
   set(impairments: readonly Impairment[]): void {
     const change = ++this.#changes;
     for (const [index, direction] of DIRECTIONS.entries()) {
@@ -45,7 +45,7 @@ export class Mile {
     this.#tell();
   }
 
-  /** It is told at once, too. */
+  /** The watcher is also notified immediately. */
   watch(watcher: MileWatcher): void {
     this.#watchers = [...this.#watchers, watcher];
     watcher.mileChanged(this);
@@ -74,7 +74,7 @@ export class Mile {
 const either = (one: number, other: number): number => 1 - (1 - one) * (1 - other);
 const lostInBursts = ({ bursts }: Conditions): number => (bursts === null ? 0 : (bursts.loss * bursts.lengthMs) / bursts.everyMs);
 
-/** One behind the other; but of bursts only the worse ones. */
+/** Combines two impairments in series. Only the worse burst model is kept. */
 function together(one: Conditions, other: Conditions): Conditions {
   const narrower = (one.rateBps ?? Number.POSITIVE_INFINITY) <= (other.rateBps ?? Number.POSITIVE_INFINITY) ? one : other;
   return {

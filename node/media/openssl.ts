@@ -1,7 +1,7 @@
-// The OpenSSL inside the node binary, called through koffi: the ciphers of SRTP without an object for each packet, and
-// the DTLS handshake, which Node does not offer. No pointer leaves this file and every range is checked before it
-// crosses, because a wrong one ends the process without a word. Public functions of OpenSSL 3 only. Its queue of errors
-// is also node:crypto's, so it is left empty.
+// Calls the OpenSSL inside the Node binary through koffi, for SRTP ciphers without per-packet allocations and for the
+// DTLS handshake, which Node does not expose. No pointer leaves this file and every range is checked first, because a
+// bad pointer crashes the process silently. Only public OpenSSL 3 functions are used. The error queue is shared with
+// node:crypto, so it is always left empty.
 
 import { generateKeyPairSync, randomInt } from 'node:crypto';
 import type Koffi from 'koffi';
@@ -18,45 +18,45 @@ import {
 } from '../wire/srtp-cipher.ts';
 import { loadKoffi } from './udp-linux-calls.ts';
 
-/** What is left of a handshake. */
+/** The result of a completed handshake. */
 export interface DtlsSession {
-  /** Null: none in common. */
+  /** Null if the peers have no SRTP profile in common. */
   readonly suite: Suite | null;
-  /** RFC 5764, 4.2: both keys, then both salts, the client's first; as long as the longest suite needs it. */
+  /** Both keys and then both salts, the client's first (RFC 5764, 4.2). Sized for the longest suite. */
   readonly keyingMaterial: Uint8Array;
-  /** DER. */
+  /** DER-encoded. */
   readonly peerCertificate: Uint8Array;
-  /** Master secret (48 bytes), the server's random and the client's (32 each). */
+  /** The master secret (48 bytes), the server random and the client random (32 bytes each). */
   readonly secrets: Uint8Array;
-  /** Our close_notify as a record, for when we leave. */
+  /** A prepared close_notify record, to send on leaving. */
   readonly farewell: Uint8Array;
 }
 
 export interface DtlsStep {
-  /** To be sent; none is longer than DTLS_MTU_BYTES. */
+  /** Records to send, each at most DTLS_MTU_BYTES long. */
   readonly records: Uint8Array;
-  /** A text says why it failed. Unless null, the handshake is over and has been freed. */
+  /** Null while in progress, or a string with the reason for a failure. Once it is not null, the handshake has been freed. */
   readonly outcome: DtlsSession | string | null;
 }
 
-/** DTLS 1.2 with AES-128-GCM, which every WebRTC peer must have (RFC 8827, 6.5). Holds 80 kB until it is freed. */
+/** A DTLS 1.2 handshake with AES-128-GCM, which every WebRTC peer must support (RFC 8827, 6.5). It uses 80 kB until freed. */
 export interface DtlsHandshake {
-  /** Without a datagram: begins, or repeats a flight whose time is up. */
+  /** With a null datagram, starts the handshake or retransmits a flight that has timed out. */
   step(datagram: Uint8Array | null): DtlsStep;
   free(): void;
 }
 
 export interface OpenSsl {
   readonly cipher: CipherMaker;
-  /** Ours, DER: self-signed, one for the process. */
+  /** Returns the process's self-signed certificate, DER-encoded. */
   certificate(): Uint8Array;
-  /** `suites`: by preference. */
+  /** `suites` is in order of preference. */
   handshake(isClient: boolean, suites: readonly Suite[]): DtlsHandshake;
 }
 
 export const DTLS_MTU_BYTES = 1_200;
 
-/** The result, then the parameters: `p` a pointer or another number of 64 bits, `i` an int, `s` a text, `v` nothing. */
+/** The return type, then the parameters: `p` is a pointer or other 64-bit number, `i` an int, `s` a string and `v` void. */
 const SIGNATURES = {
   ASN1_INTEGER_set: 'i pp',
   BIO_ctrl: 'p pipp',
@@ -153,41 +153,41 @@ const PROFILES: Readonly<Record<Suite, string>> = {
   AEAD_AES_128_GCM: 'SRTP_AEAD_AES_128_GCM',
   AES_CM_128_HMAC_SHA1_80: 'SRTP_AES128_CM_SHA1_80',
 };
-/** In the order of browsers. Left alone, OpenSSL may put P-384 first, which costs us and the server several times as much. */
+/** The order that browsers use. By default OpenSSL may prefer P-384, which costs both sides several times as much. */
 const GROUPS = Buffer.from('X25519:P-256:P-384\0');
 const EXPORTER_LABEL = 'EXTRACTOR-dtls_srtp';
 const DAY_S = 86_400;
-/** OpenSSL waits a second before it repeats a flight, which would be most of a join; browsers wait less, too. */
+/** OpenSSL waits one second before retransmitting a flight, which would dominate the join time. Browsers also wait less. */
 const REPEAT_US_FIRST = 250_000;
 const REPEAT_US_MAX = 8_000_000;
 
-/** Places in the scratch memory, one for each purpose. */
+/** Offsets in the scratch memory, one per purpose. */
 const IV = 0;
 const SUFFIX = 16;
 const WRITTEN = 20;
 const CURSOR = 24;
 const DIGEST = 32;
 const KEY = 64;
-/** A SHA_CTX, which sha.h lays open: five words of state, two that count bits, a block, and how full that is. */
+/** A SHA_CTX as defined in sha.h: five state words, two words of bit count, a block, and its fill level. */
 const SHA = 96;
 const SHA_WORDS = 24;
 const scratch = new Uint8Array(new ArrayBuffer(SHA + 4 * SHA_WORDS));
 const shaWords = new Int32Array(scratch.buffer, SHA, SHA_WORDS);
 const scratchView = new DataView(scratch.buffer);
 
-// Set by `load`, before anything below can be reached.
+// Set by `load` before any code below runs.
 let koffi: typeof Koffi;
 let c: Calls;
 let scratchAt = 0;
 let known: OpenSsl | string | undefined;
 
-/** The library, once it has proved itself; else why it cannot be had. */
+/** Returns the library after its self-tests pass, or the reason it is unavailable. */
 export function openSsl(): OpenSsl | string {
   known ??= load();
   return known;
 }
 
-/** For AES in counter mode, which can do without the library at a multiple of the cost. */
+/** Returns OpenSSL's ciphers if available. Otherwise returns the portable AES counter mode, which costs several times as much. */
 export function quickestCipher(): CipherMaker {
   const library = openSsl();
   return typeof library === 'string' ? portableCipher : library.cipher;
@@ -195,7 +195,7 @@ export function quickestCipher(): CipherMaker {
 
 function load(): OpenSsl | string {
   const found = loadKoffi();
-  if (found === null) return 'calls into OpenSSL need Linux on a 64-bit machine, and koffi with its addon';
+  if (found === null) return 'calling OpenSSL requires 64-bit Linux and koffi with its native addon';
   koffi = found;
   try {
     const binary = koffi.load(null);
@@ -208,7 +208,7 @@ function load(): OpenSsl | string {
     proveGalois();
     proveCounter();
   } catch (error) {
-    return `the OpenSSL of this Node cannot be used (${(error as Error).message})`;
+    return `the OpenSSL in this Node.js binary cannot be used (${(error as Error).message})`;
   }
   let identity: Identity | undefined;
   const ours = (): Identity => (identity ??= createIdentity());
@@ -230,7 +230,7 @@ function proveGalois(): void {
   assert(packet.toString('hex', 12) === sealed, 'it fails the test vector of RFC 7714');
 }
 
-/** It relies on the layout of a structure, so it is held against the one that needs no library. */
+/** The cipher relies on a structure layout, so it is compared with the portable implementation. */
 function proveCounter(): void {
   const { rtp } = deriveKeys(new Uint8Array(30));
   const sealedBy = (cipher: PacketCipher): Buffer => {
@@ -241,7 +241,7 @@ function proveCounter(): void {
   assert(sealedBy(new CounterCipher(rtp)).equals(sealedBy(portableCipher('AES_CM_128_HMAC_SHA1_80', rtp, false))), 'its SHA-1 differs');
 }
 
-/** Good while `bytes` is held: the memory of an ArrayBuffer does not move. */
+/** Valid while `bytes` is referenced, because an ArrayBuffer's memory does not move. */
 const addressOf = (bytes: Uint8Array): number => Number(koffi.address(bytes.buffer)) + bytes.byteOffset;
 
 function takeError(): string {
@@ -250,17 +250,20 @@ function takeError(): string {
   return reason ?? 'no reason given';
 }
 
-/** For calls that fail only without memory or without an algorithm: no null pointer gets past it. */
+/** Checks calls that fail only for lack of memory or of an algorithm, so that no null pointer is used. */
 function must(result: number): number {
   if (result <= 0) throw new Error(`OpenSSL: ${takeError()}`);
   return result;
 }
 
-/** Nearly all packets lie in the same few arrays, and asking for an address costs as much as a packet. */
+/** Cached, because nearly all packets are in the same few arrays and an address lookup costs as much as a packet. */
 const addresses = new WeakMap<Uint8Array, number>();
 
 function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: number, tagAt: number, tagBytes: number): number {
-  assert(start >= 0 && start <= payload && payload <= end && end <= tagAt && tagAt + tagBytes <= bytes.length, 'a packet within its bytes');
+  assert(
+    start >= 0 && start <= payload && payload <= end && end <= tagAt && tagAt + tagBytes <= bytes.length,
+    'the packet must lie within its buffer',
+  );
   let address = addresses.get(bytes);
   if (address === undefined) {
     address = addressOf(bytes);
@@ -269,7 +272,7 @@ function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: 
   return address;
 }
 
-// Contexts go with the object that holds them, so that none can be used after it was freed. Each has about 1 kB.
+// Frees each context (about 1 kB) when its holder is garbage-collected, which rules out use after free.
 const cipherContexts = new FinalizationRegistry<number>((context) => c.EVP_CIPHER_CTX_free(context));
 
 function cipherContext(holder: object, algorithm: number, key: Uint8Array): number {
@@ -280,7 +283,7 @@ function cipherContext(holder: object, algorithm: number, key: Uint8Array): numb
   return context;
 }
 
-/** The salt, with SSRC and index in its last ten bytes (RFC 3711, 4.1.1; RFC 7714, 8.1 and 9.1). */
+/** The IV is the salt with the SSRC and index XORed into its last ten bytes (RFC 3711, 4.1.1; RFC 7714, 8.1 and 9.1). */
 function writeIv(salt: Uint8Array, ssrc: number, index: number): void {
   const { length } = salt;
   scratchView.setInt32(IV, 0);
@@ -327,7 +330,7 @@ class GaloisCipher implements PacketCipher {
     const written = scratchAt + WRITTEN;
     c.EVP_CipherInit_ex(context, 0, 0, 0, scratchAt + IV, encrypts);
     c.EVP_CipherUpdate(context, 0, written, at, clearBytes);
-    // The rollover counter of RTP is in the IV alone.
+    // For RTP, the rollover counter is only in the IV.
     if (this.#isRtcp) {
       scratchView.setInt32(SUFFIX, suffix);
       c.EVP_CipherUpdate(context, 0, written, scratchAt + SUFFIX, 4);
@@ -369,7 +372,7 @@ class CounterCipher implements PacketCipher {
     c.EVP_CipherUpdate(this.#context, at, scratchAt + WRITTEN, at, length);
   }
 
-  /** OpenSSL's own HMAC has a key's states in several pieces of memory, and fetching them takes longer than hashing. */
+  /** OpenSSL's HMAC keeps its key states in several memory blocks, and fetching them takes longer than hashing. */
   #digest(at: number, length: number, suffix: number): void {
     scratchView.setInt32(SUFFIX, suffix);
     const sha = scratchAt + SHA;
@@ -382,21 +385,21 @@ class CounterCipher implements PacketCipher {
     c.SHA1_Final(scratchAt + DIGEST, sha);
   }
 
-  /** As after the 512 bits of a key's block. SHA1_Final has left the block empty. */
+  /** Restores the state after the 512-bit key block. SHA1_Final has left the block buffer empty. */
   #resume(from: number): void {
     for (let word = 0; word < 5; word++) shaWords[word] = this.#keyed[from + word] as number;
     shaWords[5] = 512;
   }
 }
 
-/** Lasts as long as the process. */
+/** Lives as long as the process. */
 interface Identity {
   readonly context: number;
   readonly certificate: Uint8Array;
   readonly repeatCallback: number;
 }
 
-/** A pointer to a pointer to `bytes`, as the DER functions want it. */
+/** Returns a pointer to a pointer to `bytes`, as the DER functions require. */
 function cursorAt(bytes: Uint8Array): number {
   scratchView.setBigInt64(CURSOR, BigInt(addressOf(bytes)), true);
   return scratchAt + CURSOR;
@@ -429,16 +432,16 @@ function createIdentity(): Identity {
   const context = must(c.SSL_CTX_new(c.DTLS_method()));
   must(c.SSL_CTX_use_certificate(context, certificate));
   must(c.SSL_CTX_use_PrivateKey(context, key));
-  // Level 1, as browsers: some servers still show RSA keys of 1,024 bits.
+  // Security level 1, as in browsers, because some servers still present 1,024-bit RSA keys.
   must(c.SSL_CTX_set_cipher_list(context, 'ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:@SECLEVEL=1'));
   must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, DTLS1_2_VERSION, 0));
   must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, addressOf(GROUPS)));
   c.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, 0, 0);
   c.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, 0);
   c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  // WebRTC never renegotiates (RFC 8827, 6.5), so a server need not say that it could do so safely.
+  // WebRTC never renegotiates (RFC 8827, 6.5), so a server need not signal secure renegotiation.
   c.SSL_CTX_set_options(context, SSL_OP_LEGACY_SERVER_CONNECT);
-  // Any certificate passes here: the caller holds it against the fingerprint.
+  // Any certificate is accepted here. The caller verifies it against the fingerprint.
   const passes = callbackOf(['int64', 'int64'], () => 1);
   c.SSL_CTX_set_cert_verify_callback(context, passes, 0);
   c.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, 0);
@@ -448,7 +451,7 @@ function createIdentity(): Identity {
 }
 
 class Handshake implements DtlsHandshake {
-  /** 0 once freed. It owns the two buffers. */
+  /** 0 once freed. It owns the two BIOs. */
   #ssl: number;
   readonly #input = must(c.BIO_new(c.BIO_s_mem()));
   readonly #output = must(c.BIO_new(c.BIO_s_mem()));
@@ -468,12 +471,12 @@ class Handshake implements DtlsHandshake {
 
   step(datagram: Uint8Array | null): DtlsStep {
     const ssl = this.#ssl;
-    assert(ssl !== 0, 'a handshake that goes on');
+    assert(ssl !== 0, 'the handshake must still be in progress');
     if (datagram === null) c.SSL_ctrl(ssl, DTLS_CTRL_HANDLE_TIMEOUT, 0, 0);
     else if (datagram.length > 0) c.BIO_write(this.#input, addressOf(datagram), datagram.length);
     const result = c.SSL_do_handshake(ssl);
     const failure = result === 1 || c.SSL_get_error(ssl, result) === SSL_ERROR_WANT_READ ? null : takeError();
-    // What was left unread must not run into the next datagram.
+    // Unread bytes must not be joined with the next datagram.
     c.BIO_ctrl(this.#input, BIO_CTRL_RESET, 0, 0);
     const records = this.#written();
     const outcome = result === 1 ? this.#session() : failure;
@@ -495,7 +498,7 @@ class Handshake implements DtlsHandshake {
 
   #session(): DtlsSession {
     const ssl = this.#ssl;
-    // A structure that begins with its name.
+    // The structure's first member is its name.
     const profile = c.SSL_get_selected_srtp_profile(ssl);
     const name: unknown = profile === 0 ? null : koffi.decode(BigInt(profile), 'str');
     const keyingMaterial = new Uint8Array(60);

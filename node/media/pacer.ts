@@ -1,59 +1,58 @@
-// When each stream's packets leave. Due times are absolute - start + cycle x length + the packet's own - so that
-// nothing drifts, and packets of one turn are handed over socket by socket, so that they go out in batches. What is
-// more than 200 ms late is left out instead of following in a burst: its sequence numbers are not used up (nobody lost
-// anything on the way), its timestamps are (media time goes on), and it is counted. Pure: time comes in, packets go out
-// through a callback.
+// Schedules each stream's outgoing packets. Due times are absolute (start + cycle * length + packet offset), so they
+// never drift, and the packets of one pass are grouped by socket for batching. Packets more than 200 ms late are
+// skipped and counted instead of sent in a burst; they consume timestamps but no sequence numbers, so the receiver sees
+// no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
 
 import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
 import { Wheel } from './wheel.ts';
 
 /**
- * A stall shorter than this is made good, as an operating system does for a phone; a longer one would be a burst no
- * phone sends.
+ * The pacer catches up after a shorter stall, as a phone's operating system would. Catching up after a longer one would
+ * cause an unrealistic burst.
  */
 export const SKIP_MS = 200;
 /** How far ahead the wheel is searched for the next due time. */
 const HORIZON_MS = 20;
 const NONE = -1;
 
-// A stream is a row of each table, so that its numbers share a cache line: with thousands of streams, fetching lines is
-// most of the work.
+// Each stream is one row in each table, so that its values share a cache line. With thousands of streams, cache misses
+// dominate the cost.
 const START = 0;
 const CYCLE = 1;
 const QUIET_UNTIL = 2;
 const DOUBLES = 4;
-/** In the script. */
+/** Index of the next packet in the script. */
 const INDEX = 0;
-/** The next one. */
+/** The next sequence number. */
 const SEQUENCE = 1;
-/** Of the start. */
+/** RTP timestamp at the start time. */
 const TIMESTAMP = 2;
 const GROUP = 3;
 const NEXT_OF_GROUP = 4;
 const INTS = 8;
 
-/** A script with its numbers in typed arrays. `source`: where the payloads are kept, by packet index. */
+/** A script converted to typed arrays. `source` stores the payloads by packet index. */
 export interface CompiledScript<Source> {
   readonly script: PacketScript;
   readonly source: Source;
-  /** On the wire. */
+  /** Bitrate on the wire. */
   readonly bitsPerSecond: number;
   readonly count: number;
   readonly cycleMs: number;
   readonly cycleTicks: number;
   readonly dueMs: Float64Array;
   readonly ticks: Float64Array;
-  /** 0x80 for packets with the marker, else 0. */
+  /** 0x80 for packets with the marker bit, otherwise 0. */
   readonly markers: Uint8Array;
 }
 
-/** Throws when there is nothing to send, or due times that go backwards or beyond the cycle. */
+/** Throws if the script is empty, or if its due times decrease or exceed the cycle. */
 export function compileScript<Source>(script: PacketScript, source: Source): CompiledScript<Source> {
   const { packets, cycleMs, cycleTicks } = script;
   const dueMs = Float64Array.from(packets, (packet) => packet.dueMs);
   const isOrdered = dueMs.every((due, index) => due >= (dueMs[index - 1] ?? 0) && due <= cycleMs);
   if (packets.length === 0 || !(cycleMs > 0) || !isOrdered)
-    throw new RangeError(`script ${script.codec}: due times must rise within a cycle`);
+    throw new RangeError(`script ${script.codec}: due times must increase within a cycle`);
   return {
     script,
     source,
@@ -68,17 +67,17 @@ export function compileScript<Source>(script: PacketScript, source: Source): Com
 }
 
 export interface PacerOutput<Source> {
-  /** A packet of the stream's script is due now: `timestamp` modulo 2^32 as a signed number, `sequence` modulo 2^16. */
+  /** Sends a script packet that is due. `timestamp` is a signed 32-bit value, and `sequence` is modulo 2^16. */
   packet(stream: number, compiled: CompiledScript<Source>, packet: number, sequence: number, timestamp: number, lateMs: number): void;
-  /** Something else of the stream that `wakeAt` asked for. */
+  /** Called at the time requested through `wakeAt`. */
   wake(stream: number, nowMs: number): void;
-  /** So many packets were left out, because their time had long passed. */
+  /** Reports packets that were skipped because they were too late. */
   skipped(count: number): void;
 }
 
 export interface PacedStream<Source> {
   readonly compiled: CompiledScript<Source> | null;
-  /** Streams of one group are handed over together: what they send on. A small integer. */
+  /** A small integer that identifies the socket. Streams of one group are sent together. */
   readonly group: number;
   readonly startMs: number;
   readonly firstSequence: number;
@@ -87,7 +86,7 @@ export interface PacedStream<Source> {
 
 export class Pacer<Source> {
   readonly #output: PacerOutput<Source>;
-  /** Two entries a stream: its script, and whatever else it waits for. */
+  /** Two entries per stream: one for its script and one for `wakeAt`. */
   readonly #wheel: Wheel;
   readonly #scripts: (CompiledScript<Source> | null)[] = [];
   #doubles = new Float64Array(0);
@@ -121,7 +120,7 @@ export class Pacer<Source> {
     this.#scripts[stream] = null;
   }
 
-  /** Off: nothing is due. On: the script goes on where it would be at `nowMs`. */
+  /** Pauses or resumes a stream. The script resumes where it would be at `nowMs`. */
   setSending(stream: number, isSending: boolean, nowMs: number): void {
     const compiled = this.#scripts[stream];
     if (compiled === null || compiled === undefined || isSending === this.#wheel.has(stream * 2)) return;
@@ -131,8 +130,8 @@ export class Pacer<Source> {
   }
 
   /**
-   * The cycle begins anew in the place of the next frame; what is left of a frame under way is not sent. Sequence numbers
-   * and media time go on. Nothing changes during the cycle's first frame, or while nothing is sent.
+   * Restarts the cycle at the next frame's time, and drops the rest of the current frame. Sequence numbers and media
+   * time continue. Has no effect during the cycle's first frame or while paused.
    */
   rewind(stream: number): void {
     const compiled = this.#scripts[stream];
@@ -150,17 +149,17 @@ export class Pacer<Source> {
     this.#ints[at + TIMESTAMP] = (this.#ints[at + TIMESTAMP] as number) + Math.round(cycle * cycleTicks) + (ticks[next] ?? cycleTicks);
   }
 
-  /** Packets of the script that are due before `untilMs` are left out (RFC 4733: events take the place of audio). */
+  /** Suppresses script packets due before `untilMs`, because RFC 4733 events replace the audio. */
   setQuiet(stream: number, untilMs: number): void {
     this.#doubles[stream * DOUBLES + QUIET_UNTIL] = untilMs;
   }
 
-  /** Calls `output.wake` once at `atMs`; never for Infinity. */
+  /** Calls `output.wake` once at `atMs`, unless that is Infinity. */
   wakeAt(stream: number, atMs: number): void {
     if (atMs < Number.POSITIVE_INFINITY) this.#wheel.insert(stream * 2 + 1, atMs);
   }
 
-  /** For packets that are not of the script: they share its sequence. */
+  /** Allocates a sequence number for a packet outside the script. */
   takeSequence(stream: number): number {
     const at = stream * INTS + SEQUENCE;
     const sequence = this.#ints[at] as number;
@@ -168,13 +167,13 @@ export class Pacer<Source> {
     return sequence;
   }
 
-  /** RTP timestamp of a moment, by the stream's clock rate; modulo 2^32 as a signed number. */
+  /** Returns the RTP timestamp for a clock time, as a signed 32-bit value. */
   timestampAt(stream: number, atMs: number, clockRateHz: number): number {
     const ticks = Math.round(((atMs - (this.#doubles[stream * DOUBLES + START] as number)) * clockRateHz) / 1000);
     return ((this.#ints[stream * INTS + TIMESTAMP] as number) + ticks) | 0;
   }
 
-  /** Hands over what is due. Returns when to come again: Infinity when nothing waits. */
+  /** Sends the packets that are due. Returns the next due time, or Infinity. */
   advance(nowMs: number): number {
     this.#nowMs = nowMs;
     this.#wheel.advance(nowMs, this.#collect);
@@ -204,7 +203,7 @@ export class Pacer<Source> {
 
   #send(stream: number, nowMs: number): void {
     const compiled = this.#scripts[stream];
-    // Closed by another packet's callback of this very turn.
+    // Another packet's callback closed the stream during this pass.
     if (compiled === null || compiled === undefined) return;
     let dueMs = this.#dueMs(stream, compiled);
     if (nowMs - dueMs > SKIP_MS) {
@@ -245,7 +244,7 @@ export class Pacer<Source> {
     return (this.#doubles[stream * DOUBLES + CYCLE] as number) * count + (this.#ints[stream * INTS + INDEX] as number);
   }
 
-  /** To the first packet that is due at or after `atMs`. */
+  /** Seeks to the first packet due at or after `atMs`. */
   #seek(stream: number, { count, cycleMs, dueMs }: CompiledScript<Source>, atMs: number): void {
     const sinceMs = Math.max(0, atMs - (this.#doubles[stream * DOUBLES + START] as number));
     const cycle = Math.floor(sinceMs / cycleMs);

@@ -1,43 +1,40 @@
-// The packet engine's own way into a UDP network: payloads lie where they were stored once, a send writes twelve header
-// bytes, and what is received is read where the kernel put it. Networks offer it beside the plain contract of udp.ts
-// (udp-linux.ts without copies, udp-dgram.ts by copying), and they own the turns: one pass of pacing, receiving and
-// sending that serves everything of the process.
+// The packet engine's batched interface to a UDP network. Payloads are stored once, a send writes only twelve header
+// bytes, and received packets are read in place. udp-linux.ts implements it without copies and udp-dgram.ts with
+// copies, alongside the plain interface of udp.ts. The network also runs the loop whose passes pace, receive and send
+// for the whole process.
 
 import type { NetAddress, UdpNetwork, UdpSocket } from './udp.ts';
 
-/** RTP payloads made ready for sending. Kept by whoever sends from it; memory is given back with the last reference. */
+/** RTP payloads prepared for sending. The memory is freed with the last reference, so senders must retain the store. */
 export interface PayloadStore {
   readonly bytes: Uint8Array;
-  /** Payload i lies from offsets[i] to offsets[i + 1]. */
+  /** Payload i spans offsets[i] to offsets[i + 1]. */
   readonly offsets: Uint32Array;
-  /** Memory addresses of the payloads as low and high words; all zero where nobody asks for them (node:dgram). */
+  /** Memory addresses of the payloads, as low and high words. All zero with node:dgram, which does not use them. */
   readonly addressLow: Int32Array;
   readonly addressHigh: Int32Array;
 }
 
-/**
- * Whoever takes the packets of the engine's sockets. One for a network, so that the call is the same one for every
- * packet.
- */
+/** Receives the packets of the engine's sockets. There is one per network, which keeps the call site monomorphic. */
 export interface PacketSink {
   /**
-   * A packet lies in `PacketNetwork.received` from `offset`, until the call returns. `length` is negative when the
-   * packet did not fit (2,048 bytes). `from` is a NetAddress.index, -1 for an address that nobody has asked the network
-   * for; `atMs` is when the kernel received it.
+   * Delivers a packet at `offset` in `PacketNetwork.received`, valid only during the call. `length` is negative if the
+   * packet exceeded 2,048 bytes. `from` is a NetAddress.index, or -1 for an unknown address. `atMs` is the kernel's
+   * receive time.
    */
   packet(socketTag: number, offset: number, length: number, from: number, atMs: number): void;
-  /** A packet that was queued with this tag did not leave; `code` is the errno's name. */
+  /** Reports that a queued packet could not be sent. `code` is the errno name. */
   unsent(packetTag: number, code: string): void;
 }
 
 export interface PacketSocketInit {
   readonly host: string;
   readonly port: number;
-  /** Comes back with each packet. */
+  /** Passed to the sink with each received packet. */
   readonly tag: number;
   /**
-   * What `send` gets in a row, of one size and for one address, goes through the kernel as one piece where it can (UDP
-   * GSO). The wire sees no difference; captures and packet filters on this machine see the piece.
+   * Coalesces consecutive `send` calls with the same size and address into one kernel operation where possible (UDP
+   * GSO). The wire format is unchanged, but local captures and packet filters see the coalesced packet.
    */
   readonly sendsTrains?: boolean;
 }
@@ -45,8 +42,9 @@ export interface PacketSocketInit {
 export interface PacketSocket {
   readonly local: NetAddress;
   /**
-   * Queues one RTP packet: version 2, no extension; `markerAndType` is the second byte of the header, the other numbers
-   * are taken modulo their width. It leaves when the turn ends or 128 are together. `to` is a NetAddress.index.
+   * Queues one RTP packet (version 2, no extension). `markerAndType` is the second header byte, and the other numbers
+   * are truncated to their field width. `to` is a NetAddress.index. The packet is sent at the end of the pass, or once
+   * 128 are queued.
    */
   readonly push: (
     markerAndType: number,
@@ -58,32 +56,33 @@ export interface PacketSocket {
     to: number,
     packetTag: number,
   ) => void;
-  /** A packet that is made elsewhere (RTCP, SRTP): copied, and sent when the turn ends. */
+  /** Copies a prebuilt packet (RTCP, SRTP) and sends it at the end of the pass. */
   readonly send: UdpSocket['send'];
-  /** Packets the kernel threw away because this socket's buffer was full, so far. */
+  /** Total packets that the kernel dropped because this socket's buffer was full. */
   readonly drops: () => number;
   readonly close: () => void;
 }
 
-/**
- * Part of a turn: does what is due at `nowMs` and returns when it wants the next one (Infinity: it will call `wake`).
- */
+/** A task of the network loop. It does what is due at `nowMs` and returns its next due time, or Infinity if it will call `wake` instead. */
 export type TurnPart = (nowMs: number) => number;
 
 export interface PacketNetwork extends UdpNetwork {
-  /** What the sink's offsets point into. */
+  /** The buffer that the sink's offsets refer to. */
   readonly received: Uint8Array;
-  /** Before the first openPackets; again only after all are closed. */
+  /** Must be called before the first `openPackets`, and again only after all sockets are closed. */
   readonly setSink: (sink: PacketSink) => void;
   readonly openPackets: (init: PacketSocketInit) => Promise<PacketSocket>;
   readonly storePayloads: (payloads: readonly Uint8Array[]) => PayloadStore;
   readonly addressAt: (index: number) => NetAddress;
-  /** Within the sink's call: who sent the packet at this offset, known from now on. Null: there is no room for another address. */
+  /**
+   * Interns and returns the sender of the packet at `offset`. Valid only during the sink's callback. Returns null if
+   * the address table is full.
+   */
   readonly senderAt: (offset: number) => NetAddress | null;
-  /** Returns how to leave. */
+  /** Adds a task to the loop and returns a function that removes it. */
   readonly joinTurns: (part: TurnPart) => () => void;
-  /** The next turn is wanted now: something became due earlier than the parts said. */
+  /** Requests a pass immediately, because something became due earlier than the tasks reported. */
   readonly wake: () => void;
-  /** One turn, now: parts, receiving, sending. The network calls it by itself; benchmarks call it flat out. */
+  /** Runs one pass: tasks, receiving, sending. The network calls it automatically, and benchmarks call it in a tight loop. */
   readonly turn: () => void;
 }

@@ -1,12 +1,12 @@
-// Memory for copies of packets that wait: one buffer, cut into cells of a few sizes that are used again and again, so that
-// keeping a packet gives the garbage collector nothing to do. It grows to what was needed at once, within a bound.
+// A slab allocator for copies of delayed packets. One buffer is divided into reusable cells of a few sizes, so that
+// storing a packet creates no garbage. The buffer grows to the peak demand, up to a limit.
 
 export const NO_ROOM = -1;
-/** Above the largest packet that is received, with its protection. */
+/** Exceeds the largest received packet, including SRTP overhead. */
 export const CELL_BYTES_MAX = 2_304;
 const STEP_BYTES = 256;
 const FIRST_BYTES = 64 * 1024;
-/** Two seconds of a gigabit. */
+/** Two seconds at 1 Gbit/s. */
 const BYTES_MAX = 256 * 1024 * 1024;
 
 const stepsOf = (length: number): number => Math.max(1, Math.ceil(length / STEP_BYTES));
@@ -14,7 +14,7 @@ const stepsOf = (length: number): number => Math.max(1, Math.ceil(length / STEP_
 export class PacketCells {
   #bytes = Buffer.alloc(0);
   #used = 0;
-  /** By size, the first cell that is free; each begins with the place of the next. */
+  /** Head of the free list for each size. Each free cell starts with the offset of the next. */
   readonly #free = new Int32Array(stepsOf(CELL_BYTES_MAX) + 1).fill(NO_ROOM);
 
   /** Copies bytes[start, end) and returns the cell, or NO_ROOM. */
@@ -24,7 +24,7 @@ export class PacketCells {
     let cell = this.#free[steps] as number;
     if (cell === NO_ROOM) cell = this.#cut(steps * STEP_BYTES);
     else this.#free[steps] = this.#bytes.readInt32LE(cell);
-    // Unlike `set`, it needs no view of the part.
+    // Unlike `set`, `copy` needs no subarray view.
     if (cell !== NO_ROOM) Buffer.prototype.copy.call(bytes, this.#bytes, cell, start, end);
     return cell;
   }

@@ -1,5 +1,5 @@
-// A place where packets are put together before a socket copies them. It keeps a view for each length that was asked
-// for, because making one costs as much as encrypting a packet.
+// A buffer in which packets are assembled before a socket copies them. It caches a view for each requested length,
+// because creating one costs as much as encrypting a packet.
 
 export class PacketScratch {
   readonly bytes: Uint8Array;
@@ -12,7 +12,7 @@ export class PacketScratch {
     this.#heads = new Array(byteLength + 1);
   }
 
-  /** bytes[0, length). */
+  /** Returns a view of bytes[0, length). */
   head(length: number): Uint8Array {
     this.#heads[length] ??= this.bytes.subarray(0, length);
     return this.#heads[length];

@@ -1,39 +1,39 @@
-// What a stream sends, as data: one cycle of RTP packets with their due times, timestamps, marks and payloads, repeated
-// for ever. A tone of 20 ms frames is a cycle of one packet, a WAV file a cycle of its length, synthetic video one
-// group of pictures, a capture its own timing. A script is made once a group and shared by all its streams; the engine
-// copies the payloads once and then only writes headers.
+// A packet script describes what a stream sends: one cycle of RTP packets with due times, timestamps, markers and
+// payloads, repeated indefinitely. A tone is a cycle of one packet, synthetic video is one group of pictures, and a WAV
+// file or capture is its full length. All streams of a group share one script, so the engine copies the payloads once
+// and afterwards writes only headers.
 
 export interface ScriptPacket {
-  /** From the start of the cycle, ms; not decreasing. */
+  /** Offset from the start of the cycle. Never decreases. */
   readonly dueMs: number;
   /** RTP ticks from the start of the cycle. */
   readonly timestamp: number;
   readonly marker: boolean;
-  /** RTP payload, without the RTP header; at most PAYLOAD_BYTES_MAX. */
+  /** RTP payload without the header, at most PAYLOAD_BYTES_MAX long. */
   readonly payload: Uint8Array;
 }
 
 export interface PacketScript {
   readonly kind: 'audio' | 'video';
-  /** As in SDP: PCMU, PCMA, opus, H264, VP8. */
+  /** SDP codec name: PCMU, PCMA, opus, H264, VP8. */
   readonly codec: string;
   readonly clockRateHz: number;
   readonly packets: readonly ScriptPacket[];
-  /** Length of a cycle: the next one's packets are due this much later. */
+  /** Duration of one cycle. */
   readonly cycleMs: number;
-  /** What the RTP timestamp advances in a cycle. */
+  /** RTP timestamp increment per cycle. */
   readonly cycleTicks: number;
-  /** Known of synthetic video, not of a capture. */
+  /** Known for synthetic video, but not for a capture. */
   readonly beginsWithKeyframe?: boolean;
 }
 
-/** With all headers an Ethernet frame of 1,500 bytes. */
+/** With all headers, this fills a 1,500-byte Ethernet frame. */
 export const PAYLOAD_BYTES_MAX = 1460;
 
-/** Bytes that each packet has on the wire beside its payload: IPv4 20, UDP 8, RTP 12. */
+/** Header bytes per packet on the wire: IPv4 20, UDP 8, RTP 12. */
 export const WIRE_OVERHEAD_BYTES = 40;
 
-/** Mean bit rate on the wire (IPv4, UDP and RTP headers included, no link layer), bit/s. */
+/** Returns the mean bitrate, including IPv4, UDP and RTP headers but not the link layer. */
 export function scriptBitsPerSecond(script: PacketScript): number {
   const bytes = script.packets.reduce((sum, { payload }) => sum + payload.length + WIRE_OVERHEAD_BYTES, 0);
   return (bytes * 8 * 1000) / script.cycleMs;

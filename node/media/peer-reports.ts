@@ -1,9 +1,9 @@
-// Whether a peer's RTCP reports have stopped, which tells an outage from a pause. Most peers report every five seconds,
-// some far more rarely, so none is awaited before two have shown the pace.
+// Detects that a peer's RTCP reports have stopped, which distinguishes an outage from a pause. Most peers report every
+// five seconds but some far less often, so no report is expected until two have shown the interval.
 
 import { RTCP_INTERVAL_MS } from './rtcp-session.ts';
 
-/** Of the mean time between reports, which varies by a half (RFC 3550, 6.3.1). */
+/** Multiple of the mean report interval, which is randomized by up to 50% (RFC 3550, 6.3.1). */
 const OVERDUE = 1.6;
 
 export class PeerReports {
@@ -13,7 +13,7 @@ export class PeerReports {
 
   take(atMs: number): void {
     if (this.#count === 0) this.#firstMs = atMs;
-    // One datagram may hold several.
+    // One datagram may contain several reports.
     else if (atMs === this.#lastMs) return;
     this.#count += 1;
     this.#lastMs = atMs;
@@ -23,7 +23,7 @@ export class PeerReports {
     this.#count = 0;
   }
 
-  /** Since the last report, once the next is overdue; else 0. */
+  /** Returns the time since the last report if the next one is overdue, and 0 otherwise. */
   goneMs(nowMs: number): number {
     if (this.#count < 2) return 0;
     const usualMs = Math.max(RTCP_INTERVAL_MS, (this.#lastMs - this.#firstMs) / (this.#count - 1));

@@ -1,20 +1,19 @@
-// One stream's quality, interval by interval: loss, jitter, bit rate and MOS of every five seconds (aligned to the
-// stream's start), and of what is left at its end when that is a second or more.
+// Measures one stream's loss, jitter, bitrate and MOS for every five seconds from the stream's start, and for a final
+// partial interval of at least one second. If the kernel dropped packets at the local socket (SO_RXQ_OVFL), the
+// interval's loss and MOS are not recorded, and the generator's health reports the drops instead.
 //
-// Two things are not blamed on the target. When the kernel dropped packets at our own socket during the interval
-// (SO_RXQ_OVFL), its loss and MOS are not recorded; the generator's health says so instead. And an interval in which
-// nothing came gives bit rate 0, but no loss: a pause and an outage look alike until the next packet, whose number then
-// tells what is missing, and the loss counts in the interval that it arrives in. Such intervals get the lowest MOS as
-// soon as they are known to be an outage: by that number, because the peer's RTCP has stopped too, or by the owner's word.
+// An interval without packets has bitrate 0 but no loss, because a pause and an outage look alike until the next
+// sequence number arrives; the loss then counts in that packet's interval. Silent intervals get the lowest MOS once
+// they are known to be an outage: from that sequence number, from missing RTCP, or from `markLost`.
 
 import { mosOf, outageMos } from './emodel.ts';
 import type { MediaSeries } from './engine-types.ts';
 import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 
-/** A shorter rest has too few packets for a share. */
+/** A shorter partial interval has too few packets for a meaningful ratio. */
 const REST_MS_MIN = 1_000;
-/** Sound comes at least so often: where fewer packets are missing, the sender had paused. */
+/** Maximum packet interval of audio. If fewer packets are missing than this implies, the sender had paused. */
 const PACKET_MS_MAX = 60;
 
 export interface QualityInit {
@@ -29,11 +28,11 @@ export interface QualityInit {
 
 export interface IntervalFacts {
   readonly atMs: number;
-  /** Of the stream so far: bytes on the wire (modulo 2^32), and packets dropped at its socket. */
+  /** Stream totals: bytes on the wire (modulo 2^32), and packets dropped at its socket. */
   readonly bytes: number;
   readonly socketDrops: number;
   readonly roundTripMs: number | null;
-  /** Since its last RTCP, where the next is overdue; else 0. */
+  /** Time since the peer's last RTCP report if the next is overdue, and 0 otherwise. */
   readonly peerGoneMs: number;
 }
 
@@ -45,7 +44,7 @@ export class QualityMeter {
   #bytes = 0;
   #socketDrops = 0;
   #mosMin: number | null = null;
-  /** Intervals in a row in which nothing came, as far as they have no MOS yet. */
+  /** Consecutive silent intervals that have no MOS yet. */
   #silentCount = 0;
   #silentMs = 0;
   #isLost = false;
@@ -58,13 +57,13 @@ export class QualityMeter {
     return this.#mosMin;
   }
 
-  /** Measuring begins, or begins again after hold. */
+  /** Starts measuring, or resumes after a hold. */
   begin(facts: IntervalFacts): void {
     this.#settleSilence(false);
     this.#next(facts);
   }
 
-  /** The present silence is an outage, but for what is longer ago than `forMsMax`. */
+  /** Treats the current silence as an outage, going back at most `forMsMax`. */
   markLost(forMsMax = Number.POSITIVE_INFINITY): void {
     this.#limitSilence(forMsMax);
     this.#isLost = true;
@@ -80,13 +79,13 @@ export class QualityMeter {
     this.#socketDrops = socketDrops;
   }
 
-  /** Records the interval that ends now, and begins the next. */
+  /** Records the interval that ends now, and starts the next. */
   end(facts: IntervalFacts): void {
     this.#record(facts);
     this.#next(facts);
   }
 
-  /** Records what there is of an interval that ends before its time. */
+  /** Records a partial interval, if it is long enough. */
   endEarly(facts: IntervalFacts): void {
     if (facts.atMs - this.#startMs >= REST_MS_MIN) this.end(facts);
   }
@@ -103,7 +102,7 @@ export class QualityMeter {
       if (hasDropped) return;
       this.#silentCount += 1;
       this.#silentMs += elapsedMs;
-      // As long as it reported, its silence was a pause.
+      // While the peer still sent reports, its silence was a pause.
       if (peerGoneMs > 0) this.#limitSilence(peerGoneMs);
       if (peerGoneMs > 0 || this.#isLost) this.#settleSilence(true);
       return;
@@ -113,7 +112,7 @@ export class QualityMeter {
     const jitterMs = table.jitterMs(row);
     series.jitterMs.record(jitterMs);
     if (hasDropped || expected <= 0) return;
-    // What came late out of an earlier interval makes up for what is missing of this one.
+    // Late packets from an earlier interval offset the loss in this one.
     const lost = Math.max(0, expected - received);
     if (lost > 0) series.lost.add(true, lost);
     series.lost.add(false, expected - lost);

@@ -1,47 +1,42 @@
-// What a receiver knows of each stream by its sequence numbers, timestamps and arrival times: validation and probation
-// (RFC 3550, A.1), expected and lost (A.3), jitter (A.8), and beyond the RFC duplicates and disorder by a window of 64
-// packets. All streams are rows of two typed arrays, so a packet costs a few loads and stores and no allocation. Pure:
-// whose packet it is, and what is done with the numbers, is decided elsewhere.
+// Per-stream receive statistics: validation and probation (RFC 3550, A.1), expected and lost packets (A.3), jitter
+// (A.8), and also duplicates and reordering within a 64-packet window. Streams are rows of two typed arrays, so a
+// packet costs a few loads and stores and no allocation.
 //
-// Differences from the RFC's sample code, each towards what was really received: the packets of probation count once it
-// is passed; duplicates do not count as received; a packet that overtook the first one widens what is expected; what
-// was lost before a restart stays lost.
+// It deviates from the RFC's sample code to reflect what was really received: probation packets count once the source
+// is validated, duplicates do not count as received, a packet older than the first extends the expected range, and loss
+// before a restart is kept.
 
-/** A.1: a larger step forward is no loss but another beginning; a larger step back no disorder. */
+/** From A.1: a larger jump forward or backward is a sequence restart, not loss or reordering. */
 export const DROPOUT_MAX = 3_000;
 export const MISORDER_MAX = 100;
-/** Packets back that are told from duplicates; older ones, up to MISORDER_MAX, are too late for any use. */
+/** Duplicate detection window. Older packets, up to MISORDER_MAX, are too late to use. */
 export const WINDOW = 64;
-/**
- * A timestamp that moves this much against the clock is a new beginning (another source behind the same SSRC), not
- * jitter.
- */
+/** A timestamp jump of this size relative to the clock is a discontinuity (a new source behind the same SSRC), not jitter. */
 const DISCONTINUITY_MS = 10_000;
 /**
- * Silence longer than so many packet times is a gap. A packet time is the smallest step of the timestamps, because the
- * packets of a video frame share one; never below that of telephony's packets, because nobody hears or sees what is
- * shorter than three of those.
+ * A silence longer than this many packet times is a gap. The packet time is the smallest timestamp step, because the
+ * packets of a video frame share a timestamp. It is at least 20 ms, because shorter gaps are imperceptible.
  */
 const GAP_PACKETS = 3;
 const PACKET_MS_MIN = 20;
 const JITTER_GAIN = 1 / 16;
 
-/** What became of a packet. */
+/** Outcomes of `receive`. */
 export const ACCEPTED = 0;
-/** On probation: counted as soon as the next one follows it. */
+/** On probation. It is counted once the next packet follows in sequence. */
 export const ON_PROBATION = 1;
 export const DUPLICATE = 2;
-/** So late that it counts as lost, and cannot be told from a duplicate. */
+/** Too late to distinguish from a duplicate. It counts as lost. */
 export const TOO_LATE = 3;
-/** Out of any order; the next one decides whether it is another beginning. */
+/** Far out of sequence. The next packet decides whether this is a restart. */
 export const OUT_OF_RANGE = 4;
-/** The second packet of probation: both are accepted, and the stream is valid. */
+/** The second probation packet. Both are accepted, and the stream is valid. */
 export const VALIDATED = 5;
-/** Accepted, as the second packet of another beginning. */
+/** Accepted as the second packet after a sequence restart. */
 export const RESTARTED = 6;
-/** The packet that was on probation is given up for this one. */
+/** This packet replaces the one that was on probation. */
 export const PROBATION_FAILED = 7;
-/** Accepted, behind a later one. */
+/** Accepted out of order. */
 export const REORDERED = 8;
 
 const MAX = 0;
@@ -61,9 +56,9 @@ const INTS = 16;
 
 const LAST_ARRIVAL = 0;
 const JITTER = 1;
-/** Extended number of the first packet of the current beginning. */
+/** Extended sequence number of the first packet since the last restart. */
 const BASE = 2;
-/** Expected of earlier beginnings. */
+/** Packets expected before the last restart. */
 const EXPECTED_BEFORE = 3;
 const DOUBLES = 4;
 
@@ -74,12 +69,12 @@ const VALID = 2;
 export class ReceiveTable {
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);
-  /** Silence that the last accepted packet ended, ms; 0 when it was none worth telling. */
+  /** Length of the gap that the last accepted packet ended, or 0 if there was none. */
   gapMs = 0;
-  /** After VALIDATED: when the first of the two packets came. */
+  /** After VALIDATED, the arrival time of the first of the two packets. */
   firstMs = 0;
 
-  /** Begins a row anew. */
+  /** Resets and initializes a row. */
   open(row: number, clockRateHz: number): void {
     if ((row + 1) * INTS > this.#ints.length) {
       const rows = Math.max(64, 2 ** Math.ceil(Math.log2(row + 1)));
@@ -97,8 +92,8 @@ export class ReceiveTable {
   }
 
   /**
-   * A packet of this row's source. `hasTiming`: false for packets whose timestamps stand still while time goes on
-   * (telephone-events); they count in everything but jitter and gaps.
+   * Processes a packet from this row's source. `hasTiming` is false for packets whose timestamp does not advance
+   * (telephone events), which are excluded from jitter and gaps.
    */
   receive(row: number, sequence: number, timestamp: number, atMs: number, hasTiming: boolean): number {
     const ints = this.#ints;
@@ -132,7 +127,7 @@ export class ReceiveTable {
     return outcome;
   }
 
-  /** What comes next is another beginning (a new SSRC, or after hold): what was counted stays. */
+  /** Restarts sequence tracking, for a new SSRC or after a hold. The counts are kept. */
   restart(row: number): void {
     this.#doubles[row * DOUBLES + EXPECTED_BEFORE] = this.expected(row);
     this.#ints[row * INTS + STATE] = EMPTY;
@@ -182,7 +177,7 @@ export class ReceiveTable {
     }
   }
 
-  /** A packet `back` places behind the newest: one that was missing, or a duplicate. */
+  /** Handles a packet `back` positions behind the newest: a reordered packet or a duplicate. */
   #behind(row: number, back: number): number {
     const ints = this.#ints;
     const at = row * INTS;
@@ -206,7 +201,7 @@ export class ReceiveTable {
     return DUPLICATE;
   }
 
-  /** Jitter by A.8 from the difference of two packets' transit times, and silences. */
+  /** Updates the jitter from the difference in transit times (A.8), and detects gaps. */
   #time(row: number, timestamp: number, atMs: number): void {
     const ints = this.#ints;
     const doubles = this.#doubles;
@@ -231,19 +226,19 @@ export class ReceiveTable {
     return this.#ints[row * INTS + STATE] === VALID;
   }
 
-  /** Extended by cycles, of the current beginning (6.4.1); 0 before the first valid packet. */
+  /** Extended highest sequence number since the last restart (6.4.1), or 0 before the first valid packet. */
   highestSequence(row: number): number {
     const at = row * INTS;
     return (this.#ints[at + CYCLES] as number) * 0x1_0000 + (this.#ints[at + MAX] as number);
   }
 
-  /** Over all beginnings. */
+  /** Packets expected, across all restarts. */
   expected(row: number): number {
     const before = this.#doubles[row * DOUBLES + EXPECTED_BEFORE] as number;
     return this.isValid(row) ? before + this.highestSequence(row) - (this.#doubles[row * DOUBLES + BASE] as number) + 1 : before;
   }
 
-  /** Each packet once. */
+  /** Packets received, excluding duplicates. */
   received(row: number): number {
     return this.#ints[row * INTS + RECEIVED_COUNT] as number;
   }
@@ -268,12 +263,12 @@ export class ReceiveTable {
     return (this.jitterTicks(row) * 1000) / (this.#ints[row * INTS + CLOCK_RATE] as number);
   }
 
-  /** Since its last packet; 0 when it is not heard. */
+  /** Time since the last packet, or 0 if the source is not valid. */
   silentMs(row: number, nowMs: number): number {
     return this.isValid(row) ? nowMs - this.lastArrivalMs(row) : 0;
   }
 
-  /** Of the last packet with timing, accepted or on probation; 0 when none came. */
+  /** Arrival time of the last packet with timing, accepted or on probation, or 0. */
   lastArrivalMs(row: number): number {
     return this.#doubles[row * DOUBLES + LAST_ARRIVAL] as number;
   }

@@ -1,24 +1,27 @@
-// One stream's RTCP (RFC 3550, section 6): what its reports say, when they are due, and the round trip that the peer's
-// reports tell. NTP time is the clock's (time since boot), as the RFC allows where wall-clock time has no meaning
-// (6.4.1): round trips need only the same clock twice.
+// One stream's RTCP (RFC 3550, section 6): the content and timing of its reports, and the round-trip time from the
+// peer's reports. NTP timestamps use the monotonic clock, which 6.4.1 permits, because round-trip times only compare
+// the clock with itself.
 
 import { type ReportBlock, type RtcpPacket, SDES_CNAME, type SenderReport, writeRtcp } from '../wire/rtcp.ts';
 
-/** Least mean time between reports, ms (6.2). */
+/** Minimum mean interval between reports (6.2). */
 export const RTCP_INTERVAL_MS = 5_000;
 /**
- * Reports may take this share of the session's bandwidth (6.2), and have about this size with IP and UDP; a session has
- * two members.
+ * RTCP's fraction of the session bandwidth (6.2), the approximate report size with IP and UDP headers, and the number
+ * of session members.
  */
 const BANDWIDTH_SHARE = 0.05;
 const REPORT_BYTES = 130;
 const MEMBERS = 2;
-/** Of a compact NTP time: 1/65536 s. */
+/** The compact NTP unit is 1/65536 s. */
 const UNITS_PER_MS = 65.536;
-/** A round trip longer than this is a broken peer's. */
+/** A longer round-trip time indicates a broken peer. */
 const ROUND_TRIP_MS_MAX = 60_000;
 
-/** Time to the next report: the deterministic interval times 0.5 to 1.5 (6.3.1), half of it for the first one. */
+/**
+ * Returns the delay until the next report: the deterministic interval times 0.5 to 1.5 (6.3.1). The minimum is halved
+ * for the first report.
+ */
 export function rtcpDelayMs(leastMs: number, bitsPerSecond: number, isFirst: boolean, random: number): number {
   const byBandwidthMs = bitsPerSecond > 0 ? (MEMBERS * REPORT_BYTES * 8 * 1000) / (bitsPerSecond * BANDWIDTH_SHARE) : 0;
   const leastNowMs = isFirst ? leastMs / 2 : leastMs;
@@ -28,7 +31,7 @@ export function rtcpDelayMs(leastMs: number, bitsPerSecond: number, isFirst: boo
 /** Middle 32 bits of an NTP time: 16 bits of seconds, 16 of fraction. */
 export const compactNtp = (ms: number): number => Math.floor(ms * UNITS_PER_MS) % 0x1_0000_0000;
 
-/** What the stream knows of itself when it reports. */
+/** The stream state needed to build a report. */
 export interface ReportFacts {
   readonly nowMs: number;
   readonly ssrc: number;
@@ -36,7 +39,7 @@ export interface ReportFacts {
   readonly rtpTimestamp: number;
   readonly packetsSent: number;
   readonly octetsSent: number;
-  /** Null: nothing valid came. Duplicates count as received here (A.3). */
+  /** Null if no valid packet has arrived. Duplicates count as received here (A.3). */
   readonly received: {
     readonly ssrc: number;
     readonly expected: number;
@@ -65,15 +68,15 @@ export class RtcpSession {
   #expectedPrior = 0;
   #receivedPrior = 0;
   #packetsSentPrior = 0;
-  /** Ms; null while unknown. */
+  /** Null until measured. */
   roundTripMs: number | null = null;
 
-  /** Sender report when something was sent since the last one, else receiver report; with our name. */
+  /** Builds a sender report if anything was sent since the last one, or else a receiver report, followed by the CNAME. */
   report(facts: ReportFacts): Uint8Array {
     return writeRtcp(this.#parts(facts));
   }
 
-  /** The last report, with BYE. */
+  /** Builds the final report, with a BYE. */
   goodbye(facts: ReportFacts): Uint8Array {
     return writeRtcp([...this.#parts(facts), { type: 'bye', ssrcs: [facts.ssrc], reason: null }]);
   }
@@ -87,7 +90,7 @@ export class RtcpSession {
     return [report, { type: 'sdes', chunks: [{ ssrc, items: [{ type: SDES_CNAME, text: facts.cname }] }] }];
   }
 
-  /** What we say of a stream that comes; its loss is that since the last time. */
+  /** Builds the report block for an incoming stream. The fraction lost covers the time since the previous block. */
   block({ ssrc, expected, received, highestSequence, jitterTicks }: NonNullable<ReportFacts['received']>, nowMs: number): ReportBlock {
     const expectedNow = expected - this.#expectedPrior;
     const lostNow = expectedNow - (received - this.#receivedPrior);
@@ -104,28 +107,25 @@ export class RtcpSession {
     };
   }
 
-  /** A sender report of the peer's, received at `atMs`. */
+  /** Handles a sender report from the peer. */
   takeSenderReport({ ntpSeconds, ntpFraction }: SenderReport, atMs: number): void {
     this.#lastSenderReport = (((ntpSeconds & 0xffff) << 16) | (ntpFraction >>> 16)) >>> 0;
     this.#lastSenderReportMs = atMs;
   }
 
-  /**
-   * A report block about our stream, received at `atMs`. Returns the round trip in ms (6.4.1), or null when it tells
-   * none.
-   */
+  /** Handles a report block about the local stream. Returns the round-trip time in ms (6.4.1), or null if it has none. */
   takeReport({ lastSenderReport, delaySinceLastSenderReport }: ReportBlock, atMs: number): number | null {
     if (lastSenderReport === 0) return null;
     return this.#takeRoundTrip((compactNtp(atMs) - lastSenderReport - delaySinceLastSenderReport) | 0);
   }
 
-  /** Our own sender report came back: the peer echoes, and the time since it left is the round trip. */
+  /** Handles a local sender report that the peer echoed. The time since it was sent is the round-trip time. */
   takeEcho({ ntpSeconds, ntpFraction }: SenderReport, atMs: number): number | null {
     const sent = ((ntpSeconds & 0xffff) << 16) | (ntpFraction >>> 16);
     return this.#takeRoundTrip((compactNtp(atMs) - sent) | 0);
   }
 
-  /** In units of compact NTP; a little below 0 by the granularity of both clocks. */
+  /** `units` is in compact NTP units. Clock granularity can make it slightly negative. */
   #takeRoundTrip(units: number): number | null {
     const ms = units / UNITS_PER_MS;
     if (ms < -1 || ms > ROUND_TRIP_MS_MAX) return null;

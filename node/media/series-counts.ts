@@ -1,6 +1,6 @@
-// What is counted for each packet of a group, until the next flush hands it to the group's series: plain numbers of one
-// object, because a series costs a call through the recorder each time. And how late packets left, over all streams of
-// the engine, which says whether the generator kept up.
+// Accumulates a group's per-packet counts in plain fields until the next flush, because updating a series costs a call
+// through the recorder. It also has the histogram of send lateness across all streams, which shows whether the
+// generator kept up.
 
 import type { MediaSeries } from './engine-types.ts';
 
@@ -41,7 +41,7 @@ export class SeriesCounts {
   }
 }
 
-/** Quarters of a millisecond, to 100 ms; the last one holds whatever is later. */
+/** Buckets of 0.25 ms up to 100 ms. The last one holds everything later. */
 const BUCKETS_PER_MS = 4;
 const BUCKETS = 401;
 
@@ -55,10 +55,7 @@ export class LatenessMeter {
     this.#count += 1;
   }
 
-  /**
-   * Upper edge of the bucket that holds the percentile (0 to 100), ms, of all since the last call; 0 when there was
-   * nothing.
-   */
+  /** Returns the upper edge in ms of the bucket that contains the percentile (0 to 100), or 0 without samples, and resets the histogram. */
   takePercentile(percentile: number): number {
     const wanted = (this.#count * percentile) / 100;
     let seen = 0;

@@ -1,6 +1,6 @@
-// One packet engine for all groups of a worker: they share its sockets' loop and its pacer, so that a core's packets
-// are sent by one schedule. The first group makes it, the last one closes it. Keyed by the worker's clock, because
-// tests run several workers in one process.
+// Shares one packet engine among all groups of a worker, so that one loop and one pacer schedule all packets of a core.
+// The first group creates it and the last one closes it. Engines are keyed by the worker's clock, because tests run
+// several workers in one process.
 
 import { createMediaEngine } from './engine.ts';
 import type { MediaEngine, MediaEngineInit } from './engine-types.ts';
@@ -13,7 +13,7 @@ interface Shared {
 
 const engines = new WeakMap<object, Shared>();
 
-/** `release` once, when the group is closed. */
+/** Call `release` once, when the group is closed. */
 export async function acquireEngine(
   init: Omit<MediaEngineInit, 'network'>,
   key: object,

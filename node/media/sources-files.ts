@@ -1,7 +1,6 @@
-// Scripts from files: a WAV as G.711, bare frames of a codec, and the RTP of a capture with its own timing. The caller
-// reads the files - these take bytes, and give either a script or why there is none, in words that name what to do. A
-// file is one cycle: it is played again from its beginning for as long as the stream lasts, in the same count of RTP
-// timestamps.
+// Builds packet scripts from files: a WAV file as G.711, raw codec frames, or the RTP of a capture with its original
+// timing. Each function takes the file's bytes and returns a script or an actionable error. A file is one cycle, and
+// loops with continuous RTP timestamps for as long as the stream lasts.
 
 import { encodeG711, type G711Law } from '../wire/g711.ts';
 import { type CapturedRtp, type CapturedStream, readRtpStream, type StreamChoice } from '../wire/pcap-rtp.ts';
@@ -11,15 +10,12 @@ import { audioClockHz } from './sources.ts';
 
 export type ScriptResult =
   | { readonly ok: true; readonly script: PacketScript }
-  /**
-   * `kind` is a stable word: those of WavFailureKind, CaptureFailureKind, and 'codec', 'clock-rate', 'too-large',
-   * 'too-short', 'stands-still'.
-   */
+  /** `kind` is a stable code: a WavFailureKind, a CaptureFailureKind, 'codec', 'clock-rate', 'too-large', 'too-short' or 'stands-still'. */
   | { readonly ok: false; readonly failure: { readonly kind: string; readonly detail: string } };
 
 const fail = (kind: string, detail: string): ScriptResult => ({ ok: false, failure: { kind, detail } });
 
-/** A WAV file in packets of `ptimeMs`; the last is filled up with silence. */
+/** Splits a WAV file into packets of `ptimeMs`. The last is padded with silence. */
 export function wavScript({ bytes, codec, ptimeMs }: { bytes: Uint8Array; codec: G711Law; ptimeMs: number }): ScriptResult {
   const wav = readWav(bytes);
   if (!wav.ok) return wav;
@@ -36,11 +32,11 @@ export interface FramesInit {
   readonly packetBytes: number;
 }
 
-/** Frames of a codec with one rate, as encoders write them without a container; what is left at the end is not sent. */
+/** Packetizes raw frames of a constant-rate codec, without a container. A partial packet at the end is dropped. */
 export function framesScript({ bytes, codec, ptimeMs, packetBytes }: FramesInit): ScriptResult {
   if (Buffer.from(bytes.subarray(0, 4)).toString('latin1') === 'RIFF')
-    return fail('codec', `this is a WAV, and ${codec} is played from bare frames: ffmpeg -i talk.wav -ar 16000 -f g722 talk.g722`);
-  if (bytes.length < packetBytes) return fail('too-short', `${bytes.length} bytes, and a packet has ${packetBytes}`);
+    return fail('codec', `this is a WAV file, but ${codec} needs raw frames: ffmpeg -i talk.wav -ar 16000 -f g722 talk.g722`);
+  if (bytes.length < packetBytes) return fail('too-short', `the file has ${bytes.length} bytes, but one packet needs ${packetBytes}`);
   return { ok: true, script: speechScript(codec, bytes, packetBytes, ptimeMs) };
 }
 
@@ -61,10 +57,10 @@ function speechScript(codec: G711Law | FramesInit['codec'], encoded: Uint8Array,
 export interface PcapScriptInit {
   readonly bytes: Uint8Array;
   readonly kind: 'audio' | 'video';
-  /** As in SDP; a capture does not tell. Absent: by the static payload type (PCMU, PCMA). */
+  /** SDP codec name, which a capture does not contain. Defaults to the codec of the static payload type. */
   readonly codec?: string;
   readonly clockRateHz?: number;
-  /** Which stream; of those that fit, the one with the most packets. */
+  /** Selects the stream. If several match, the one with the most packets is used. */
   readonly choice?: StreamChoice;
 }
 
@@ -74,7 +70,7 @@ const STATIC_CODECS: ReadonlyMap<number, string> = new Map([
   [9, 'G722'],
   [18, 'G729'],
 ]);
-/** Of what the engine's users offer in SDP. */
+/** Clock rates of the codecs that the endpoint types offer. */
 const CLOCK_RATES: ReadonlyMap<string, number> = new Map([
   ['PCMU', 8000],
   ['PCMA', 8000],
@@ -85,35 +81,32 @@ const CLOCK_RATES: ReadonlyMap<string, number> = new Map([
   ['VP8', 90_000],
 ]);
 
-/**
- * The RTP of a capture, due as it was captured. Packets that the capture lacks are not sent, and leave no hole in the
- * sequence numbers.
- */
+/** Replays a capture's RTP with its original timing. Packets missing from the capture leave no gap in the sequence numbers. */
 export function pcapScript({ bytes, kind, codec, clockRateHz, choice }: PcapScriptInit): ScriptResult {
   const read = readRtpStream(bytes, { ...choice, isVideo: kind === 'video' });
   if (!read.ok) return read;
   const { payloadType, packets } = read.stream;
   const captured = STATIC_CODECS.get(payloadType);
   if (codec !== undefined && captured !== undefined && captured !== codec)
-    return fail('codec', `payload type ${payloadType} is ${captured}: write codec: ${captured}`);
+    return fail('codec', `payload type ${payloadType} is ${captured}: use codec: ${captured}`);
   const name = codec ?? captured;
-  if (name === undefined) return fail('codec', `payload type ${payloadType} is dynamic: say which codec it was`);
+  if (name === undefined) return fail('codec', `payload type ${payloadType} is dynamic: specify its codec`);
   const rateHz = clockRateHz ?? CLOCK_RATES.get(name.toUpperCase());
-  if (rateHz === undefined) return fail('clock-rate', `say the clock rate of ${name}`);
+  if (rateHz === undefined) return fail('clock-rate', `specify the clock rate of ${name}`);
   const large = packets.find(({ payload }) => payload.length > PAYLOAD_BYTES_MAX);
-  if (large !== undefined) return fail('too-large', `a payload of ${large.payload.length} bytes; at most ${PAYLOAD_BYTES_MAX} are sent`);
+  if (large !== undefined) return fail('too-large', `a payload has ${large.payload.length} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`);
   const cycle = cycleOf(read.stream, rateHz);
-  if (cycle === null) return fail('stands-still', 'timestamps that do not advance, or by more than the capture lasts');
+  if (cycle === null) return fail('stands-still', 'the RTP timestamps do not advance, or do not match the duration of the capture');
   const script = packets.map(({ atMs, ticks, marker, payload }) => ({ dueMs: atMs, timestamp: ticks, marker, payload }));
   return { ok: true, script: { kind, codec: name, clockRateHz: rateHz, packets: script, ...cycle } };
 }
 
-/** A capture's clock and its timestamps may differ by so much, ms, before they cannot belong together. */
+/** Maximum difference between a capture's duration and the span of its RTP timestamps. */
 const DISAGREEMENT_MS_MAX = 60_000;
 
 /**
- * The cycle ends one usual step after the last packet. Its length follows the timestamps, so that a receiver sees no
- * drift from cycle to cycle, unless packets are due beyond that.
+ * The cycle ends one median step after the last packet. Its length follows the timestamps, so that a receiver sees no
+ * drift between cycles, unless packets are due later than that.
  */
 function cycleOf({ packets }: CapturedStream, clockRateHz: number): Pick<PacketScript, 'cycleMs' | 'cycleTicks'> | null {
   const last = packets.at(-1) as CapturedRtp;

@@ -1,7 +1,6 @@
-// Scripts that need no file: tones and opaque audio, and synthetic video at a bit rate, as payload profiles by name or
-// free. Rates count what is on the wire (IPv4, UDP and RTP headers with it, see packet-script.ts). Everything is the
-// same on every run: what differs between streams - SSRC, first sequence number and timestamp - is the engine's.
-// Scripts from files are sources-files.ts.
+// Generates packet scripts that need no file: tones, opaque audio and synthetic video, from a named profile or from
+// parameters. Bitrates include the IPv4, UDP and RTP headers (packet-script.ts). The output is deterministic; the
+// engine adds each stream's SSRC, initial sequence number and timestamp. sources-files.ts builds scripts from files.
 
 import { encodeG711, type G711Law } from '../wire/g711.ts';
 import { h263Payloads } from '../wire/h263.ts';
@@ -14,22 +13,22 @@ import type { AudioCodec, VideoCodec } from './stream-options.ts';
 
 export interface PatternInit {
   readonly codec: AudioCodec;
-  /** As check of stream-scripts.ts allows. */
+  /** Must be valid according to stream-scripts.ts. */
   readonly ptimeMs: number;
-  /** About the payload of each packet; default: Opus at 32 kbit/s. The others have one rate. */
+  /** Approximate payload size of each packet. Opus defaults to 32 kbit/s, and the other codecs have a fixed rate. */
   readonly bytes?: number;
 }
 
 export interface VideoInit {
   readonly codec: VideoCodec;
-  /** On the wire. */
+  /** Bitrate on the wire. */
   readonly bitsPerSecond: number;
   readonly framesPerSecond: number;
   /** Frames from one keyframe to the next. */
   readonly gop: number;
-  /** RTP payload of a packet, 64 to 1,400. */
+  /** Maximum RTP payload size, from 64 to 1,400. */
   readonly packetBytesMax: number;
-  /** H.264 is a picture that decodes, in packets of 400 bytes or more. */
+  /** Generates decodable H.264. Requires packets of at least 400 bytes. */
   readonly isDecodable?: boolean | undefined;
 }
 
@@ -37,26 +36,26 @@ export const PROFILES = ['audio-80k', 'video-150k'] as const;
 export type Profile = (typeof PROFILES)[number];
 
 const VIDEO_CLOCK_HZ = 90_000;
-/** Divides every packet time, so that each packet is whole periods and the tone has no seams. */
+/** Every packet holds a whole number of periods, so the tone is continuous. */
 const TONE_HZ = 400;
 /** About -20 dBm0, the level of speech. */
 const TONE_AMPLITUDE = 3200;
 /** Opus configurations: fullband speech in frames of 10 and 20 ms (RFC 6716, 3.1). */
 const OPUS_10_MS = 14 << 3;
 const OPUS_20_MS = 15 << 3;
-/** "Several frames of one size" (RFC 6716, 3.2.5). */
+/** Code 3: several frames of equal size (RFC 6716, 3.2.5). */
 const OPUS_CODE_3 = 3;
-/** A keyframe is about so many times as large as the frames between. */
+/** Approximate size of a keyframe relative to a delta frame. */
 const KEYFRAME_WEIGHT = 4;
-/** The packets of a frame are spread over this part of its interval: an encoder's pacer leaves room before the next. */
+/** Fraction of the frame interval over which its packets are spread, as an encoder's pacer would. */
 const SPREAD_SHARE = 0.8;
 
-/** Of RTP timestamps; that of G.722 is half its sampling rate (RFC 3551, 4.5.2). */
+/** Returns the RTP clock rate. For G.722 it is half the sampling rate (RFC 3551, 4.5.2). */
 export const audioClockHz = (codec: AudioCodec): number => (codec === 'opus' ? 48_000 : codec === 'G7221' ? 16_000 : 8000);
 
 /**
- * One packet for ever: a 400 Hz tone in G.711, or packets of other codecs whose content is a pattern. `audio-80k` is
- * PCMU at 20 ms: 200 bytes, 50 a second.
+ * Builds a one-packet script: a 400 Hz tone for G.711, or a byte pattern for other codecs. `audio-80k` is PCMU at 20
+ * ms: 50 packets of 200 bytes per second.
  */
 export function patternScript({ codec, ptimeMs, bytes }: PatternInit): PacketScript {
   const clockRateHz = audioClockHz(codec);
@@ -83,7 +82,7 @@ function tone(law: G711Law, samples: number): Uint8Array {
   return encodeG711(law, wave);
 }
 
-/** A packet that every parser takes apart as RFC 6716, 3 has it; what a decoder would make of the frames is noise. */
+/** Builds a well-formed Opus packet (RFC 6716, 3) whose frames would decode to noise. */
 function opusPattern(ptimeMs: number, bytes: number): Uint8Array {
   const [config, frameMs] = ptimeMs % 20 === 0 ? [OPUS_20_MS, 20] : [OPUS_10_MS, 10];
   const frames = Math.max(1, Math.round(ptimeMs / frameMs));
@@ -93,8 +92,8 @@ function opusPattern(ptimeMs: number, bytes: number): Uint8Array {
 }
 
 /**
- * Synthetic video, one group of pictures a cycle: the first frame a keyframe, four times as large as the others. Bytes
- * that a frame has too many or too few are made good by the next, so the rate of a cycle is right to a few bytes.
+ * Builds synthetic video with one group of pictures per cycle. The first frame is a keyframe, four times as large as
+ * the others. Each frame compensates for the previous one's size error, so a cycle is accurate to a few bytes.
  */
 export function videoScript(init: VideoInit): PacketScript {
   const { codec, bitsPerSecond, framesPerSecond, gop } = init;
@@ -126,7 +125,7 @@ export function videoScript(init: VideoInit): PacketScript {
   };
 }
 
-/** `wanted`: bytes on the wire. */
+/** `wanted` is the frame's size on the wire. */
 function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Array[] {
   const { codec, gop, packetBytesMax, isDecodable } = init;
   if (codec === 'H264' && isDecodable) {
@@ -137,12 +136,12 @@ function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Arr
   return fitFrame(wanted, (bytes) => {
     if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
     if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
-    // Picture ids are 7 bits and may not jump where the cycle begins again.
+    // Picture IDs have 7 bits and must not jump when the cycle repeats.
     return vp8Payloads(vp8Frame({ isKeyframe, bytes }), packetBytesMax, gop % 128 === 0 ? frame & 0x7f : null);
   });
 }
 
-/** About what room systems send at a rate. Level 3.1 ends at 720 lines and 30 frames a second. */
+/** Approximates the resolution that room systems send at a bitrate. Level 3.1 is limited to 720 lines at 30 frames per second. */
 function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): PictureHeight {
   if (bitsPerSecond < 256_000) return 180;
   return bitsPerSecond < 768_000 || framesPerSecond > 30 ? 360 : 720;
@@ -150,17 +149,14 @@ function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): PictureHeight 
 
 const wireBytes = (payloads: readonly Uint8Array[]): number => payloads.reduce((sum, { length }) => sum + length + WIRE_OVERHEAD_BYTES, 0);
 
-/**
- * The packets of a frame that has about `wanted` bytes on the wire: made once to see what headers take, and again
- * without that.
- */
+/** Builds a frame of about `wanted` bytes on the wire. The first pass measures the header overhead, and the second subtracts it. */
 function fitFrame(wanted: number, packetsOf: (bytes: number) => Uint8Array[]): Uint8Array[] {
   const whole = Math.max(1, Math.round(wanted));
   const headers = wireBytes(packetsOf(whole)) - whole;
   return packetsOf(whole - headers);
 }
 
-/** A profile by name: 80 kbit/s of PCMU, or 150 kbit/s of VP8 at 15 frames a second. */
+/** Builds a named profile: 80 kbit/s PCMU, or 150 kbit/s VP8 at 15 frames per second. */
 export function profileScript(profile: Profile): PacketScript {
   if (profile === 'audio-80k') return patternScript({ codec: 'PCMU', ptimeMs: 20 });
   return videoScript({ codec: 'VP8', bitsPerSecond: 150_000, framesPerSecond: 15, gop: 30, packetBytesMax: 1200 });

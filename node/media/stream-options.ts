@@ -1,10 +1,11 @@
-// What a person writes about one stream: a profile of the deck (audio-80k, video-150k), or codec, packet time, bit rate
-// and source written out. Shared by every endpoint type with media; stream-scripts.ts turns it into packets.
+// Schemas for one media stream in a scenario: a named profile (audio-80k, video-150k), or an explicit codec, packet
+// time, bitrate and source. The `sip`, `h323` and `rtp` types share them, and stream-scripts.ts turns them into
+// packets.
 
 import { z } from 'zod';
 import { durationShape } from '../plan/option-shapes.ts';
 
-/** '150k', '1.5M' or bits a second. */
+/** '150k', '1.5M', or a number of bits per second. */
 export const bitrateShape = z
   .union([z.int().positive(), z.string().regex(/^\d+(\.\d+)?[kM]?$/, 'expected bits per second such as 150k or 1.5M')])
   .transform((written) => {
@@ -17,7 +18,7 @@ export const bitrateShape = z
 export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
 export type VideoCodec = 'VP8' | 'H264' | 'H263';
 
-/** `others`: the codecs that a protocol has beside PCMU. */
+/** `others` lists the codecs that the protocol supports besides PCMU. */
 export const audioShapeOf = (others: readonly AudioCodec[]) =>
   z.union([
     z.literal(false).describe('No audio.'),
@@ -28,24 +29,24 @@ export const audioShapeOf = (others: readonly AudioCodec[]) =>
         .array(z.enum(['PCMU', ...others]))
         .max(others.length + 1)
         .optional()
-        .describe('Further codecs offered, in order of preference.'),
-      packetTime: durationShape.default(20).describe('Unless the peer asks for another (a=ptime).'),
+        .describe('Additional codecs to offer, in order of preference.'),
+      packetTime: durationShape.default(20).describe('Packet duration, unless the peer requests another (a=ptime).'),
       file: z
         .string()
         .optional()
         .describe(
-          'Beside the scenario, played in a loop: a WAV file for G.711, bare frames for G722 and G729; default: a tone or a pattern.',
+          'Audio file to loop, relative to the scenario: WAV for G.711, raw frames for G722 and G729. Default: a tone or a pattern.',
         ),
-      pcap: z.string().optional().describe('A capture beside the scenario whose RTP is replayed with its own timing.'),
+      pcap: z.string().optional().describe('Packet capture, relative to the scenario, whose RTP is replayed with its original timing.'),
       bitrate: bitrateShape.optional().describe('opus only: bits per second of payload, default 32k.'),
     }),
   ]);
 
 export const audioShape = audioShapeOf(['PCMA', 'opus', 'G722', 'G729']);
 
-/** Of video in any codec. */
+/** Keys common to all video codecs. */
 export const videoKeys = {
-  bitrate: bitrateShape.default(150_000).describe('On the wire, headers included.'),
+  bitrate: bitrateShape.default(150_000).describe('Bitrate on the wire, including headers.'),
   framesPerSecond: z.number().min(1).max(120).default(15),
   keyframeEvery: durationShape.default(2000),
   pcap: z.string().optional(),
@@ -61,7 +62,7 @@ export type AudioOptions = Exclude<z.output<typeof audioShape>, false | string>;
 export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
   codec: VideoCodec;
   accept?: VideoCodec[] | undefined;
-  /** Said by the endpoint type, not by people: see `VideoInit`. */
+  /** Set by the endpoint type, not by the scenario. See `VideoInit`. */
   isDecodable?: boolean;
 };
 export type StreamOptions = z.output<typeof audioShape> | 'video-150k' | VideoOptions;

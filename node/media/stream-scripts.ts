@@ -1,6 +1,5 @@
-// From what a scenario says of a stream (stream-options.ts) to what is offered in SDP and what is sent: codecs with
-// their payload types, and a script for each codec that may be agreed on. Files are read through the caller; what is
-// wrong with one is said with its name.
+// Turns a stream's options (stream-options.ts) into the codecs and payload types offered in SDP, and a packet script
+// for each codec that may be negotiated. The caller reads the files, and errors name the file concerned.
 
 import type { Problem, Result } from '../base/errors.ts';
 import type { SdpCodec } from '../wire/sdp.ts';
@@ -9,7 +8,7 @@ import { patternScript, profileScript, videoScript } from './sources.ts';
 import { framesScript, pcapScript, type ScriptResult, wavScript } from './sources-files.ts';
 import type { AudioCodec, AudioOptions, StreamOptions, VideoCodec, VideoOptions } from './stream-options.ts';
 
-/** Static types as RFC 3551 has them; dynamic ones as most browsers and phones offer them. */
+/** Static payload types follow RFC 3551. Dynamic ones follow most browsers and phones. */
 const CODECS: Readonly<Record<AudioCodec | VideoCodec, SdpCodec>> = {
   PCMU: { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
   PCMA: { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },
@@ -24,22 +23,22 @@ const CODECS: Readonly<Record<AudioCodec | VideoCodec, SdpCodec>> = {
 
 const PROFILE_CODEC = { 'audio-80k': CODECS.PCMU, 'video-150k': CODECS.VP8 } as const;
 const OPUS_BPS = 32_000;
-/** RTP payload of a video packet: with all headers below the 1,280 bytes that every IPv6 path carries. */
+/** Video payload size. With all headers, a packet stays below the IPv6 minimum MTU of 1,280 bytes. */
 const VIDEO_PACKET_BYTES = 1_200;
-/** Of codecs that have one rate. */
+/** For the constant-rate codecs. */
 const BYTES_PER_MS = { PCMU: 8, PCMA: 8, G722: 8, G7221: 4, G729: 1 } as const;
-/** A packet is whole frames, ms. */
+/** Frame duration. A packet contains whole frames. */
 const FRAME_MS = { PCMU: 1, PCMA: 1, G722: 1, G7221: 20, G729: 10, opus: 10 } as const;
 const OPUS_MS_MAX = 120;
-/** Of the rate that was written; beyond it, the smallest frames there are say more than that. */
+/** Tolerance by which the smallest possible frames may exceed the configured bitrate. */
 const BITRATE_EXCESS_MAX = 0.01;
-/** A capture's rate is known when it is read; until then, that of 20 ms audio. */
+/** A capture's packet rate is unknown until it is read, so that of 20 ms audio is assumed. */
 const CAPTURE_PACKETS_PER_S = 50;
 
 type Written = Exclude<StreamOptions, false>;
 const isVideo = (written: AudioOptions | VideoOptions): written is VideoOptions => 'framesPerSecond' in written;
 
-/** By preference, each once. */
+/** Returns the codecs in order of preference, without duplicates. */
 export function codecsOf(written: Written): readonly SdpCodec[] {
   if (typeof written === 'string') return [PROFILE_CODEC[written]];
   const names = [written.codec, ...(written.accept ?? [])];
@@ -47,8 +46,8 @@ export function codecsOf(written: Written): readonly SdpCodec[] {
 }
 
 /**
- * A script for each codec of `codecsOf`, by upper-case name; fewer where only a capture of one codec is there. Throws
- * in words for a bad file.
+ * Returns a script for each codec of `codecsOf`, keyed by upper-case name. A capture yields only its own codec. Throws
+ * a descriptive error for a bad file.
  */
 export function scriptsOf(written: Written, readFile: (path: string) => Uint8Array): ReadonlyMap<string, PacketScript> {
   const scripts = new Map<string, PacketScript>();
@@ -59,13 +58,13 @@ export function scriptsOf(written: Written, readFile: (path: string) => Uint8Arr
   return scripts;
 }
 
-/** What to send to a peer that wants packets of some length (a=ptime), in one of the codecs of `codecsOf`. */
+/** Returns the script for a codec of `codecsOf` and the packet time that the peer requests (a=ptime). */
 export type ScriptChoice = (codec: string, packetTimeMs: number | null) => PacketScript | null;
 
-/** A peer may ask for anything; what phones ask for are these, and few enough to be kept. */
+/** Only multiples of this are honored. Phones request no others, and it keeps the cache small. */
 const ASKED_MS_STEP = 10;
 
-/** Reads each file now and keeps it; throws in words for a bad one. */
+/** Reads and caches each file immediately. Throws a descriptive error for a bad one. */
 export function scriptChoice(written: Written, readFile: (path: string) => Uint8Array): ScriptChoice {
   const files = new Map<string, Uint8Array>();
   const read = (path: string): Uint8Array => {
@@ -112,7 +111,7 @@ function scriptOf(
   );
 }
 
-/** RTP payload. */
+/** RTP payload size. */
 const packetBytes = ({ bitrate = OPUS_BPS, packetTime }: AudioOptions, codec: AudioCodec): number =>
   codec === 'opus' ? Math.round((bitrate * packetTime) / 8000) : BYTES_PER_MS[codec] * packetTime;
 
@@ -131,7 +130,7 @@ function scriptIn(path: string, result: ScriptResult): PacketScript {
   throw new Error(`${path}: ${result.failure.detail} (${result.failure.kind})`);
 }
 
-/** What one stream of this kind sends; 0 for none. */
+/** Returns the stream's packet rate, or 0 if it is disabled. */
 export function streamPacketsPerSecond(written: StreamOptions): number {
   if (written === false) return 0;
   if (typeof written === 'string') return scriptPacketsPerSecond(profileScript(written));
@@ -139,7 +138,7 @@ export function streamPacketsPerSecond(written: StreamOptions): number {
   return isVideo(written) ? scriptPacketsPerSecond(syntheticVideo(written)) : 1000 / written.packetTime;
 }
 
-/** The same in bits, with RTP, UDP and IP headers; captures are taken for full-size packets. */
+/** Returns the stream's bitrate, including RTP, UDP and IP headers. A capture is assumed to have full-size packets. */
 export function streamBitsPerSecond(written: StreamOptions): number {
   if (written === false) return 0;
   if (typeof written === 'string') return scriptBitsPerSecond(profileScript(written));
@@ -149,8 +148,8 @@ export function streamBitsPerSecond(written: StreamOptions): number {
 }
 
 /**
- * Files that are not there or cannot be played, sources that contradict the codec, and numbers that make no packets. `key` is the stream's
- * own place.
+ * Checks for missing or unplayable files, sources that do not match the codec, and values that yield no valid packets.
+ * `key` is the stream's path in the scenario.
  */
 export function checkStreamFiles(written: StreamOptions, key: string, facts: MediaFacts): Problem[] {
   if (written === false || typeof written === 'string') return [];
@@ -160,15 +159,18 @@ export function checkStreamFiles(written: StreamOptions, key: string, facts: Med
   };
   const file = isVideo(written) ? undefined : written.file;
   for (const [name, path] of Object.entries({ file, pcap: written.pcap })) {
-    if (path !== undefined && !facts.fileExists(path))
-      complain(name, `there is no file ${path}`, 'paths are relative to the scenario file');
+    if (path !== undefined && !facts.fileExists(path)) complain(name, `file not found: ${path}`, 'paths are relative to the scenario file');
   }
-  if (file !== undefined && written.pcap !== undefined) complain('pcap', 'a stream plays one source', 'leave file or pcap out');
+  if (file !== undefined && written.pcap !== undefined) complain('pcap', 'a stream can have only one source', 'remove file or pcap');
   if (file !== undefined && !isVideo(written)) {
     const kinds = new Set(codecsOf(written).map(({ name }) => (name === 'PCMA' ? 'PCMU' : name)));
-    if (kinds.has('opus')) complain('file', 'opus is not played from files', 'take another codec, or a pcap of opus');
+    if (kinds.has('opus')) complain('file', 'opus cannot be played from a file', 'use another codec, or a pcap of opus');
     else if (kinds.size > 1)
-      complain('file', 'a file is a WAV for G.711, or bare frames of one other codec', 'leave out of accept what it cannot be');
+      complain(
+        'file',
+        'a file is either a WAV for G.711 or raw frames of one other codec',
+        'remove the codecs that do not match the file from accept',
+      );
   }
   if (written.pcap === undefined) {
     const numbers = isVideo(written) ? videoProblems(written) : audioProblems(written);
@@ -178,7 +180,7 @@ export function checkStreamFiles(written: StreamOptions, key: string, facts: Med
     try {
       scriptsOf(written, (path) => bytesIn(path, facts));
     } catch (error) {
-      complain(file === undefined ? 'pcap' : 'file', (error as Error).message, 'it is played as it is');
+      complain(file === undefined ? 'pcap' : 'file', (error as Error).message, 'the file is not transcoded, so it must match the stream');
     }
   }
   return problems;
@@ -208,13 +210,13 @@ function audioProblems(written: AudioOptions): Problem[] {
     if (packetTime < frameMs || packetTime % frameMs !== 0 || (codec === 'opus' && packetTime > OPUS_MS_MAX))
       complain(
         'packetTime',
-        `${name} has no packets of ${packetTime} ms`,
-        `take a multiple of ${frameMs} ms${codec === 'opus' ? `, at most ${OPUS_MS_MAX} ms` : ''}`,
+        `${name} does not support packets of ${packetTime} ms`,
+        `use a multiple of ${frameMs} ms${codec === 'opus' ? `, at most ${OPUS_MS_MAX} ms` : ''}`,
       );
     else if (bytes > PAYLOAD_BYTES_MAX)
       complain(
         codec === 'opus' ? 'bitrate' : 'packetTime',
-        `${name} packets of ${bytes} bytes; at most ${PAYLOAD_BYTES_MAX} are sent`,
+        `${name} packets would have ${bytes} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`,
         codec === 'opus' ? 'lower bitrate or packetTime' : 'lower packetTime',
       );
   }
@@ -224,6 +226,6 @@ function audioProblems(written: AudioOptions): Problem[] {
 function videoProblems(written: VideoOptions): Problem[] {
   const least = Math.ceil(scriptBitsPerSecond(syntheticVideo(written)));
   if (least <= written.bitrate * (1 + BITRATE_EXCESS_MAX)) return [];
-  const message = `the smallest ${written.codec} frames at ${written.framesPerSecond} frames/s take ${least} bit/s`;
+  const message = `the smallest ${written.codec} frames at ${written.framesPerSecond} frames/s need ${least} bit/s`;
   return [{ code: 'QUILT_MEDIA_STREAM', message, key: 'bitrate', hint: 'raise bitrate or lower framesPerSecond' }];
 }

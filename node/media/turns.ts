@@ -1,30 +1,30 @@
-// When a network takes its next turn. Three ways to wait, by what there is to do: at once while packets are left over;
-// by a timer while packets come faster than one a millisecond or something is due soon, so that one pass serves many;
-// otherwise the kernel wakes us for a packet and the timer for what is due. So a busy process makes about a thousand
-// turns a second, half as many where it only receives, an idle one none. Nothing open, nothing scheduled.
+// Schedules the passes of a network's loop. The next pass runs immediately while packets are left over, and on a timer
+// while packets arrive faster than one per millisecond or a task is due soon, so that one pass serves many. Otherwise
+// the kernel wakes the loop for a packet, and a timer for the next task. A busy process runs about 1,000 passes per
+// second (half that if it only receives), and an idle one runs none.
 
 import type { TurnPart } from './packet-batch.ts';
 
-/** Two turns closer than this: packets come so fast that waiting a little serves several at once. */
+/** Passes closer together than this mean that packets arrive fast enough to be worth batching. */
 const CLOSE_TURNS_MS = 1;
-/** How long to go on by timer then, before trying again to be woken; starting and stopping the watch costs 3 µs. */
+/** How long to stay on the timer before trying wake-ups again. Starting and stopping the watch costs 3 µs. */
 const TIMED_MS = 20;
 /**
- * With so many packets a turn, the next one comes a millisecond later unless something is due before: waking up costs
- * 60 µs, as much as these. When packets came is told by the kernel's stamps.
+ * At this many packets per pass, the next pass waits an extra millisecond unless a task is due, because a wake-up costs
+ * 60 µs, as much as these packets. Kernel timestamps keep the arrival times accurate.
  */
 const BUSY_PACKETS = 32;
 const BUSY_WAIT_MS = 2;
-/** Longest sleep: far due times are looked at again. */
+/** Maximum sleep, after which distant due times are checked again. */
 const SLEEP_MS_MAX = 1_000;
 
 export interface TurnsInit {
   readonly nowMs: () => number;
-  /** Receives what is there and sends what is queued; true when more is left. */
+  /** Receives available packets and sends queued ones. Returns true if more remain. */
   readonly work: () => boolean;
   /** Packets sent and received so far. */
   readonly packets: () => number;
-  /** Asks the kernel to call `turn` when a packet is there, or to stop it. Without one, packets announce themselves. */
+  /** Starts or stops the kernel's wake-ups for incoming packets. Null if the sockets deliver packets themselves. */
   readonly watch: ((isWatching: boolean) => void) | null;
 }
 
@@ -32,7 +32,7 @@ export interface Turns {
   readonly join: (part: TurnPart) => () => void;
   readonly wake: () => void;
   readonly turn: () => void;
-  /** Counts what is open: with nothing left, and no part that waits, the process may end. */
+  /** Sets the number of open sockets. With none open and no tasks, the loop lets the process exit. */
   readonly setOpen: (count: number) => void;
 }
 

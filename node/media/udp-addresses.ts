@@ -1,36 +1,34 @@
-// The table that makes one object and one small number of each host and port. Looking up what the kernel wrote (four
-// address words and a port) allocates nothing. Zone ids are refused, since no scenario can know a machine's interface
-// numbers. A long run meets ever new ports, so beyond the first addresses an entry lasts only while somebody holds its object.
+// Interns each host and port as one object and one small index. Looking up an address as the kernel writes it (four
+// words and a port) allocates nothing. Zone IDs are rejected, because a scenario cannot know a machine's interface
+// numbers. A long run keeps seeing new ports, so beyond the first addresses an entry lives only while its object is
+// referenced.
 
 import { isIP } from 'node:net';
 import { createTidier } from '../artifacts/tidy-memory.ts';
 import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from './ip-text.ts';
 import type { NetAddress } from './udp.ts';
 
-/** At one time; a flood of forged senders stops here instead of in memory. */
+/** Maximum number of live addresses, so that a flood of spoofed senders cannot exhaust memory. */
 const ADDRESSES_MAX = 262_144;
-/** So many stay for good, which spares most runs the cost of weak references. */
+/** This many addresses are permanent, which spares most runs the cost of weak references. */
 const LASTING_MAX = 65_536;
-/** With less room the garbage collector is called, which by itself knows of no shortage but that of memory. */
+/** Below this many free entries, garbage collection is triggered explicitly, because the collector reacts only to memory pressure. */
 const RESERVE = 32_768;
 const WORDS = 5;
 
 export interface AddressTable {
-  /** Throws a TypeError for what is no IP literal or port, and a RangeError when the table is full. */
+  /** Throws a TypeError for an invalid IP literal or port, and a RangeError if the table is full. */
   readonly intern: (host: string, port: number) => NetAddress;
-  /** As intern, but -1 for what has not been asked for or is no address. */
+  /** Like `intern`, but returns -1 for an unknown or invalid address. */
   readonly lookUp: (host: string, port: number) => number;
-  /**
-   * Index of an address given as the kernel writes it, big-endian words as numbers (IPv4: in `word0`, others 0); -1
-   * when unknown.
-   */
+  /** Returns the index of an address given as big-endian words (IPv4 in `word0`, the others 0), or -1 if it is unknown. */
   readonly find: (family: 4 | 6, port: number, word0: number, word1: number, word2: number, word3: number) => number;
-  /** As find, but makes what is missing; -1 when the table is full. */
+  /** Like `find`, but adds a missing address. Returns -1 if the table is full. */
   readonly add: AddressTable['find'];
   readonly at: (index: number) => NetAddress;
-  /** The four words of an address (IPv4: the first). */
+  /** Returns the four words of an address. IPv4 uses only the first. */
   readonly words: (index: number) => readonly [number, number, number, number];
-  /** For who keeps something by index: the listener hears when one begins to mean another address. */
+  /** Registers a listener for when an index is reassigned, so that caches keyed by index can be invalidated. */
   readonly onReuse: (listener: (index: number) => void) => void;
 }
 
@@ -64,14 +62,14 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax = 
   const slotOfEntry = (index: number): number => slotOf(entries[index * WORDS] as number, ...words(index));
 
   function free(index: number): void {
-    // It may have been asked for again since its object was collected.
+    // The address may have been requested again since its object was collected.
     if (passing.get(index)?.deref() !== undefined) return;
     passing.delete(index);
     const hole = slotOfEntry(index);
     if (slots[hole] !== index) return;
     slots[hole] = -1;
     indexes.free(index);
-    // A search ends at a hole, so those behind it are placed anew.
+    // A lookup stops at an empty slot, so the entries after it are reinserted.
     const mask = slots.length - 1;
     for (let slot = (hole + 1) & mask; slots[slot] !== -1; slot = (slot + 1) & mask) {
       const moved = slots[slot] as number;
@@ -131,8 +129,8 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax = 
     onReuse: indexes.onReuse,
     lookUp: (host, port) => (isIP(host) === 0 ? -1 : byText(find, host, port)),
     intern(host, port) {
-      if (isIP(host) === 0 || host.includes('%')) throw new TypeError(`no IP literal: ${host}`);
-      if (!Number.isInteger(port) || port < 0 || port > 65_535) throw new TypeError(`no port: ${port}`);
+      if (isIP(host) === 0 || host.includes('%')) throw new TypeError(`not an IP literal: ${host}`);
+      if (!Number.isInteger(port) || port < 0 || port > 65_535) throw new TypeError(`invalid port: ${port}`);
       const index = byText(add, host, port);
       if (index < 0) throw new RangeError(`more than ${addressesMax} addresses`);
       return at(index);
@@ -150,10 +148,10 @@ function addressOf(index: number, key: number, words: ReturnType<AddressTable['w
   return { host: family === 4 ? formatIpv4(words[0]) : formatIpv6([...words]), port: key & 0xffff, family, index };
 }
 
-/** Fresh ones go first, then the longest free, as a packet that waits may still name a recent one. */
+/** Allocates unused indexes first and then those freed longest ago, because a delayed packet may still refer to a recent one. */
 function createIndexes(countMax: number) {
   let count = 0;
-  /** A queue in two stacks. */
+  /** A queue made of two stacks. */
   const freed: number[] = [];
   let reusable: number[] = [];
   const listeners: ((index: number) => void)[] = [];
@@ -161,7 +159,7 @@ function createIndexes(countMax: number) {
   return {
     onReuse: (listener: (index: number) => void): void => void listeners.push(listener),
     free: (index: number): void => void freed.push(index),
-    /** -1: none is free. */
+    /** Returns -1 if no index is free. */
     take(): number {
       if (countMax - count + freed.length + reusable.length < RESERVE) tidier.passed(1);
       if (count < countMax) return count++;
@@ -173,7 +171,7 @@ function createIndexes(countMax: number) {
   };
 }
 
-/** Ports and last octets of neighbours differ by one: multiplications spread them over all bits. */
+/** Neighboring ports and addresses differ by one, so multiplications spread the difference over all bits. */
 function hashOf(key: number, word0: number, word1: number, word2: number, word3: number): number {
   const mixed = Math.imul(key ^ word0, 0x9e3779b1) ^ Math.imul(word1 ^ word2, 0x85ebca6b) ^ Math.imul(word3, 0xc2b2ae35);
   const spread = Math.imul(mixed ^ (mixed >>> 15), 0x2c1b3c6d);

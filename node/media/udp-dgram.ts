@@ -1,5 +1,5 @@
-// UDP by node:dgram, for machines where the system calls cannot be had: the same contracts, a packet at a time. Receive
-// times are those of reading, and drops at a full socket buffer are not known, so loss measured here may be the
+// Implements the UDP interfaces with node:dgram, one packet at a time, for machines without the batched system calls.
+// Receive times are read times, and drops at a full socket buffer are invisible, so the measured loss may include the
 // generator's own.
 
 import { createSocket, type Socket } from 'node:dgram';
@@ -8,9 +8,7 @@ import { createTurns, type Turns } from './turns.ts';
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 import { type AddressTable, createAddressTable } from './udp-addresses.ts';
 
-/**
- * Packets that may wait in a socket of Node's; beyond, a send fails as the kernel's would, instead of growing memory.
- */
+/** Maximum send queue length per socket. Beyond it a send fails, as it would in the kernel, instead of using more memory. */
 const QUEUE_MAX = 10_000;
 const BUFFER_BYTES = 8 * 1024 * 1024;
 const PACKET_BYTES_MAX = 2_048;
@@ -114,7 +112,7 @@ export class DgramNetwork implements PacketNetwork {
 
   async #bind(init: DgramInit): Promise<Socket> {
     const { family } = this.#addresses.intern(init.host, init.port);
-    // Destinations are literals: nothing to look up.
+    // Destinations are IP literals, so no DNS lookup is needed.
     const lookup = (host: string, _options: unknown, callback: (error: null, host: string, family: number) => void): void =>
       callback(null, host, family);
     const socket = createSocket(family === 4 ? { type: 'udp4', lookup } : { type: 'udp6', ipv6Only: true, lookup });
@@ -170,7 +168,7 @@ function bound(socket: Socket, { host, port }: DgramInit): Promise<void> {
   });
 }
 
-/** Closing drops what Node still holds: a goodbye that was just sent waits for its turn of the event loop. */
+/** Waits for the send queue to drain, because closing discards it, including a BYE that was just sent. */
 function closeWhenSent(socket: Socket): void {
   if (socket.getSendQueueCount() === 0) socket.close();
   else setImmediate(closeWhenSent, socket);

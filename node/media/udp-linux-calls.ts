@@ -1,7 +1,7 @@
-// The system calls of the Linux networks (UDP here, held TCP connections in node/websocket/), by way of koffi: a call costs about 30 ns beside the kernel's own time,
-// because only numbers pass. Memory is one ArrayBuffer outside the JavaScript heap, which never moves, so that its
-// address stays good for as long as somebody holds it. Layouts are those of 64-bit little-endian Linux; anything else
-// gets null from `linuxCalls` and uses node:dgram.
+// Binds the Linux system calls for UDP (and for the WebSocket client's idle TCP connections) through koffi. A call adds
+// about 30 ns to the kernel's time, because only numbers are passed. Memory lives in ArrayBuffers outside the
+// JavaScript heap, whose addresses stay valid while they are referenced. The layouts are those of 64-bit little-endian
+// Linux; elsewhere `linuxCalls` returns null and node:dgram is used.
 
 import { createRequire } from 'node:module';
 import { constants, endianness } from 'node:os';
@@ -13,7 +13,10 @@ export interface PollHandle {
   close(): void;
 }
 
-/** All take and return plain numbers; addresses fit a double exactly (47 bits). A result of -1 means `errnoName()`. */
+/**
+ * All calls take and return plain numbers; a 47-bit address fits in a double exactly. After a result of -1,
+ * `errnoName()` gives the error.
+ */
 export interface LinuxCalls {
   socket(domain: number, type: number, protocol: number): number;
   bind(fd: number, address: number, length: number): number;
@@ -32,16 +35,16 @@ export interface LinuxCalls {
   epollWait(epollFd: number, events: number, count: number, timeoutMs: number): number;
   clockGettime(clock: number, timespec: number): number;
   errnoName(): string;
-  /** Address of an ArrayBuffer. */
+  /** Returns the memory address of an ArrayBuffer. */
   addressOf(buffer: ArrayBuffer): number;
-  /** Watches a descriptor with the process's own event loop. */
+  /** Watches a descriptor on the process's event loop. */
   poll(fd: number, callback: () => void): PollHandle;
 }
 
 const architectures = new Set(['x64', 'arm64', 'riscv64', 'loong64']);
 let known: LinuxCalls | null | undefined;
 
-/** Null where koffi has no addon for this machine, or it is no Linux whose layouts we know. */
+/** Returns null if koffi has no addon for this machine, or if the platform's layouts are unknown. */
 export function linuxCalls(): LinuxCalls | null {
   if (known === undefined) known = load();
   return known;
@@ -49,12 +52,12 @@ export function linuxCalls(): LinuxCalls | null {
 
 const isKnownLayout = (): boolean => process.platform === 'linux' && architectures.has(process.arch) && endianness() === 'LE';
 
-/** Null as for `linuxCalls`. */
+/** Returns null in the same cases as `linuxCalls`. */
 export function loadKoffi(): typeof Koffi | null {
   if (!isKnownLayout()) return null;
   try {
-    // Not an import: where the addon is missing, importing it would end the process; and a bundle finds the package
-    // beside itself.
+    // Uses require, because a static import would crash the process if the addon is missing. It also lets a bundle find
+    // the package next to itself.
     return createRequire(import.meta.url)('koffi') as typeof Koffi;
   } catch {
     return null;
@@ -89,7 +92,7 @@ function load(): LinuxCalls | null {
   };
 }
 
-/** An error as Node's own sockets throw it: `code`, `syscall`, and the address in the message. */
+/** Creates an error like those of Node's sockets, with `code`, `syscall` and the address in the message. */
 export function socketError(calls: LinuxCalls, syscall: string, host: string, port: number): Error {
   const code = calls.errnoName();
   return Object.assign(new Error(`${syscall} ${code} ${host}:${port}`), { code, syscall, address: host, port });

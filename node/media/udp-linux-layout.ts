@@ -1,8 +1,8 @@
-// Sizes, offsets and numbers of 64-bit little-endian Linux (x86-64, arm64, riscv64): struct msghdr, mmsghdr, iovec,
-// sockaddr, cmsghdr, epoll_event, and the options the network sets. Offsets within a structure are in 32-bit words,
-// sizes in bytes. One place, so that each reader and writer of an arena names the field it means.
+// Sizes, offsets and constants of 64-bit little-endian Linux (x86-64, arm64, riscv64): struct msghdr, mmsghdr, iovec,
+// sockaddr, cmsghdr and epoll_event, and the socket options in use. Offsets within a structure are in 32-bit words, and
+// sizes are in bytes.
 
-/** struct mmsghdr: msghdr and the length of what was transferred. */
+/** struct mmsghdr: a msghdr and the number of bytes transferred. */
 export const MMSGHDR_BYTES = 64;
 export const MMSGHDR_WORDS = 16;
 export const MSG_NAME = 0;
@@ -19,20 +19,18 @@ export const IOVEC_BYTES = 16;
 export const IOV_BASE = 0;
 export const IOV_LEN = 2;
 
-/** sockaddr_in has 16 bytes, sockaddr_in6 28; a slot holds either. */
+/** sockaddr_in has 16 bytes and sockaddr_in6 has 28. A slot holds either. */
 export const SOCKADDR_BYTES = 32;
 export const SOCKADDR_IN_BYTES = 16;
 export const SOCKADDR_IN6_BYTES = 28;
 
-/**
- * Received control data: cmsghdr (16) + timespec (16), then cmsghdr (16) + drop count (4) when there ever were drops.
- */
+/** Received control data: cmsghdr (16) + timespec (16), followed by cmsghdr (16) + drop count (4) once the socket has had drops. */
 export const CONTROL_BYTES = 64;
 export const TIMESTAMP_CMSG_WORD = 0;
 export const DROPS_CMSG_WORD = 8;
 export const CMSG_TYPE = 3;
 export const CMSG_DATA = 4;
-/** cmsg_level and cmsg_type are checked as one: level SOL_SOCKET (1) at word 2. */
+/** cmsg_level, at word 2, is checked together with cmsg_type. */
 export const CMSG_LEVEL = 2;
 
 export const AF_INET = 2;
@@ -42,13 +40,16 @@ export const SOCK_DGRAM = 2;
 export const SOCK_NONBLOCK = 0o4000;
 export const SOCK_CLOEXEC = 0o2000000;
 export const IPPROTO_IP = 0;
-/** Leaves the port to connect(), so that one address serves as many connections to each target, and TIME_WAIT bars none. */
+/**
+ * Defers the port choice to connect(), so that the full port range is available per target and TIME_WAIT does not block
+ * ports for other targets.
+ */
 export const IP_BIND_ADDRESS_NO_PORT = 24;
 export const IPPROTO_TCP = 6;
 export const TCP_NODELAY = 1;
 export const IPPROTO_UDP = 17;
 export const UDP_SEGMENT = 103;
-/** cmsghdr (16) + the size of a segment (2), and that with its padding. */
+/** cmsghdr (16) + segment size (2), without and with padding. */
 export const SEGMENT_CMSG_LENGTH = 18;
 export const SEGMENT_CMSG_BYTES = 24;
 export const IPPROTO_IPV6 = 41;

@@ -1,5 +1,5 @@
-// Receiving in batches: recvmmsg into slots at fixed places, with the kernel's receive time and its count of packets
-// dropped at a full buffer read from fixed places of the control data.
+// Receives packets in batches with recvmmsg, into fixed slots. The kernel's receive time and drop count are read from
+// fixed offsets in the control data.
 
 import { createArena, writePointer } from './arena.ts';
 import { createStamps } from './kernel-stamps.ts';
@@ -35,27 +35,27 @@ export interface ReceiverInit {
   readonly calls: LinuxCalls;
   readonly addresses: AddressTable;
   readonly nowMs: () => number;
-  /** Packets a call, and bytes each may have. */
+  /** Packets per call, and the maximum size of each. */
   readonly slots: number;
   readonly slotBytes: number;
-  /** Addresses that nobody asked for: made (signalling answers anyone), or left unknown (media takes none). */
+  /** Whether unknown senders are added to the address table (signaling responds to anyone) or left unknown (media does not). */
   readonly unknownSenders: 'add' | 'leave';
 }
 
 export interface Receiver {
   readonly bytes: Uint8Array;
-  /** Fills the slots from a socket; returns how many, 0 when there is nothing. */
+  /** Fills the slots from a socket and returns the number of packets. */
   receive(fd: number): number;
   offsetAt(slot: number): number;
-  /** Negative when the packet was longer than a slot. */
+  /** Negative if the packet was longer than a slot. */
   lengthAt(slot: number): number;
-  /** Index of the sender's address, -1 when unknown. */
+  /** Returns the index of the sender's address, or -1 if it is unknown. */
   fromAt(slot: number): number;
-  /** The same for the packet at an offset, and made where it is unknown; -1 when the table is full. */
+  /** Like `fromAt` for the packet at an offset, but adds an unknown sender. Returns -1 if the table is full. */
   addSender(offset: number): number;
-  /** Clock time. */
+  /** Receive time on the worker's clock. */
   receivedAtMs(slot: number): number;
-  /** The socket's drop counter as of this packet; -1 when the kernel did not say (none yet). */
+  /** Returns the socket's drop counter as of this packet, or -1 if there have been no drops. */
   dropsAt(slot: number): number;
 }
 
@@ -69,7 +69,7 @@ export function createReceiver({ calls, addresses, nowMs, slots, slotBytes, unkn
   const base = arena.addressOf(0);
   const stamps = createStamps(calls, nowMs);
   const look = unknownSenders === 'add' ? addresses.add : addresses.find;
-  /** Slots whose lengths the kernel has overwritten. */
+  /** Number of slots whose length fields the kernel has overwritten. */
   let used = slots;
 
   for (let slot = 0; slot < slots; slot++) {
@@ -90,8 +90,7 @@ export function createReceiver({ calls, addresses, nowMs, slots, slotBytes, unkn
         words[slot * MMSGHDR_WORDS + MSG_NAMELEN] = SOCKADDR_IN6_BYTES;
         words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] = CONTROL_BYTES;
       }
-      // A socket that cannot be read (an ICMP error came back) has nothing to say here: the next call goes on behind
-      // it.
+      // A read error (a pending ICMP error) counts as no packets. The next call continues after it.
       used = Math.max(0, calls.recvmmsg(fd, base, slots, MSG_DONTWAIT, 0));
       if (used > 0) stamps.begin();
       return used;

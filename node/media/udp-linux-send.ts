@@ -1,7 +1,6 @@
-// Sending in batches: up to 128 packets a system call, all from one socket. Two kinds of batch fill the same message
-// headers: RTP packets are two pieces, a header written here and a payload that stays where it was stored; anything
-// else is copied. What the kernel refuses is told packet by packet and never lost silently: sendmmsg stops at the first
-// packet that fails, so the rest is offered again behind it.
+// Sends packets in batches of up to 128 per system call, all from one socket. An RTP batch uses two iovecs per packet,
+// a header written here and a stored payload, while a copy batch copies whole packets. Every packet that the kernel
+// rejects is reported: sendmmsg stops at the first failure, so the rest is submitted again.
 
 import { type Arena, createArena, highWord, lowWord, writePointer } from './arena.ts';
 import type { PayloadStore } from './packet-batch.ts';
@@ -26,23 +25,26 @@ import {
 } from './udp-linux-layout.ts';
 import type { SockaddrTable } from './udp-linux-sockaddr.ts';
 
-/** A longer batch saves less than 1 % of the call and delays the first packet by the time of making the last. */
+/** A larger batch would save less than 1% per call, and would delay the first packet while the last is built. */
 export const BATCH_PACKETS = 128;
 /** The largest UDP payload of IPv4 (65,535 - 20 - 8). */
 export const DATAGRAM_BYTES_MAX = 65_507;
 const RTP_HEADER_BYTES = 12;
-/** Room for the copies of one batch: 128 ordinary packets, or one of the largest. */
+/** Buffer for the copies of one batch: 128 ordinary packets, or one of the maximum size. */
 const COPY_BYTES = 128 * 1_500;
-/** Packets that begin a train: smaller ones seldom come in rows, larger ones may need fragments, which a train cannot have. */
+/**
+ * Sizes of packets that can start a GSO send. Smaller ones rarely come in sequence, and larger ones may need
+ * fragmentation, which GSO does not allow.
+ */
 const TRAIN_PACKET_BYTES_MIN = 256;
 const TRAIN_PACKET_BYTES_MAX = 1_452;
-/** So many of the largest fit a datagram. */
+/** This many packets of the maximum size fit in one datagram. */
 const TRAIN_PACKETS_MAX = 44;
-/** What a route says that takes no trains: it has no checksum offload, or a small MTU. */
+/** Errors from a route that does not support GSO, for lack of checksum offload or with a small MTU. */
 const NO_TRAINS = new Set(['EIO', 'EINVAL', 'EMSGSIZE']);
 
 export interface SendReport {
-  /** The kernel took so many. */
+  /** Reports packets that the kernel accepted. */
   readonly sent: (count: number) => void;
   readonly failed: (packetTag: number, code: string) => void;
 }
@@ -62,15 +64,15 @@ export interface RtpBatch {
   flush(): void;
 }
 
-/** What became of messages, by their places in the batch. */
+/** Callbacks for the results of messages, by index in the batch. */
 interface Fates {
   readonly taken: (first: number, end: number) => void;
   readonly refused: (index: number, code: string) => void;
 }
 
 /**
- * Offers messages [first, count) of an array to the kernel. ENOBUFS and EAGAIN fail the whole rest: a buffer that is full
- * stays full for this turn.
+ * Submits messages [first, count) to the kernel. ENOBUFS and EAGAIN fail all remaining ones, because a full buffer
+ * stays full for this pass.
  */
 function sendAll(calls: LinuxCalls, fd: number, base: number, first: number, count: number, fates: Fates): void {
   let at = first;
@@ -95,7 +97,7 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
   const { words, view } = arena;
   const base = arena.addressOf(0);
   const tags = new Int32Array(BATCH_PACKETS);
-  /** Holds the payloads' memory until the kernel has read it, and a little longer. */
+  /** Keeps the payload memory alive at least until the kernel has read it. */
   const stores = new Array<PayloadStore | null>(BATCH_PACKETS).fill(null);
   const fates: Fates = {
     taken: (first, end) => report.sent(end - first),
@@ -113,7 +115,7 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
 
   function flush(): void {
     const filled = count;
-    // Before the call: what is told of failures may close sockets, and that flushes again.
+    // Reset before the call, because a failure callback may close a socket, which flushes again.
     count = 0;
     if (filled > 0) sendAll(calls, fd, base, 0, filled, fates);
   }
@@ -141,24 +143,27 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
   };
 }
 
-// The arena of copies: message headers, their pieces, their control data, the bytes.
+// Layout of the copy arena: message headers, iovecs, control data, packet bytes.
 const iovWord = (index: number): number => (BATCH_PACKETS * MMSGHDR_BYTES + index * IOVEC_BYTES) / 4;
 const controlWord = (index: number): number => iovWord(BATCH_PACKETS) + (index * SEGMENT_CMSG_BYTES) / 4;
 const COPIES_AT = 4 * controlWord(BATCH_PACKETS);
 
-/** A message is a packet, or a train: packets of one size to one address, of which the last may be shorter. */
+/**
+ * A batch of copied packets. Each message is one packet or a GSO sequence: packets of equal size to one address, of
+ * which the last may be shorter.
+ */
 export class CopyBatch {
   readonly #calls: LinuxCalls;
   readonly #names: SockaddrTable;
   readonly #report: SendReport;
   readonly #arena: Arena;
-  /** Of each message: where it begins in the arena, and its packets. */
+  /** For each message, its offset in the arena and its packet count. */
   readonly #starts = new Int32Array(BATCH_PACKETS);
   readonly #packets = new Int32Array(BATCH_PACKETS);
   #fd = -1;
   #count = 0;
   #end = COPIES_AT;
-  /** Of the last message; `trainTo` is -1 when nothing can join it. */
+  /** GSO state of the last message. `#gsoTo` is -1 if no packet can be appended. */
   #trainTo = -1;
   #trainPacketBytes = 0;
   #areTrainsRefused = false;
@@ -182,7 +187,7 @@ export class CopyBatch {
 
   push(fd: number, bytes: Uint8Array, to: number, sendsTrains: boolean): void {
     const { length } = bytes;
-    if (length > DATAGRAM_BYTES_MAX) throw new RangeError(`${length} bytes are more than a datagram holds`);
+    if (length > DATAGRAM_BYTES_MAX) throw new RangeError(`${length} bytes exceed the maximum datagram size`);
     if (this.#count === BATCH_PACKETS || fd !== this.#fd || this.#end + length > COPIES_AT + COPY_BYTES) {
       this.flush();
       this.#fd = fd;
@@ -250,7 +255,7 @@ export class CopyBatch {
   }
 }
 
-/** Payloads in one piece of memory, with the addresses of each. */
+/** Stores payloads in one block of memory, with the address of each. */
 export function storeInArena(calls: LinuxCalls, payloads: readonly Uint8Array[]): PayloadStore {
   const offsets = new Uint32Array(payloads.length + 1);
   for (const [index, payload] of payloads.entries()) offsets[index + 1] = (offsets[index] as number) + payload.length;

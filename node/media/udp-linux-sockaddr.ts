@@ -1,6 +1,5 @@
-// Socket addresses in the kernel's form: written once for each address of the table, at a place that never moves, so
-// that a send names its destination by writing a pointer. Reading goes the other way: what the kernel wrote becomes an
-// index of the table.
+// Keeps each table address as a sockaddr at a fixed memory location, so that a send sets its destination by writing a
+// pointer. It also converts a sockaddr written by the kernel to a table index.
 
 import { type Arena, createArena, highWord, lowWord } from './arena.ts';
 import type { AddressTable } from './udp-addresses.ts';
@@ -18,7 +17,7 @@ export function createSockaddrTable(calls: LinuxCalls, addresses: AddressTable):
   const chunks: Arena[] = [];
   let low = new Int32Array(CHUNK_ADDRESSES);
   let high = new Int32Array(CHUNK_ADDRESSES);
-  /** 0: not written yet. */
+  /** 0 until the sockaddr is written. */
   let length = new Uint8Array(CHUNK_ADDRESSES);
   addresses.onReuse((index) => length.fill(0, index, index + 1));
 
@@ -54,7 +53,7 @@ function grown<T extends Int32Array | Uint8Array>(from: T, to: T): T {
   return to;
 }
 
-/** Writes one at a byte offset and returns its length. */
+/** Writes a sockaddr at a byte offset and returns its length. */
 export function writeSockaddr(arena: Arena, at: number, addresses: AddressTable, index: number): number {
   const { view } = arena;
   const { family, port } = addresses.at(index);
@@ -65,16 +64,16 @@ export function writeSockaddr(arena: Arena, at: number, addresses: AddressTable,
     view.setInt32(at + 4, words[0]);
     return SOCKADDR_IN_BYTES;
   }
-  // The flow label, where an IPv4 address may have stood.
+  // Clears the flow label, where an IPv4 address may have been stored.
   view.setInt32(at + 4, 0);
   for (const [part, word] of words.entries()) view.setInt32(at + 8 + part * 4, word);
   return SOCKADDR_IN6_BYTES;
 }
 
-/** Which address lies at a byte offset: its index by `look` (find or add of the table), -1 when unknown. */
+/** Reads the sockaddr at a byte offset and returns its index through `look` (the table's `find` or `add`), or -1 if it is unknown. */
 export function readSockaddr(arena: Arena, at: number, look: AddressTable['find']): number {
   const { words, view } = arena;
-  // Family and port are one word: little-endian family, big-endian port.
+  // Family and port share one word: the family is little-endian, the port big-endian.
   const head = words[at >> 2] as number;
   const port = ((head >>> 8) & 0xff00) | (head >>> 24);
   if ((head & 0xffff) === AF_INET) return look(4, port, view.getInt32(at + 4), 0, 0, 0);

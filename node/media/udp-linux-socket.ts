@@ -1,5 +1,5 @@
-// Opening one UDP socket on Linux: made, given its buffers and options, bound, and asked for its address. Errors look
-// like those of Node's own sockets, with the call that failed; a descriptor never leaks.
+// Opens one UDP socket on Linux: creates it, sets its buffers and options, binds it and reads its address. Errors
+// resemble those of Node's sockets and name the failed call. The descriptor never leaks.
 
 import { createArena } from './arena.ts';
 import type { NetAddress } from './udp.ts';
@@ -27,8 +27,8 @@ import {
 import { readSockaddr, writeSockaddr } from './udp-linux-sockaddr.ts';
 
 /**
- * What a socket's buffers may hold when nobody says otherwise. A packet of 200 bytes takes about 800 of it, so this is
- * 50 ms of a core that receives as fast as it can; the kernel uses memory only for what waits.
+ * Default socket buffer size. A 200-byte packet uses about 800 bytes, so this holds 50 ms at one core's maximum receive
+ * rate. The kernel allocates memory only for queued packets.
  */
 export const BUFFER_BYTES = 8 * 1024 * 1024;
 
@@ -43,11 +43,11 @@ export interface DescriptorInit {
 export interface Descriptor {
   readonly fd: number;
   readonly local: NetAddress;
-  /** Wanted, and known to the kernel: one before 4.18 would send a train as one datagram. */
+  /** GSO was requested and is supported. Kernels before 4.18 would send the segments as one datagram. */
   readonly sendsTrains: boolean;
 }
 
-/** Throws with `code` EADDRINUSE, EADDRNOTAVAIL, EACCES, EMFILE ... */
+/** Throws an error with a `code` such as EADDRINUSE, EADDRNOTAVAIL, EACCES or EMFILE. */
 export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init: DescriptorInit): Descriptor {
   const { host, port } = init;
   const wanted = addresses.intern(host, port);
@@ -61,7 +61,7 @@ export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init:
   };
   try {
     if (wanted.family === 6) setOption(IPPROTO_IPV6, IPV6_V6ONLY, 1);
-    // Root may go beyond the system's limit; anybody else gets what the limit allows.
+    // Root may exceed the system limit. Other users get at most that limit.
     const receiveBytes = init.receiveBufferBytes ?? BUFFER_BYTES;
     const sendBytes = init.sendBufferBytes ?? BUFFER_BYTES;
     if (!setOption(SOL_SOCKET, SO_RCVBUFFORCE, receiveBytes)) setOption(SOL_SOCKET, SO_RCVBUF, receiveBytes);

@@ -1,7 +1,7 @@
-// UDP on Linux by system calls: one epoll instance for all sockets, recvmmsg and sendmmsg in batches, kernel receive
-// times and drop counts. Entering the kernel costs more than a packet's own work (1.4 µs on a virtual machine), so
-// everything here is about doing it seldom. Thousands of sockets are fine; each needs a descriptor, and the error
-// EMFILE says when they are used up.
+// Implements UDP on Linux with direct system calls: one epoll instance for all sockets, batched recvmmsg and sendmmsg,
+// and kernel receive times and drop counts. Entering the kernel costs more than processing a packet (1.4 µs on a
+// virtual machine), so the design minimizes system calls. It supports thousands of sockets, up to the descriptor limit
+// (EMFILE).
 
 import { type Arena, createArena } from './arena.ts';
 import type { PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore, TurnPart } from './packet-batch.ts';
@@ -16,9 +16,9 @@ import { CopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './udp-li
 import { createSockaddrTable } from './udp-linux-sockaddr.ts';
 import { type Descriptor, type DescriptorInit, openDescriptor } from './udp-linux-socket.ts';
 
-/** Sockets looked at in one turn. */
+/** Maximum number of sockets handled per pass. */
 const EVENTS = 256;
-/** Packets taken in one turn before what is due to be sent gets its chance again: 1 to 2 ms of work. */
+/** Maximum number of packets received per pass before sending resumes. This is 1 to 2 ms of work. */
 const PACKETS_A_TURN = 1_024;
 const MEDIA_SLOTS = 64;
 const MEDIA_SLOT_BYTES = 2_048;
@@ -27,9 +27,9 @@ const PLAIN_SLOT_BYTES = 65_536;
 
 interface OpenSocket extends Descriptor {
   readonly id: number;
-  /** Of an engine's socket. */
+  /** Set for engine sockets only. */
   readonly tag: number;
-  /** Null for an engine's socket. */
+  /** Null for engine sockets. */
   readonly onPacket: UdpSocketInit['onPacket'] | null;
   isOpen: boolean;
   drops: number;
@@ -45,7 +45,7 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #rtp: RtpBatch;
   readonly #copies: CopyBatch;
   readonly #media: Receiver;
-  /** Made with the first plain socket. */
+  /** Created with the first plain socket. */
   #plain: Receiver | null = null;
   readonly #events: Arena;
   readonly #turns: Turns;
@@ -206,7 +206,7 @@ export class LinuxNetwork implements PacketNetwork {
   }
 
   #work(): boolean {
-    // What was due leaves before the received packets are worked through, and the answers to those after.
+    // Due packets are sent before receiving, and responses afterwards.
     this.#flush();
     const hasMore = this.#receive();
     this.#flush();

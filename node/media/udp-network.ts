@@ -1,5 +1,5 @@
-// Which UDP network a process gets: system calls in batches where the machine allows it, node:dgram anywhere else. One
-// for a process, shared by signalling and media, because it owns the turns in which everything is sent and received.
+// Selects a process's UDP network: batched system calls where available, and node:dgram otherwise. Signaling and media
+// share one network per process, because it runs the loop that sends and receives everything.
 
 import type { PacketNetwork } from './packet-batch.ts';
 import { DgramNetwork } from './udp-dgram.ts';
@@ -7,15 +7,15 @@ import { LinuxNetwork } from './udp-linux.ts';
 import { linuxCalls } from './udp-linux-calls.ts';
 
 export interface UdpNetworkInit {
-  /** The clock that receive times are told in, ms. */
+  /** The clock for receive times. */
   readonly nowMs: () => number;
-  /** 'mmsg' throws where it cannot be had; 'auto' takes 'dgram' then. */
+  /** 'mmsg' throws if it is unavailable, whereas 'auto' falls back to 'dgram'. */
   readonly kind?: 'auto' | 'mmsg' | 'dgram';
 }
 
 export function createUdpNetwork({ nowMs, kind = 'auto' }: UdpNetworkInit): PacketNetwork {
   const calls = kind === 'dgram' ? null : linuxCalls();
   if (calls !== null) return new LinuxNetwork(calls, nowMs);
-  if (kind === 'mmsg') throw new Error('batched system calls need Linux on a 64-bit machine, and koffi with its addon');
+  if (kind === 'mmsg') throw new Error('batched system calls require 64-bit Linux and koffi with its native addon');
   return new DgramNetwork(nowMs);
 }

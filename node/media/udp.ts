@@ -1,63 +1,59 @@
-// The contract of UDP here: sockets that send and receive in batches, all of a process served by one loop. Two
-// implementations keep it: udp-linux.ts (sendmmsg, recvmmsg and epoll through koffi; kernel receive times and drop
-// counts) and udp-dgram.ts (node:dgram, anywhere). SIP signalling and RTP media share it. It knows no protocol; the
-// packet engine's zero-copy path is packet-batch.ts.
+// The protocol-independent UDP interface: sockets that send and receive in batches, served by one loop per process.
+// udp-linux.ts implements it with sendmmsg, recvmmsg and epoll, and udp-dgram.ts portably with node:dgram. Signaling
+// and media share it. The packet engine's zero-copy interface is in packet-batch.ts.
 
-/**
- * An address packets come from or go to. Interned by its network: the same host and port is the same object, so `===`
- * compares.
- */
+/** A packet's source or destination. Addresses are interned per network, so they can be compared with `===`. */
 export interface NetAddress {
-  /** IPv4 or IPv6 literal, no brackets. */
+  /** IPv4 or IPv6 literal without brackets. */
   readonly host: string;
   readonly port: number;
   readonly family: 4 | 6;
-  /** Small integer, unique in its network: an index into tables. Who keeps it keeps this object too, or it may become another's. */
+  /**
+   * A small integer for indexing tables, unique in its network. Code that stores it must also retain this object, or
+   * the index may be reassigned.
+   */
   readonly index: number;
 }
 
 export interface UdpSocketInit {
-  /** Local IP literal; '0.0.0.0' or '::' for any. */
+  /** Local IP literal, or '0.0.0.0' or '::' for any. */
   readonly host: string;
-  /** 0 picks a free one. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** SO_RCVBUF and SO_SNDBUF; what the kernel grants may be less. */
+  /** SO_RCVBUF and SO_SNDBUF. The kernel may grant less. */
   readonly receiveBufferBytes?: number;
   readonly sendBufferBytes?: number;
   /**
-   * `bytes` is valid during the call only. `atMs`: when the kernel received it, in the clock's time (where unknown:
-   * when it was read).
+   * `bytes` is valid only during the callback. `atMs` is the kernel's receive time on the worker's clock, or the read
+   * time if that is unknown.
    */
   readonly onPacket: (bytes: Uint8Array, from: NetAddress, atMs: number) => void;
 }
 
 export interface UdpSocket {
   readonly local: NetAddress;
-  /** Copies `bytes` (at most 65,507) and sends at the latest when this turn of the event loop ends, in order. */
+  /** Copies `bytes` (at most 65,507) and sends them in order, no later than the end of this event loop iteration. */
   readonly send: (bytes: Uint8Array, to: NetAddress) => void;
-  /** Everything queued goes to the kernel now. */
+  /** Passes all queued packets to the kernel immediately. */
   readonly flush: () => void;
   readonly close: () => void;
 }
 
-/** Running totals, to be read once a second. */
+/** Running totals, read once per second. */
 export interface UdpCounters {
   readonly packetsSent: number;
   readonly packetsReceived: number;
-  /** Sends the kernel refused: buffer full, no route ... by errno name. */
+  /** Sends that the kernel rejected (buffer full, no route), by errno name. */
   readonly sendFailures: ReadonlyMap<string, number>;
-  /**
-   * Received by the machine and thrown away because our own socket's buffer was full (SO_RXQ_OVFL): the generator's
-   * fault, P8.
-   */
+  /** Packets dropped because a local socket buffer was full (SO_RXQ_OVFL). They are the generator's fault. */
   readonly receiveDrops: number;
 }
 
 export interface UdpNetwork {
   readonly kind: 'mmsg' | 'dgram';
-  /** Throws with a Node-like `code` (EADDRINUSE, EADDRNOTAVAIL, EMFILE) when the socket cannot be had. */
+  /** Throws with a Node-style `code` (EADDRINUSE, EADDRNOTAVAIL, EMFILE) if the socket cannot be opened. */
   readonly open: (init: UdpSocketInit) => UdpSocket | Promise<UdpSocket>;
-  /** Throws for what is no IP literal. */
+  /** Throws if `host` is not an IP literal. */
   readonly address: (host: string, port: number) => NetAddress;
   readonly counters: () => UdpCounters;
   readonly close: () => void;

@@ -1,22 +1,21 @@
-// A timing wheel for thousands of recurring due times: entries are small integers, each in at most one slot, slots are
-// doubly linked lists in typed arrays. Inserting, removing and firing cost the same however many there are. Pure: time
-// comes in as a number and only moves forward. An entry fires at the first advance at or after its time, never before;
-// times within one slot fire in no particular order.
+// A timing wheel for thousands of recurring timers, with constant-time insert, remove and fire. Entries are small
+// integers, and slots are doubly linked lists in typed arrays. Time is passed in and must not go backward. An entry
+// fires at the first advance at or after its time, and entries in one slot fire in no particular order.
 
-/** Resolution: half of it is added to the mean lateness. Timers tick once a millisecond, so finer gains nothing. */
+/** Half a slot is added to the mean lateness. Timers have 1 ms resolution, so finer slots would gain nothing. */
 const SLOTS_PER_MS = 4;
-/** A power of two; one lap is 2 s. Entries further off are looked at once a lap. */
+/** A power of two. One revolution is 2 s, and later entries are checked once per revolution. */
 const SLOTS = 8_192;
 const MASK = SLOTS - 1;
 const NONE = -1;
-/** Taken off, and about to be called unless the callback before removes it. */
+/** Removed from its slot and about to fire, unless an earlier callback cancels it. */
 const FIRING = -2;
 
-// An entry is a row of 32 bytes, its time at the end: moving an entry fetches its own cache line and its neighbours',
-// and nothing else.
+// An entry is a 32-byte row that includes its due time, so moving it touches only its own cache line and those of its
+// neighbors.
 const NEXT = 0;
 const PREVIOUS = 1;
-/** NONE when it waits for nothing. */
+/** NONE if the entry is not scheduled. */
 const SLOT = 2;
 const INTS = 8;
 const DUE = 2;
@@ -27,10 +26,10 @@ export class Wheel {
   /** Two views of the rows. */
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);
-  /** Entries of one slot whose time has come. */
+  /** The due entries of the slot being fired. */
   #firing = new Int32Array(0);
   readonly #heads = new Int32Array(SLOTS).fill(NONE);
-  /** The last slot number (not masked) that was worked off. */
+  /** The last slot processed, as an unmasked number. */
   #done: number;
   #size = 0;
 
@@ -46,7 +45,7 @@ export class Wheel {
     return entry < this.#firing.length && this.#ints[entry * INTS + SLOT] !== NONE;
   }
 
-  /** Waits for `dueMs`, instead of what it waited for before. What is due already fires at the next advance. */
+  /** Schedules an entry, replacing any previous time. An entry that is already due fires at the next advance. */
   insert(entry: number, dueMs: number): void {
     if (entry >= this.#firing.length) this.#grow(entry + 1);
     const ints = this.#ints;
@@ -78,25 +77,19 @@ export class Wheel {
     this.#size -= 1;
   }
 
-  /**
-   * Calls back for each entry that is due by `nowMs`, with its time; it waits no more then, and may be inserted again
-   * from within.
-   */
+  /** Fires each entry that is due by `nowMs`. The entry is unscheduled first, so the callback may insert it again. */
   advance(nowMs: number, fire: (entry: number, dueMs: number) => void): void {
     const until = Math.floor(nowMs * SLOTS_PER_MS);
-    // After a stall of more than a lap every slot is looked at once.
+    // After a stall of more than one revolution, each slot is visited once.
     for (let at = Math.max(this.#done, until - SLOTS) + 1; at <= until; at++) {
-      // What fires and is inserted again goes to a later slot, of this advance when it is due already.
+      // A reinserted entry goes to a later slot, and fires in this same advance if it is already due.
       this.#done = at;
       if (this.#heads[at & MASK] !== NONE) this.#fireSlot(at & MASK, nowMs, fire);
     }
     this.#done = Math.max(this.#done, until);
   }
 
-  /**
-   * Two passes, because a callback may insert and remove whatever it likes: first what is due is taken off, then it is
-   * called.
-   */
+  /** Removes the due entries first and then fires them, because a callback may insert or remove any entry. */
   #fireSlot(slot: number, nowMs: number, fire: (entry: number, dueMs: number) => void): void {
     let count = 0;
     for (let entry = this.#heads[slot] as number; entry !== NONE; ) {
@@ -117,8 +110,8 @@ export class Wheel {
   }
 
   /**
-   * A time until which nothing is due: that of the next entry when it is within `horizonMs`, else the end of the
-   * horizon; Infinity when empty.
+   * Returns a time before which nothing is due: the next entry's if it is within `horizonMs`, or else the end of the
+   * horizon. Returns Infinity if the wheel is empty.
    */
   quietUntilMs(horizonMs: number): number {
     if (this.#size === 0) return Number.POSITIVE_INFINITY;
@@ -134,7 +127,7 @@ export class Wheel {
     ints.set(this.#ints);
     this.#ints = ints;
     this.#doubles = new Float64Array(rows);
-    // May happen while a slot fires: what is in it stays.
+    // The wheel may grow while a slot is firing, so the contents are preserved.
     const firing = new Int32Array(size);
     firing.set(this.#firing);
     this.#firing = firing;

@@ -1,5 +1,5 @@
-// One participant's user agent: what it does under its identity. It makes calls, takes those that come in while there is
-// room, registers, asks single questions, and is gone with all of that at once.
+// One participant's SIP user agent. It places calls, accepts incoming ones within the call limit, registers, and sends
+// out-of-dialog requests. Closing it drops all of these at once.
 
 import { assert } from '../base/assert.ts';
 import { headerOf, type SipHeader, type SipRequest } from '../wire/sip/message.ts';

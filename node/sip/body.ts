@@ -1,15 +1,15 @@
-// Session descriptions as bodies of SIP messages (RFC 3261, 7.4, 13.2.1): their type, the header that says it, and how
-// one is taken out of a message.
+// Handles session descriptions as SIP message bodies (RFC 3261, 7.4 and 13.2.1): the content type, its header, and
+// extraction from a message.
 
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from '../wire/sip/message.ts';
 import { asBuffer } from '../wire/sip/parse.ts';
 
 export const SDP_TYPE = 'application/sdp';
-/** A body in parts (RFC 5621): the description among what gateways add, such as ISUP, a place or a recording's metadata. */
+/** A multipart body (RFC 5621), in which gateways combine the SDP with ISUP, location or recording metadata. */
 export const PARTS_TYPE = 'multipart/mixed';
 export const sdpHeaders: readonly SipHeader[] = [{ name: 'content-type', value: SDP_TYPE }];
 
-/** The session description of a message; null when it has none. */
+/** Returns the session description of a message, or null. */
 export function sdpOf(message: SipRequest | SipResponse): string | null {
   const { body } = message;
   if (body.length === 0) return null;

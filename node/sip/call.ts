@@ -1,8 +1,7 @@
-// A call: its dialog, its phase, its events, and everything that both sides of it do once there is a dialog: offers of
-// ours (RFC 3261, 14; RFC 3311), one at a time, with glare waited out (14.1) and refreshes as the session timer asks
-// for them (RFC 4028, 10); requests of the peer, which of them are in order, and what each is answered (12.2.2, 14.2,
-// 15.1.2; RFC 6086); its end. How a call comes to stand is outgoing-call.ts and incoming-call.ts. All waiting of a call
-// is one deadline in the stack's wheel: `wakeAtMs` is the earliest of its reasons.
+// Base class of SIP calls, with everything that both sides do once a dialog exists. It sends local offers one at a time
+// (RFC 3261, 14; RFC 3311), retries after glare (14.1), refreshes the session (RFC 4028, 10), serves the peer's
+// in-dialog requests (12.2.2, 14.2, 15.1.2; RFC 6086), and ends the call. outgoing-call.ts and incoming-call.ts handle
+// call setup. A call has a single entry in the stack's timer wheel, set to the earliest of its deadlines by `wakeAtMs`.
 
 import { CUT } from '../base/network-cause.ts';
 import { parseRetryAfter } from '../wire/sip/headers.ts';
@@ -32,23 +31,23 @@ import {
 import { transmit, withPath } from './transmit.ts';
 import type { CallEvent, CallListener, NoResponseCause, PeerOffer, SessionTimerWish, SipCall } from './types.ts';
 
-/** Of a session that the peer required and we did not ask for. */
+/** Options for a session timer that the peer required and the local side did not request. */
 const PEERS_WISH: SessionTimerWish = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
 
 type EndedBy = Extract<CallEvent, { kind: 'ended' }>['by'];
 
 /**
- * A refresh that was refused (glare, 500) or found the way taken is tried again after this: longer than glare lasts
- * (14.1), short within 90 s.
+ * Retry delay for a refresh that was rejected (glare, 500) or blocked by another offer. It is longer than the glare
+ * backoff (14.1) and short relative to 90 s.
  */
 const REFRESH_AGAIN_MS = 5000;
-/** What a clash may ask for (14.2); a longer wait is a server's trouble and is told. */
+/** Maximum Retry-After for an offer collision (14.2). A longer one indicates a server problem and is reported. */
 const CLASH_S_MAX = 10;
-/** In a row, before a peer that refuses every time is taken at its word. */
+/** Consecutive collisions after which the rejection is treated as final. */
 const CLASHES_MAX = 10;
 
 export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwner {
-  // As an item of the stack's wheel.
+  // Fields of the timer wheel item.
   dueMs = NEVER;
   tick = 0;
 
@@ -63,28 +62,28 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   protected listener: CallListener | null = null;
   protected phase: 'early' | 'established' | 'ending' | 'over' = 'early';
   protected dialog: Dialog | null = null;
-  /** What we said last, as offer or answer. */
+  /** The last local SDP, whether offer or answer. */
   protected localSdp = '';
   protected session: Session | null = null;
-  /** The longest interval that a 422 asked for, seconds. */
+  /** The longest session interval that a 422 required, in seconds. */
   protected demandedS = 0;
-  /** Looked at only where a session timer needs it. */
+  /** Evaluated only if a session timer needs it. */
   protected peerAllowsUpdate = false;
 
-  /** Our re-INVITE or UPDATE under way. */
+  /** The pending local re-INVITE or UPDATE. */
   #offer: OutgoingRequest | null = null;
-  /** To be offered when the way is free, by the method that was asked for. */
+  /** An offer to send once no other is in progress, with its requested method. */
   #wanted: { readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string } | null = null;
   #glareAtMs = NEVER;
-  /** Offers in a row that met one of the peer's. */
+  /** Number of consecutive offers that collided with one from the peer. */
   #clashes = 0;
-  /** The peer's re-INVITE or UPDATE that we have not answered. */
+  /** The peer's unanswered re-INVITE or UPDATE. */
   #peerOffer: ServerTransaction | null = null;
-  /** Our 2xx to the peer's INVITE, until its ACK. */
+  /** The local 2xx to the peer's INVITE, kept until its ACK arrives. */
   #answered: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Repeat } | null = null;
-  /** The ACK of the last 2xx, to be sent again when that comes again. */
+  /** The ACK for the last 2xx, resent if that response is retransmitted. */
   #ack: { readonly cseq: number; readonly text: string; readonly path: Path } | null = null;
-  /** Why we hung up. */
+  /** Why the local side hung up. */
   #end: { readonly by: EndedBy; readonly reason: string } | null = null;
 
   constructor(identity: Identity, callId: string, startedAtMs: number) {
@@ -99,7 +98,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     return this.phase;
   }
 
-  /** The dialog that a peer's request with this tag is in. */
+  /** Returns the dialog for a peer request with this tag. */
   dialogWith(remoteTag: string): Dialog | null {
     return this.dialog?.remoteTag === remoteTag ? this.dialog : null;
   }
@@ -127,7 +126,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.listener?.(event, this);
   }
 
-  /** The last event, and nothing of the call is kept. */
+  /** Emits the final event and releases the call. */
   protected finish(event: CallEvent): void {
     if (this.phase === 'over') return;
     const { listener } = this;
@@ -136,12 +135,12 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     listener?.(event, this);
   }
 
-  /** Only its listener hears of it. */
+  /** Ends the call, notifying only the listener. */
   cut(): void {
     this.finish({ kind: 'ended', by: 'cut', reason: CUT.example, atMs: this.core.clock.nowMs(), responseMs: null });
   }
 
-  /** Forgets the call without a word to anybody. */
+  /** Discards the call without notifying the peer or the listener. */
   drop(): void {
     this.phase = 'over';
     this.listener = null;
@@ -152,7 +151,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (this.#peerOffer !== null) this.core.servers.abandon(this.#peerOffer);
   }
 
-  /** The earliest thing the call waits for. */
+  /** Returns the call's earliest deadline. */
   protected wakeAtMs(): number {
     const repeatAtMs = this.#answered === null ? NEVER : repeatWakeAtMs(this.#answered.repeat);
     const { session } = this;
@@ -160,7 +159,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     return Math.min(this.#glareAtMs, sessionAtMs, repeatAtMs);
   }
 
-  /** To be called when what the call waits for has changed. */
+  /** Must be called whenever a deadline changes. */
   protected rearm(): void {
     if (this.phase !== 'over') this.core.wheel.wait(this, this.wakeAtMs());
   }
@@ -186,21 +185,21 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     }
   }
 
-  /** Refreshes the session, or ends it when nobody did. */
+  /** Refreshes the session, or ends the call if the session has expired. */
   #keepSession(nowMs: number): void {
     const { session } = this;
     if (session === null || this.phase !== 'established') return;
     if (session.deadAtMs <= nowMs) return this.bye('session-timer', 'not refreshed');
     if (session.refreshAtMs > nowMs) return;
-    // Until one is accepted, which starts a new session. While one is under way this sends nothing.
+    // Retries until a refresh is accepted, which starts a new session. Nothing is sent while an offer is pending.
     session.refreshAtMs = nowMs + REFRESH_AGAIN_MS;
     const isUpdate = this.identity.init.sessionTimer?.refreshBy === 'update' && this.peerAllowsUpdate;
     this.#sendOffer(isUpdate ? 'UPDATE' : 'INVITE', isUpdate ? '' : this.localSdp, true);
   }
 
-  // Requests of ours within the dialog.
+  // Outgoing in-dialog requests.
 
-  /** Sends a request within the dialog, which must stand. */
+  /** Sends an in-dialog request. The dialog must exist. */
   protected sendRequest(method: string, lines: string, contentType = '', body = '', isRefresh = false): OutgoingRequest {
     const dialog = this.dialog as Dialog;
     const request = newRequest(method, ++dialog.localSeq, lines, contentType, body, this.core.clock.nowMs(), isRefresh);
@@ -214,7 +213,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     transmit(this.core, this.identity.port, dialog, request, credentials, this);
   }
 
-  /** Ends a call that stands; 'ended' comes when the BYE is answered. */
+  /** Sends a BYE. The 'ended' event follows when it completes. */
   protected bye(by: EndedBy, reason: string, reasonHeader?: string): void {
     if (this.phase === 'ending' || this.phase === 'over') return;
     this.phase = 'ending';
@@ -227,7 +226,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.sendRequest('BYE', reasonHeader === undefined ? lines : headerLine('Reason', reasonHeader) + lines);
   }
 
-  /** What `finish` tells when our BYE is through. */
+  /** Builds the event that `finish` emits when the local BYE completes. */
   protected endEvent(atMs: number, responseMs: number | null): CallEvent {
     const { by, reason } = this.#end ?? { by: 'local', reason: '' };
     return { kind: 'ended', by, reason, atMs, responseMs };
@@ -242,7 +241,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (request === this.#offer) return this.#onOfferAnswered(request, response, atMs);
     if (request.method === 'BYE') {
       const ended = this.endEvent(atMs, atMs - request.startedAtMs);
-      // A peer that hung up at the same moment answers 481 (RFC 3261, 15.1.1).
+      // A peer that hung up at the same moment responds with 481 (RFC 3261, 15.1.1).
       const isRejected = ended.kind === 'ended' && status >= 300 && status !== 481;
       return this.finish(isRejected ? { ...ended, rejectedWith: status } : ended);
     }
@@ -263,14 +262,14 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (status === 481 || status === 408) this.#lost(`${request.method}: ${status}`, atMs, status === 481);
   }
 
-  /** RFC 3261, 12.2.1.2: a peer that does not know the dialog, or does not answer, has left it. */
+  /** A peer that does not know the dialog, or does not respond, has left it (RFC 3261, 12.2.1.2). */
   #lost(reason: string, atMs: number, isForgotten: boolean): void {
     if (this.phase !== 'established') return;
     if (isForgotten) this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
     else this.bye('timeout', reason);
   }
 
-  /** True: the request was sent again, with credentials. */
+  /** Returns true if the request was resent with credentials. */
   #answerChallenge(request: OutgoingRequest, response: SipResponse): boolean {
     const { status } = response;
     if ((status !== 401 && status !== 407) || !this.identity.learnChallenge(request, response)) return false;
@@ -287,14 +286,14 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.emit({ ...responseFields(request, atMs), status, cause, sdp });
   }
 
-  /** The 2xx of an INVITE that is long through: its ACK got lost. */
+  /** Handles a retransmitted 2xx for a completed INVITE, which means that the ACK was lost. */
   #onLateAnswer(response: SipResponse): void {
     if (response.status >= 300) return;
     this.core.count('retransmission-received', 1);
     this.acknowledge(response.cseq);
   }
 
-  /** Acknowledges a 2xx of our INVITE with that CSeq, in the dialog (13.2.2.4). */
+  /** Acknowledges the 2xx for the local INVITE with this CSeq (13.2.2.4). */
   protected acknowledge(cseq: number): void {
     const { core, identity } = this;
     const dialog = this.dialog as Dialog;
@@ -311,9 +310,9 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     });
   }
 
-  // Offers of ours.
+  // Local offers.
 
-  /** Offers that wait become one: a re-INVITE does what an UPDATE does, and not the other way round. */
+  /** Queued offers are merged. A re-INVITE can replace an UPDATE, but not the reverse. */
   #want(method: string, sdp: string): void {
     this.#wanted = { method: method === 'INVITE' || this.#wanted?.method === 'INVITE' ? 'INVITE' : 'UPDATE', sdp };
   }
@@ -322,7 +321,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (this.#wanted !== null) this.#sendOffer(this.#wanted.method, this.#wanted.sdp);
   }
 
-  /** Sends the offer when nothing stands in the way; else it waits for what is under way, but for a refresh. */
+  /** Sends the offer, or queues it while another exchange is in progress. A refresh is never queued. */
   #sendOffer(method: 'INVITE' | 'UPDATE', body: string, isRefresh = false): void {
     if (this.phase !== 'established') return;
     if (this.#glareAtMs !== NEVER || this.#offer !== null || this.#peerOffer !== null || this.#answered !== null) {
@@ -339,12 +338,12 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     const wish = this.identity.init.sessionTimer ?? (session === null ? null : PEERS_WISH);
     if (wish === null) return '';
     const expiresS = Math.max(this.demandedS, session === null ? wish.expiresS : session.intervalMs / 1000);
-    // Who refreshes stays who refreshes (RFC 4028, 7.4): asking says so again.
+    // The refresher keeps its role (RFC 4028, 7.4), so the request states it again.
     const refresher = session === null ? wish.refresher : session.isRefresher ? 'local' : 'remote';
     return sessionLines({ ...wish, refresher }, expiresS);
   }
 
-  /** After a 422: false when what it demands was given already. */
+  /** Raises the session interval after a 422. Returns false if the required interval was already offered. */
   protected lengthenSession(response: SipResponse): boolean {
     const demandedS = demandedSeconds(response) ?? 0;
     const saidS = Math.max(
@@ -397,12 +396,12 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 
   /**
-   * How long to wait when the offer met one of the peer's, either under way (491) or not settled there yet (500 with
-   * Retry-After; 14.2); null: it did not.
+   * Returns the retry delay if the offer collided with one from the peer that was in flight (491) or still unanswered
+   * (500 with Retry-After; 14.2), and null otherwise.
    */
   #clashWaitMs(response: SipResponse): number | null {
     const { random, timers } = this.core;
-    // The side that owns the Call-ID waits longer, so that they do not meet again (RFC 3261, 14.1).
+    // The owner of the Call-ID waits longer, so that the retries do not collide again (RFC 3261, 14.1).
     const isOwner = this.direction === 'out';
     if (response.status === 491) return (isOwner ? 2100 : 0) + Math.floor(random() * (isOwner ? 191 : 201)) * 10;
     const retryAfter = response.status === 500 ? headerOf(response, 'retry-after') : undefined;
@@ -410,9 +409,9 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     return seconds === undefined || seconds > CLASH_S_MAX ? null : Math.max(timers.t1Ms, seconds * 1000);
   }
 
-  // Requests of the peer.
+  // Incoming in-dialog requests.
 
-  /** A request within the dialog; ACK and CANCEL have their own ways. */
+  /** Serves an in-dialog request. ACK and CANCEL are handled separately. */
   serve(dialog: Dialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const { servers } = this.core;
     const answer = (status: number, headers?: readonly SipHeader[]): void => servers.respond(transaction, { status, headers });
@@ -442,8 +441,8 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   #serveOffer(dialog: Dialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const { core } = this;
     const isInvite = request.method === 'INVITE';
-    // Two offers at once: theirs came while ours was out (491), or while we had not answered their last (500; RFC 3261,
-    // 14.2; RFC 3311, 5.2).
+    // The peer's offer collides with a pending local offer (491), or with its own unanswered one (500; RFC 3261, 14.2;
+    // RFC 3311, 5.2).
     if (this.#offer !== null && (isInvite || request.body.length > 0)) return core.servers.respond(transaction, { status: 491 });
     if (this.#peerOffer !== null || (isInvite && (this.phase === 'early' || this.#answered !== null))) {
       const retryAfter = { name: 'retry-after', value: String(Math.floor(core.random() * 11)) };
@@ -459,14 +458,14 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
       if (sdp !== null || isInvite) this.localSdp = local;
       this.accept(transaction, request.cseq, sdp === null && !isInvite ? '' : local, timer, isInvite);
     };
-    // Without an offer it is a refresh, or asks for ours: the last one stands.
+    // A request without an offer is a refresh or solicits a local offer. The last local SDP applies.
     if (sdp === null || this.listener === null) return accept(this.localSdp);
     this.#peerOffer = transaction;
     const offer = this.#peerOfferFace(transaction, accept);
     this.emit({ kind: 'offer', method: isInvite ? 'INVITE' : 'UPDATE', sdp, atMs, offer });
   }
 
-  /** What the call's user answers the offer with: once, and only while it stands. */
+  /** Creates the handle with which the listener answers the offer. It works once, and only while the offer is pending. */
   #peerOfferFace(transaction: ServerTransaction, accept: (sdp: string) => void): PeerOffer {
     const settle = (answer: () => void): void => {
       if (this.#peerOffer !== transaction || this.phase === 'over') return;
@@ -480,11 +479,14 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     };
   }
 
-  /** 200 to an INVITE or UPDATE of the peer; an INVITE's is repeated until its ACK (RFC 3261, 13.3.1.4). */
+  /**
+   * Responds with 200 to the peer's INVITE or UPDATE. For an INVITE, the response is retransmitted until the ACK
+   * arrives (RFC 3261, 13.3.1.4).
+   */
   protected accept(transaction: ServerTransaction, cseq: number, sdp: string, timer: SessionReply, isInvite: boolean): void {
     const { identity, core } = this;
     const nowMs = core.clock.nowMs();
-    // The timer starts with the answer (RFC 4028, 9).
+    // The session timer starts with the response (RFC 4028, 9).
     if (timer.kind === 'agreed') this.session = session(timer.intervalS, timer.refresher === 'uas', nowMs);
     const headers = [...identity.answerHeaders, ...timerHeaders(timer), ...(sdp === '' ? [] : sdpHeaders)];
     core.servers.respond(transaction, { status: 200, headers, body: sdp, toTag: this.localTag });
@@ -492,21 +494,21 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.rearm();
   }
 
-  /** The call ends, or the peer took its offer back, before it was answered (RFC 3261, 15.1.2, 9.2). */
+  /** Rejects the peer's pending offer, because the call is ending or the peer canceled it (RFC 3261, 15.1.2 and 9.2). */
   #refusePeerOffer(): void {
     const peerOffer = this.#peerOffer;
     this.#peerOffer = null;
     if (peerOffer !== null) this.core.servers.respond(peerOffer, { status: 487 });
   }
 
-  /** The peer's CANCEL for a re-INVITE; answered already. */
+  /** Handles the peer's CANCEL of a re-INVITE. The CANCEL itself already has its response. */
   onOfferCancelled(invite: ServerTransaction): void {
     if (this.#peerOffer !== invite) return;
     this.#refusePeerOffer();
     this.#sendWanted();
   }
 
-  /** True: it was the ACK that we waited for. */
+  /** Returns true if this is the expected ACK. */
   onAck(request: SipRequest, _atMs: number): boolean {
     if (this.#answered === null || request.cseq !== this.#answered.cseq) return false;
     this.#answered = null;
@@ -515,14 +517,14 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     return true;
   }
 
-  /** Nobody acknowledged our 2xx for 64 * T1: the session is of no use (13.3.1.4). */
+  /** No ACK for the 2xx arrived within 64 * T1, so the session must end (13.3.1.4). */
   onNoAck(_atMs: number): void {
     this.bye('timeout', 'no ACK');
   }
 
-  /** The peer's BYE, answered already. */
+  /** Handles the peer's BYE, which already has its response. */
   protected onPeerBye(reason: string, atMs: number): void {
-    // Ours is on its way too: its answer ends the call.
+    // If a local BYE is also pending, its response ends the call.
     if (this.phase === 'established') this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
   }
 

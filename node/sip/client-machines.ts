@@ -1,5 +1,5 @@
-// The client transactions: INVITE (RFC 3261, 17.1.1 with RFC 6026, 8.4) and all others (17.1.2). The request was sent
-// when the machine was made.
+// State machines of the client transactions: INVITE (RFC 3261, 17.1.1, updated by RFC 6026, 8.4) and non-INVITE
+// (17.1.2). The request has already been sent when a machine is created.
 
 import {
   ACK,
@@ -18,7 +18,7 @@ import {
 } from './machine.ts';
 import type { SipTimers } from './types.ts';
 
-/** Sets the timers of a client whose request leaves now: A or E (unreliable transports), B or F. */
+/** Starts the timers for a request sent now: A or E (unreliable transports only), and B or F. */
 export function startClient(machine: Machine, nowMs: number, timers: SipTimers): void {
   machine.state = machine.machine === 'invite-client' ? 'calling' : 'trying';
   machine.repeatGapMs = timers.t1Ms;
@@ -26,14 +26,14 @@ export function startClient(machine: Machine, nowMs: number, timers: SipTimers):
   machine.endAtMs = nowMs + patienceMs(timers);
 }
 
-/** Returns effects: bits of machine.ts. */
+/** Returns the effects, as bit flags from machine.ts. */
 export function stepInviteClient(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
   const { state } = machine;
   if (event === 'timer') return inviteTimer(machine, nowMs);
   if (event === 'transport-error') return state === 'accepted' ? 0 : terminate(machine) | TRANSPORT;
   if (state === 'calling' || state === 'proceeding') {
     if (event === 'provisional') {
-      // Timers A and B are off: how long it may ring is the user's business.
+      // Timers A and B stop. The transaction user decides how long the call may ring.
       linger(machine, 'proceeding', NEVER);
       return PASS;
     }
@@ -45,7 +45,7 @@ export function stepInviteClient(machine: Machine, event: MachineEvent, nowMs: n
     linger(machine, 'completed', nowMs + absorbMs(timers));
     return ACK | PASS;
   }
-  // A provisional response that its final one overtook is no error and tells nothing.
+  // A provisional response that arrives after the final one is ignored.
   if (state === 'completed') return event === 'failure' ? ACK : 0;
   if (state === 'accepted') return event === 'success' ? PASS : 0;
   return 0;
@@ -58,13 +58,13 @@ function inviteTimer(machine: Machine, nowMs: number): number {
   return SEND;
 }
 
-/** Returns effects: bits of machine.ts. */
+/** Returns the effects, as bit flags from machine.ts. */
 export function stepOtherClient(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
   const isWaiting = machine.state === 'trying' || machine.state === 'proceeding';
   if (event === 'timer') {
     if (machine.endAtMs <= nowMs) return isWaiting ? terminate(machine) | TIMEOUT : terminate(machine);
     if (machine.repeatAtMs > nowMs) return 0;
-    // Timer E goes on in 'proceeding', at T2 (17.1.2.2).
+    // Timer E continues in 'proceeding', at T2 (17.1.2.2).
     if (machine.state === 'proceeding') machine.repeatGapMs = timers.t2Ms;
     repeatLater(machine, nowMs, timers.t2Ms);
     return SEND;
