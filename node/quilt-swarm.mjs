@@ -1,9 +1,11 @@
 #!/usr/bin/env node
-// The bin entry, in plain JavaScript that Node 18 parses, because it runs before anything is known about the runtime.
-// On Node 24 or newer it imports the program into this very process. On an older Node it runs the pinned runtime (an
-// optional package of this one) as a child with the same stdio and arguments, passes signals on and ends as it ended.
-// The program is the bundle dist/quilt-swarm.mjs while that is no older than every source file, else node/main.ts: an
-// edited tree never runs yesterday's bundle, and an installed package (no sources newer) starts in a tenth of the time.
+// The bin entry. It is plain JavaScript that Node 18 can parse, because it runs before the runtime version is known. On
+// Node 24 or newer it imports the program into this process; on an older version it runs the pinned runtime (an
+// optional dependency) as a child with the same stdio and arguments, forwards signals, and exits with the child's
+// status.
+//
+// It runs the bundle dist/quilt-swarm.mjs unless a source file is newer, in which case it runs node/main.ts. An edited
+// tree therefore never runs a stale bundle, and an installed package starts in a tenth of the time.
 
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -17,15 +19,15 @@ const rootPath = dirname(dirname(selfPath));
 const bundlePath = join(rootPath, 'dist', 'quilt-swarm.mjs');
 const sourcePath = join(rootPath, 'node', 'main.ts');
 const sources = ['package.json', 'node', 'bootstrap', 'scenarios', 'tools'];
-/** Tells the child that it is one; a child that is still too old gives up instead of starting a grandchild. */
+/** Marks the child process, so that a child whose runtime is still too old fails instead of starting a grandchild. */
 const launchedVariable = 'QUILT_LAUNCHED';
 
-/** Modification time of the newest source below `path`; folders count, so that a removed file is noticed too. */
+/** Returns the newest modification time of the sources below `path`. Folders count too, so that a deleted file is detected. */
 function newestSourceMs(path) {
   if (!existsSync(path)) return 0;
   const status = statSync(path);
   if (!status.isDirectory()) return status.mtimeMs;
-  // People save their own scenarios in this folder, which does not change the program.
+  // Users save their scenarios in this folder, which does not change the program.
   let newestMs = path === join(rootPath, 'scenarios') ? 0 : status.mtimeMs;
   for (const entry of readdirSync(path, { withFileTypes: true })) {
     if (entry.isDirectory()) newestMs = Math.max(newestMs, newestSourceMs(join(path, entry.name)));
@@ -34,7 +36,7 @@ function newestSourceMs(path) {
   return newestMs;
 }
 
-/** Node does not strip types below node_modules, and an archive holds no sources. */
+/** Node does not strip types below node_modules, and an archive contains no sources. */
 const hasSources = existsSync(sourcePath) && !rootPath.split('/').includes('node_modules');
 
 function isBundleCurrent() {
@@ -44,7 +46,7 @@ function isBundleCurrent() {
   return sources.every((source) => newestSourceMs(join(rootPath, source)) <= bundleMs);
 }
 
-/** Whether `npm ci` was run, with the packages that a checkout needs and an archive has inside. */
+/** Returns whether the dependencies are installed. A checkout needs `npm ci`, whereas an archive includes them. */
 function hasPackages() {
   try {
     return createRequire(selfPath).resolve('commander') !== '';
@@ -54,8 +56,9 @@ function hasPackages() {
 }
 
 /**
- * Path of the pinned runtime's executable, or undefined when it is not installed. It is an optional package for each
- * platform, as npm picks them by itself; the package `node` would need an install script, which strict npms do not run.
+ * Returns the path of the pinned runtime, or undefined if it is not installed. Each platform has an optional package,
+ * which npm selects automatically. The `node` package is not used because it needs an install script, which strict npm
+ * configurations do not run.
  */
 function findRuntime() {
   const { platform, arch } = process;
@@ -69,7 +72,7 @@ function findRuntime() {
   }
 }
 
-/** Whether this process group owns the terminal: Ctrl-C then reaches the child from the terminal itself. */
+/** Returns whether this process group is in the foreground, in which case the terminal sends Ctrl-C to the child directly. */
 function isForeground() {
   try {
     const fields = readFileSync('/proc/self/stat', 'utf8')
@@ -83,12 +86,12 @@ function isForeground() {
 
 function runOn(runtimePath) {
   const child = spawn(runtimePath, [selfPath, ...process.argv.slice(2)], {
-    // The fourth channel carries nothing: its closing tells the child that this process is gone, even by kill -9.
+    // The IPC channel carries no messages. Its closing signals to the child that this process has died, even from kill -9.
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     env: { ...process.env, [launchedVariable]: String(process.pid) },
   });
   const passOn = (signal) => {
-    // Ctrl-C twice means "stop now": a second, forwarded SIGINT would turn every first Ctrl-C into that.
+    // A second Ctrl-C means "stop now", so a forwarded duplicate SIGINT would turn every first Ctrl-C into a hard stop.
     if (signal === 'SIGINT' && isForeground()) return;
     child.kill(signal);
   };
@@ -99,7 +102,7 @@ function runOn(runtimePath) {
     if (signal === null) process.exit(code ?? 1);
     for (const each of signals) process.removeListener(each, passOn);
     process.kill(process.pid, signal);
-    // A signal that is ignored here (a parent may have said so) must not leave this process waiting.
+    // Exit anyway if the signal is ignored, which this process may have inherited from its parent.
     setTimeout(() => process.exit(1), 1000);
   });
 }
@@ -124,9 +127,9 @@ if (launchedBy !== undefined && process.channel) {
 const useBundle = isBundleCurrent();
 const major = Number.parseInt(process.versions.node, 10);
 if (!useBundle && !hasSources) {
-  giveUp(`${bundlePath} is missing: ${rootPath} was packed without it; install quilt-swarm again, with its scripts (no --ignore-scripts)`);
+  giveUp(`${bundlePath} is missing: ${rootPath} was packaged without it; reinstall quilt-swarm without --ignore-scripts`);
 } else if (!useBundle && !hasPackages()) {
-  giveUp(`the packages of this checkout are not installed: run npm ci in ${rootPath}`);
+  giveUp(`the dependencies of this checkout are not installed: run npm ci in ${rootPath}`);
 } else if (major >= runtimeMajorMin && (useBundle || process.features.typescript)) {
   if (!useBundle && process.stderr.isTTY)
     process.stderr.write('quilt-swarm: running from the sources; `npm run build` makes it start faster\n');
@@ -134,8 +137,8 @@ if (!useBundle && !hasSources) {
 } else {
   const runtimePath = launchedBy === undefined ? findRuntime() : undefined;
   if (runtimePath === undefined) {
-    const remedy = hasSources ? `run npm ci in ${rootPath}` : 'install Node 24, or quilt-swarm again with its optional packages';
-    giveUp(`needs Node ${runtimeMajorMin} or newer (this is ${process.version}), and its own is not installed: ${remedy}`);
+    const remedy = hasSources ? `run npm ci in ${rootPath}` : 'install Node 24, or reinstall quilt-swarm with its optional dependencies';
+    giveUp(`needs Node ${runtimeMajorMin} or newer (this is ${process.version}), and the bundled runtime is not installed: ${remedy}`);
   } else {
     runOn(runtimePath);
   }

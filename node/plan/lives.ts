@@ -1,8 +1,10 @@
-// A group's endpoint lives: who starts when, and leaves when. Concurrent groups follow the curve exactly: slot i is
-// active while the curve is above i, so the active slots are always 0..n-1 and a stack holds them. Within an activation
-// a slot may churn: sessions of length `stay` with `pause` between, drawn by key (seed, group, slot, life). Arrival
-// groups give each arrival its own slot and one life. A stripe of a group is computed without the others; over all
-// stripes the lives are the same for any number of stripes (P4).
+// Computes the start and stop times of a group's endpoint sessions. In the closed model, slot i is active while the
+// load curve is above i, so the active slots are always 0..n-1 and form a stack. An active slot may churn: sessions of
+// length `stay` separated by `pause`, drawn by key (seed, group, slot, session). In the open model, each arrival has
+// one slot and one session.
+//
+// Each stripe of a group is computed independently, and the union of the sessions is the same for any number of stripes
+// (P4).
 
 import { assert } from '../base/assert.ts';
 import { hashInts } from '../base/rng.ts';
@@ -11,10 +13,7 @@ import type { ScaleOrder } from './plan-types.ts';
 import type { Segment, ValidGroup, ValidScenario } from './scenario-types.ts';
 import { endOf, ordersFor, scaledSegments, wantedSlots } from './shape.ts';
 
-/**
- * Called once a life, in no promised order over slots; lives of one slot come in order. Times are ms from T0, startMs <
- * stopMs.
- */
+/** Called once per session. Sessions of one slot are visited in order, but slots are not. Times are ms from T0, and startMs < stopMs. */
 export type LifeVisitor = (slot: number, life: number, startMs: number, stopMs: number) => void;
 
 /** Stripe `stripe` of `stripes`: the slots i with i % stripes === stripe. */
@@ -35,7 +34,7 @@ export function forEachLife(
   share: Share,
   visit: LifeVisitor,
 ): void {
-  assert(share.stripe >= 0 && share.stripe < share.stripes, 'a stripe is one of its stripes');
+  assert(share.stripe >= 0 && share.stripe < share.stripes, 'the stripe index is out of range');
   const orders = ordersFor(group.name, scales);
   if (group.load.unit === 'rate') return forEachArrivalLife(scenario, group, orders, share, visit);
   const segments = scaledSegments(group.load.segments, orders);
@@ -45,7 +44,7 @@ export function forEachLife(
 
 type Activation = (slot: number, fromMs: number, toMs: number) => void;
 
-/** Walks the curve and keeps the times since when slots are active, highest slot on top. */
+/** Walks the curve with a stack of the times at which slots became active, highest slot on top. */
 function forEachActivation(segments: readonly Segment[], { stripe, stripes }: Share, visit: Activation): void {
   const sinceMs: number[] = [];
   const raise = (wanted: number, timeOf: (slot: number) => number): void => {
@@ -71,7 +70,7 @@ function forEachActivation(segments: readonly Segment[], { stripe, stripes }: Sh
   lower(0, () => endMs);
 }
 
-/** Every activation is one life; lives are counted per slot. */
+/** Makes each activation one session. Sessions are numbered per slot. */
 function lifeCounter({ stripe, stripes }: Share, visit: LifeVisitor): Activation {
   const lives: number[] = [];
   return (slot, fromMs, toMs) => {
@@ -82,13 +81,10 @@ function lifeCounter({ stripe, stripes }: Share, visit: LifeVisitor): Activation
   };
 }
 
-/**
- * Leave and rejoin: an activation is cut into sessions with pauses between; the last session is cut where the
- * activation ends.
- */
+/** Splits an activation into sessions with pauses in between (leave and rejoin). The last session ends with the activation. */
 function churning(seed: number, group: ValidGroup, share: Share, visit: LifeVisitor): Activation {
   const stay = group.stay;
-  assert(stay !== null, 'only groups with a stay churn');
+  assert(stay !== null, 'churn requires a stay');
   const stayKey = hashInts(seed, group.index, STAY_KEY);
   const pauseKey = hashInts(seed, group.index, PAUSE_KEY);
   const lives: number[] = [];
@@ -96,7 +92,7 @@ function churning(seed: number, group: ValidGroup, share: Share, visit: LifeVisi
     const place = (slot - share.stripe) / share.stripes;
     let life = lives[place] ?? 0;
     for (let startMs = fromMs; startMs < toMs; ) {
-      // A session lasts at least a millisecond, or a stay of nothing would never reach the end.
+      // A session lasts at least one millisecond, or a zero stay would loop forever.
       const leaveMs = startMs + Math.max(1, drawSpread(stay, mixKey(mixKey(stayKey, slot), life)));
       visit(slot, life, startMs, Math.min(leaveMs, toMs));
       startMs = leaveMs + (group.pause === null ? 0 : drawSpread(group.pause, mixKey(mixKey(pauseKey, slot), life)));
@@ -106,7 +102,7 @@ function churning(seed: number, group: ValidGroup, share: Share, visit: LifeVisi
   };
 }
 
-/** Each arrival stays for its own time, also past the end of the curve. */
+/** Each arrival stays for its drawn duration, even past the end of the curve. */
 function forEachArrivalLife(
   scenario: ValidScenario,
   group: ValidGroup,
@@ -115,7 +111,7 @@ function forEachArrivalLife(
   visit: LifeVisitor,
 ): void {
   const { stay } = group;
-  assert(stay !== null, 'arrivals have a stay');
+  assert(stay !== null, 'arrivals require a stay');
   const stayKey = hashInts(scenario.seed, group.index, STAY_KEY);
   const starts = arrivalStarts(scenario, group, orders);
   for (let slot = share.stripe; slot < starts.length; slot += share.stripes) {
@@ -124,13 +120,10 @@ function forEachArrivalLife(
   }
 }
 
-/**
- * Start times of a group's arrivals, by group and orders: a stripe needs only every stripes-th, but each is the sum of
- * all before it.
- */
+/** Cache of arrival start times, by group and scale commands. A stripe needs only every n-th time, but each depends on all earlier ones. */
 const remembered = new WeakMap<ValidScenario, Map<string, Float64Array>>();
 
-/** Orders remembered for each group: a million arrivals are 8 MB. */
+/** Cache entries per group. A million arrivals take 8 MB. */
 const ORDERS_REMEMBERED = 2;
 
 function arrivalStarts(scenario: ValidScenario, group: ValidGroup, orders: readonly ScaleOrder[]): Float64Array {

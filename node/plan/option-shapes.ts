@@ -1,6 +1,6 @@
-// Shapes that the options of several endpoint types share, so that a duration, a think time or a condition on a message
-// is written the same way everywhere in a scenario. Pure zod: each shape's output is what the endpoint uses, its input
-// is what a person writes.
+// Zod schemas shared by the options of several endpoint types, so that durations, think times and conditions are
+// written the same way throughout a scenario. Each schema's input is what the user writes, and its output is what the
+// endpoint uses.
 
 import { z } from 'zod';
 import { durationComplaint, parseDuration } from '../base/duration.ts';
@@ -15,21 +15,21 @@ export const durationShape = z
 
 const BITS = { k: 1e3, m: 1e6, g: 1e9 } as const;
 
-/** '800kbit', '1.5 Mbit/s' -> bits a second. */
+/** '800kbit', '1.5 Mbit/s' -> bits per second. */
 export const bitrateShape = z
   .string()
   .regex(/^\s*\d+(\.\d+)?\s*[kmg]bit(\/s)?\s*$/i, 'expected a rate such as 800kbit or 1.5Mbit')
   .transform((text) => Number.parseFloat(text) * BITS[(/[kmg]/i.exec(text)?.[0] ?? 'k').toLowerCase() as keyof typeof BITS])
   .refine((bps) => bps >= 1000, { message: 'at least 1kbit' })
-  .meta({ description: 'Bits a second: 800kbit, 1.5Mbit.' });
+  .meta({ description: 'Bits per second: 800kbit, 1.5Mbit.' });
 
-/** Of a whole: '25%'. Output: 0 to 1. */
+/** '25%' -> a fraction from 0 to 1. */
 export const shareShape = z
   .string()
   .regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a percentage such as 10%')
   .transform((text) => Number.parseFloat(text) / 100)
   .refine((share) => share <= 1, { message: 'at most 100%' })
-  .meta({ description: 'A share: 25%.' });
+  .meta({ description: 'A percentage: 25%.' });
 
 export const jsonPathShape = z
   .string()
@@ -38,7 +38,7 @@ export const jsonPathShape = z
 
 export const regexShape = z
   .string()
-  .refine(isRegex, { message: 'not a regular expression' })
+  .refine(isRegex, { message: 'not a valid regular expression' })
   .meta({ description: 'A JavaScript regular expression.' });
 
 function isRegex(text: string): boolean {
@@ -56,7 +56,7 @@ const distributions = z.union([
   z.strictObject({ exponential: z.strictObject({ mean: durationShape, max: durationShape.optional() }) }),
 ]);
 
-/** How long something lasts: the same every time, or drawn. Drawn values stay within [minMs, maxMs]. */
+/** A fixed duration or a distribution of durations. Drawn values stay within [minMs, maxMs]. */
 export type Spread =
   | { readonly distribution: 'fixed'; readonly ms: number }
   | { readonly distribution: 'uniform'; readonly minMs: number; readonly maxMs: number }
@@ -70,7 +70,7 @@ export type Spread =
       readonly maxMs: number;
     };
 
-/** A waiting time: fixed, or drawn anew each time from the endpoint's own seeded randomness. */
+/** A think time: fixed, or drawn each time from the endpoint's seeded random generator. */
 export type Think = Exclude<Spread, { distribution: 'lognormal' }> | NormalSpread;
 interface NormalSpread {
   readonly distribution: 'normal';
@@ -79,7 +79,7 @@ interface NormalSpread {
   readonly maxMs: number;
 }
 
-/** Drawn times end here unless the scenario says otherwise: a long tail must not outlive the run. */
+/** Default cap on drawn times, because a long tail must not outlast the run. */
 const TAIL_FACTOR = 10;
 
 export const thinkShape = z
@@ -99,7 +99,7 @@ export const thinkShape = z
   })
   .meta({ description: 'A fixed duration, or {uniform: [1s, 3s]}, {normal: {mean, deviation}}, {exponential: {mean}}.' });
 
-/** Draws one waiting time; `uniform01` is a source of uniform floats in [0, 1). */
+/** Draws one think time. `uniform01` returns uniform floats in [0, 1). */
 export function drawThinkMs(think: Think, uniform01: () => number): number {
   switch (think.distribution) {
     case 'fixed':
@@ -109,7 +109,7 @@ export function drawThinkMs(think: Think, uniform01: () => number): number {
     case 'exponential':
       return Math.min(think.maxMs, Math.max(think.minMs, -think.meanMs * Math.log(1 - uniform01())));
     case 'normal': {
-      // Box and Muller, 1958: one of the pair, the other is thrown away to stay free of state.
+      // The Box-Muller transform (1958). The second value of the pair is discarded to avoid keeping state.
       const radius = Math.sqrt(-2 * Math.log(1 - uniform01()));
       const drawn = think.meanMs + think.deviationMs * radius * Math.cos(2 * Math.PI * uniform01());
       return Math.min(think.maxMs, Math.max(0, drawn));
@@ -131,7 +131,7 @@ export const statusShape = z
   })
   .meta({ description: 'An HTTP status: 200, 2xx or 200-204.' });
 
-/** One, or several as a list or between commas. */
+/** One status, or several as a list or a comma-separated string. */
 export const statusesShape = z.union([
   statusShape.transform((one) => [one]),
   z.array(statusShape).min(1),
@@ -146,9 +146,9 @@ export type StatusRange = readonly [number, number];
 export const isStatusIn = (status: number, ranges: readonly StatusRange[]): boolean =>
   ranges.some(([from, to]) => status >= from && status <= to);
 
-/** Any JSON value, as YAML gives it. */
+/** Any JSON value, as parsed from YAML. */
 export const jsonShape: z.ZodType<unknown> = z.json();
-export const headerNameShape = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a header name');
+export const headerNameShape = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a valid header name');
 export const headersShape = z.record(headerNameShape, z.string());
 export const nameShape = z.string().regex(/^[A-Za-z_][\w.-]{0,63}$/, 'expected a name of letters, digits, dots and dashes');
 

@@ -1,5 +1,6 @@
-// By this hash nodes know that they expand a scenario alike. It is of values that must not change with a release: nodes
-// of all releases that speak the same wire run together, and a run folder names the hash that it had.
+// Computes the plan hash, by which nodes verify that they expand a scenario identically. The hashed values, including
+// their field names, must not change between releases: all releases with the same wire version can run together, and
+// run folders record the hash.
 
 import { createHash } from 'node:crypto';
 import { writeCanonicalJson } from '../base/canonical.ts';
@@ -7,7 +8,7 @@ import type { Plan } from './plan-types.ts';
 import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidScenario } from './scenario-types.ts';
 
 export function hashOfPlan(scenario: ValidScenario, plan: Omit<Plan, 'hash'>): string {
-  // Which files were found depends on the machine that looked; what is in them is in the data and the behaviours.
+  // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
   const groups = scenario.groups.map((group) => ({ ...group, uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT, connections: undefined }));
   const hashed = { ...scenario, groups, files: [], notes: undefined, meetings: hashedMeetings(scenario.meetings) };
   const hash = createHash('sha256');
@@ -15,7 +16,7 @@ export function hashOfPlan(scenario: ValidScenario, plan: Omit<Plan, 'hash'>): s
   return hash.digest('hex');
 }
 
-/** Calls around meetings, with the names that the first release gave their values. */
+/** Returns the meeting calls with the field names of the first release. */
 function hashedMeetings(meetings: ValidMeetings | null): object | null {
   if (meetings === null) return null;
   const { count, provision, teardown } = meetings;

@@ -1,13 +1,13 @@
-// The plan as data: what the scenario becomes by arithmetic, the same on every node. plan.ts computes it from a
-// validated scenario; assign.ts places its shards; workers expand their own shards into endpoint lives. Times are
-// milliseconds from T0 (swarm time).
+// Types of the plan, the deterministic expansion of a scenario that is identical on every node. plan.ts computes it
+// from a validated scenario, assign.ts places its shards, and workers expand their shards into endpoint sessions. Times
+// are milliseconds from T0, in swarm time.
 
 /** Index into Plan.shards. Dense, 0-based. */
 export type ShardId = number;
 
 export interface Shard {
   readonly id: ShardId;
-  /** `meetings`: provision meetings [first, first+count). `endpoints`: the stripe of a group. */
+  /** A `meetings` shard provisions meetings [first, first+count). An `endpoints` shard runs one stripe of a group. */
   readonly kind: 'meetings' | 'endpoints';
   /**
    * Endpoint type ('http', 'websocket', 'exec', ...); for meeting shards 'http'. A node must list it among its types.
@@ -24,50 +24,44 @@ export interface Shard {
   /** meetings: the range of meeting indexes. endpoints: unused, 0. */
   readonly meetingFirst: number;
   readonly meetingCount: number;
-  /** Endpoint lives in this shard (endpoints) or meetings (meetings), before any `scale` order. */
+  /** Number of endpoint sessions or meetings in this shard, before any `scale` command. */
   readonly count: number;
-  /** Highest number of simultaneously active endpoints in this shard. */
+  /** Peak number of concurrent endpoints in this shard. */
   readonly activeMax: number;
   /** Declared cost at the peak, in thousandths of a core (endpoint type's cost x activeMax). At least 1. */
   readonly costMillicores: number;
-  /** When its first endpoint starts and its last one stops, ms from T0. Meetings: 0 and planned end. */
+  /** When its first endpoint starts and its last one stops, in ms from T0. For meeting shards: 0 and the planned end. */
   readonly startMs: number;
   readonly stopMs: number;
   /** endpoints: whether its endpoints need meeting entries before they can start. */
   readonly needsMeetings: boolean;
-  /** Labels a node must carry, e.g. { region: 'eu' }; empty = anywhere. */
+  /** Labels that a node must have, such as { region: 'eu' }. Empty means any node. */
   readonly constraints: Readonly<Record<string, string>>;
 }
 
-/** What the core and every node need to know; computed by plan.ts from scenario + variables. */
+/** The plan that the core and every node work from. plan.ts computes it from the scenario and its variables. */
 export interface Plan {
-  /** sha-256 hex over the canonical plan content: equal on all nodes or the run does not start. */
+  /** Hex SHA-256 of the canonical plan. The run does not start unless it is equal on all nodes. */
   readonly hash: string;
   readonly shards: readonly Shard[];
   readonly meetingCount: number;
-  /** Endpoint lives in all, and the highest number of simultaneously active ones. */
+  /** Total number of endpoint sessions. `activeMax` is the peak number of concurrent ones. */
   readonly endpointCount: number;
   readonly activeMax: number;
   /** When the last endpoint has stopped, ms from T0. */
   readonly durationMs: number;
   /** How long endpoints may take to leave gracefully after their stop or a drain. */
   readonly gracefulStopMs: number;
-  /**
-   * Re-claimed endpoints restart at most at this rate for the whole swarm, per second (the load shape's own steepest
-   * planned ramp).
-   */
+  /** Swarm-wide limit per second on restarting reassigned endpoints. It equals the steepest ramp of the load profile. */
   readonly restartRatePerS: number;
 }
 
-/**
- * One life of one endpoint slot: it starts and stops at these times (ms from T0). Produced per shard, ordered by
- * startMs.
- */
+/** One session of one endpoint slot, with its start and stop times in ms from T0. Produced per shard, ordered by startMs. */
 export interface EndpointLife {
   readonly groupIndex: number;
-  /** Slot within the group, 0-based; keyed randomness, data rows and meetings derive from it. */
+  /** The 0-based slot within the group. It determines the random seed, data row and meeting. */
   readonly endpointIndex: number;
-  /** Which life of that slot (sawtooth, churn: leave and rejoin), 0-based. */
+  /** The 0-based session number within the slot. A slot has several sessions with sawtooth profiles or churn. */
   readonly lifeIndex: number;
   /** Meeting index or -1. */
   readonly meetingIndex: number;
@@ -77,14 +71,11 @@ export interface EndpointLife {
   readonly stopMs: number;
 }
 
-/**
- * An operator's order to run another number of endpoints from a moment on: `factor` multiplies the group's planned
- * curve.
- */
+/** An operator's command to scale the load from a given time. `factor` multiplies the group's planned curve. */
 export interface ScaleOrder {
   /** Group name, or '*' for all. */
   readonly group: string;
-  /** Multiplies the planned number from `atMs` (ms from T0) on. 0 <= factor <= 100. */
+  /** Multiplies the planned level from `atMs` (ms from T0) onward. 0 <= factor <= 100. */
   readonly factor: number;
   readonly atMs: number;
 }

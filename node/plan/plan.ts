@@ -1,8 +1,7 @@
-// From scenario to plan: meeting shards, endpoint shards (stripes of groups), their times, peaks and costs, and the
-// hash that all nodes must agree on before a run starts. Pure arithmetic over the validated scenario; assign.ts decides
-// where shards run, workers expand their own shards into lives with expandShard. Shards are small (at most about 50
-// endpoints) so that a lost node's load spreads over all the others, and at most SHARDS_MAX so that the claims of a run
-// fit into the log.
+// Computes the plan from a validated scenario: meeting shards and endpoint shards (stripes of groups) with their times,
+// peaks and costs, and the hash that all nodes must agree on. assign.ts decides where shards run, and workers expand
+// them into sessions with expandShard. Shards are small (about 50 endpoints at most), so that a lost node's load
+// spreads over all others, and number at most SHARDS_MAX, so that the claims fit in the log.
 
 import { assert } from '../base/assert.ts';
 import { forEachLife, WHOLE } from './lives.ts';
@@ -10,31 +9,27 @@ import { hashOfPlan } from './plan-hash.ts';
 import type { EndpointLife, Plan, ScaleOrder, Shard } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 
-/** More shards make finer balance and larger claims: 4,096 are about 40 KB of claim entries in all. */
+/** More shards balance better but need larger claims: 4,096 shards take about 40 KB of claim entries. */
 export const SHARDS_MAX = 4096;
 
-/** Shard sizes when the scenario sets none. Larger shards make fewer claims and coarser moves. */
+/** Default shard sizes. Larger shards mean fewer claims and coarser moves. */
 const ENDPOINTS_PER_SHARD = 50;
 const MEETINGS_PER_SHARD = 25;
-/**
- * A group is cut into about this many shards before they reach those sizes, so that also a small run uses all its
- * nodes.
- */
+/** A group is split into about this many shards before they reach the default size, so that a small run also uses all nodes. */
 const SPREAD = 12;
 /**
- * Of a large audience whose endpoints cost next to nothing, a shard has as many as make so much of a core: claims stay
- * few, and what each costs is not rounded up to many times as much. Larger, and the connections of one would be too many
- * for a worker that may have a thousand open files.
+ * Minimum shard cost in a large group of very cheap endpoints. It keeps claims few and avoids inflating costs by
+ * rounding up. A larger value would give a shard too many connections for a worker with 1,000 file descriptors.
  */
 const SHARD_MILLICORES_MIN = 2;
 const LARGE_GROUP = 20_000;
-/** Half a core: a shard that needs more than a small machine has could not be placed there. */
+/** Half a core, so that every shard fits on a small machine. */
 const SHARD_MILLICORES_MAX = 500;
 
-/** Cost of one meeting being provisioned, thousandths of a core: an HTTP call or two while the swarm waits. */
+/** Cost of provisioning one meeting, in thousandths of a core: one or two HTTP calls while the swarm waits. */
 const MEETING_COST_MILLICORES = 1;
 
-/** Starts and stops of a set of lives, each sorted. */
+/** Start and stop times of a set of sessions, each sorted separately. */
 interface Times {
   readonly starts: Float64Array;
   readonly stops: Float64Array;
@@ -50,8 +45,8 @@ interface GroupLives {
 }
 
 /**
- * `costs` (endpoint type -> thousandths of a core) replaces the declared costs; it must then be the same on all nodes,
- * as it is in the hash.
+ * `costs` (thousandths of a core by endpoint type) overrides the declared costs. It affects the hash, so it must be the
+ * same on all nodes.
  */
 export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string, number>> = {}): Plan {
   const groups = scenario.groups.map((group) => livesOf(scenario, group));
@@ -82,8 +77,8 @@ export function stripeCounts({ shards }: Plan): number[] {
 }
 
 /**
- * Cuts the groups of a plan into the given numbers of shards. The endpoints and their times stay the same (P4), and so does
- * the hash: runs of one scenario on different numbers of nodes remain comparable.
+ * Splits the groups of a plan into the given numbers of shards. The endpoints, their times (P4) and the hash stay the
+ * same, so runs of one scenario on different numbers of nodes remain comparable.
  */
 export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonly number[]): Plan {
   if (stripeCounts(plan).every((count, index) => count === counts[index])) return plan;
@@ -93,12 +88,12 @@ export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonl
   return { ...plan, shards };
 }
 
-/** Returns the highest number of endpoints of a group that are active at the same time. */
+/** Returns the peak number of concurrent endpoints in a group. */
 export const activeMaxOf = (scenario: ValidScenario, group: ValidGroup): number => livesOf(scenario, group).activeMax;
 
 /**
- * What a node keeps once the plan is made: how many rows its tables have, and not a million users. Its workers have them
- * all. A plan that is made of it has another hash.
+ * Drops the rows of data tables but keeps their counts, to save memory on a node once the plan is made. Workers keep
+ * the full tables. A plan made from the result has a different hash.
  */
 export function withoutRows(scenario: ValidScenario): ValidScenario {
   const groups = scenario.groups.map((group): ValidGroup => {
@@ -110,8 +105,8 @@ export function withoutRows(scenario: ValidScenario): ValidScenario {
 }
 
 /**
- * The lives of one shard, ordered by start, under the orders given so far. Lives that are over by `fromMs` are left
- * out; those active then keep their planned start.
+ * Yields the sessions of one shard in start order, with the scale commands applied. Sessions that end by `fromMs` are
+ * omitted, and those active at that time keep their planned start.
  */
 export function* expandShard(
   scenario: ValidScenario,
@@ -121,7 +116,7 @@ export function* expandShard(
 ): Generator<EndpointLife, void, undefined> {
   if (shard.kind === 'meetings') return;
   const group = scenario.groups[shard.groupIndex];
-  assert(group !== undefined, 'a shard belongs to a group of its scenario');
+  assert(group !== undefined, 'the shard refers to a group that is not in the scenario');
   const slots: number[] = [];
   const lives: number[] = [];
   const starts: number[] = [];
@@ -148,14 +143,14 @@ export function* expandShard(
   }
 }
 
-/** Meeting of a slot, or -1. A slot beyond the planned ones (after a `scale` order) goes round again. */
+/** Returns the meeting of a slot, or -1. Slots beyond the planned ones, after a `scale` command, wrap around. */
 export function meetingOf(scenario: ValidScenario, group: ValidGroup, slot: number): number {
   const count = scenario.meetings?.count ?? 0;
   if (group.meetings === null || count === 0) return -1;
   return group.meetings === 'fill' ? Math.floor(slot / group.perMeeting) % count : slot % count;
 }
 
-/** Data row of a slot, or -1: no data, or unique rows used up by a `scale` order beyond what validation could see. */
+/** Returns the data row of a slot, or -1 if there is no data or a `scale` command has exhausted the unique rows. */
 export function dataRowOf(group: ValidGroup, slot: number): number {
   if (group.data === null || group.data.rows.length === 0) return -1;
   if (!group.data.unique) return slot % group.data.rows.length;
@@ -190,7 +185,7 @@ function sortedTimes(parts: readonly { readonly starts: readonly number[]; reado
   return { starts: starts.sort(), stops: stops.sort() };
 }
 
-/** Highest number of lives at the same time; a life that stops as another starts does not overlap it. */
+/** Returns the peak number of concurrent sessions. A session that stops just as another starts does not overlap it. */
 function mostAtOnce({ starts, stops }: Times): number {
   let most = 0;
   let stopped = 0;
@@ -201,9 +196,7 @@ function mostAtOnce({ starts, stops }: Times): number {
   return most;
 }
 
-/**
- * The plan's own steepest ramp: most starts within any one second. A step of 500 endpoints counts as 500 per second.
- */
+/** Returns the plan's steepest ramp, as the most starts within any one second. A step of 500 endpoints counts as 500 per second. */
 function mostStartsPerSecond(starts: Float64Array): number {
   let most = 0;
   let first = 0;
@@ -215,7 +208,8 @@ function mostStartsPerSecond(starts: Float64Array): number {
 }
 
 /**
- * How many shards meetings and each group get: by the wanted size, then all fewer alike when they would be too many.
+ * Returns the shard counts for meetings and each group. They follow the desired shard size, and are scaled down
+ * proportionally if the total is too high.
  */
 function shardCounts(
   scenario: ValidScenario,
@@ -240,8 +234,8 @@ function costEachOf({ type, costMillicores, connections }: ValidGroup, activeMax
 }
 
 /**
- * Endpoints of one shard: at most 50, few enough that a small group still spreads, and that a shard of dear endpoints
- * fits into any node.
+ * Returns the endpoints per shard: at most 50, and few enough that a small group still spreads and a shard of expensive
+ * endpoints fits on any node.
  */
 function sizeFor(activeMax: number, costMillicores: number): number {
   const affordable = Math.floor(SHARD_MILLICORES_MAX / Math.max(costMillicores, Number.MIN_VALUE));

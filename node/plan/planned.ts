@@ -1,7 +1,7 @@
-// What should be running at a moment, for the scoreboard and for the judgement of delivered against planned load.
-// Concurrent groups without churn are a look-up in the curve; groups with pauses or arrivals need their lives counted
-// once, after which each look-up is a binary search. The count is remembered per scenario and orders: asking every
-// second for a million endpoints costs nothing after the first time.
+// Computes the planned load at a given time, for the Scoreboard and for comparing delivered with planned load. For
+// closed-model groups without pauses, this is a lookup in the curve. For groups with pauses or arrivals, the sessions
+// are enumerated once and cached per group and scale commands, so that each lookup is a binary search even with a
+// million endpoints.
 
 import { forEachLife, WHOLE } from './lives.ts';
 import type { ScaleOrder } from './plan-types.ts';
@@ -9,8 +9,8 @@ import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 import { levelAt, ordersFor, scaledSegments, wantedSlots } from './shape.ts';
 
 /**
- * Endpoints of the group that the plan wants active at `atMs` from T0, under the operator's orders. 0 for an unknown
- * group.
+ * Returns the planned number of active endpoints in a group at `atMs` from T0, with the scale commands applied. Returns
+ * 0 for an unknown group.
  */
 export function plannedActive(scenario: ValidScenario, groupName: string, atMs: number, scales: readonly ScaleOrder[] = []): number {
   const group = scenario.groups.find(({ name }) => name === groupName);
@@ -22,7 +22,7 @@ export function plannedActive(scenario: ValidScenario, groupName: string, atMs: 
   return countUpTo(starts, atMs) - countUpTo(stops, atMs);
 }
 
-/** Planned active endpoints by group and in all, at `samples` evenly spaced moments of [0, durationMs]. */
+/** Samples the planned active endpoints, by group and in total, at `samples` evenly spaced times in [0, durationMs]. */
 export function curve(scenario: ValidScenario, durationMs: number, samples: number, scales: readonly ScaleOrder[] = []): PlannedCurve {
   const stepMs = durationMs / Math.max(1, samples - 1);
   const groups = scenario.groups.map(({ name }) => ({
@@ -50,7 +50,7 @@ function levelBeforeEnd(active: readonly number[]): number {
   return Math.max(last, previous - decline);
 }
 
-/** The same, read from a curve that was kept: straight lines between its moments. Null where it has no groups. */
+/** Returns a function like plannedActive that interpolates linearly in a stored curve, or null if the curve has no groups. */
 export function plannedFromCurve(
   { stepMs, groups = [] }: Pick<PlannedCurve, 'stepMs'> & Partial<PlannedCurve>,
   endMs: number,
@@ -72,10 +72,7 @@ interface Timeline {
   readonly stops: Float64Array;
 }
 
-/**
- * Operators give a handful of orders in a run; beyond this many the oldest counts are dropped and made again when asked
- * for.
- */
+/** Cache size per group. Operators issue only a few scale commands per run, and evicted timelines are recomputed on demand. */
 const TIMELINES_MAX = 16;
 const timelines = new WeakMap<ValidGroup, Map<string, Timeline>>();
 
@@ -97,7 +94,7 @@ function timelineOf(scenario: ValidScenario, group: ValidGroup, orders: readonly
   return made;
 }
 
-/** How many of the sorted times are at or before `atMs`. */
+/** Returns how many of the sorted times are at or before `atMs`. */
 function countUpTo(times: Float64Array, atMs: number): number {
   let low = 0;
   let high = times.length;

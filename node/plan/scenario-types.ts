@@ -1,7 +1,7 @@
-// A scenario after validation: every word resolved, every duration in milliseconds, every default filled in.
-// parseScenario (scenarios/) makes it; plan.ts turns it into shards; workers take their groups' options from it. The
-// same text, variables and files give the same value on every node. Strings that still hold ${meeting.x}, ${data.x},
-// ${endpoint.x} or ${group.name} are templates for substitute.ts.
+// Types of a validated scenario, in which references are resolved, durations are in milliseconds and defaults are
+// filled in. parseScenario produces it, identically on every node; plan.ts turns it into shards, and workers read their
+// groups' options from it. Strings that still contain ${meeting.x}, ${data.x}, ${endpoint.x} or ${group.name} are
+// templates for substitute.ts. Field names are part of the plan hash and must not change.
 
 import type { Problem } from '../base/errors.ts';
 import type { NodeLossPolicy } from '../core/messages.ts';
@@ -11,10 +11,7 @@ import type { Timetable } from './fault-types.ts';
 import type { MixPart } from './impairment.ts';
 import type { Spread } from './option-shapes.ts';
 
-/**
- * Part of a piecewise linear curve over [fromMs, toMs). Segments of a curve follow one another without gaps; levels may
- * jump between them.
- */
+/** One segment of a piecewise linear curve, over [fromMs, toMs). Segments are contiguous in time, but the level may jump between them. */
 export interface Segment {
   readonly fromMs: number;
   readonly toMs: number;
@@ -24,15 +21,15 @@ export interface Segment {
 
 export interface ValidLoad {
   /**
-   * `endpoints`: the curve is the number of active endpoints. `rate`: it is arrivals per second, and each arrival lives
-   * for `stay`.
+   * `endpoints`: the curve is the number of active endpoints (closed model). `rate`: it is arrivals per second, and
+   * each stays for `stay` (open model).
    */
   readonly unit: 'endpoints' | 'rate';
   readonly arrivals: 'even' | 'poisson';
   readonly segments: readonly Segment[];
 }
 
-/** A list of texts for each row; of a million rows, each is made when it is asked for. */
+/** The rows of a data table, each a list of strings. Rows are materialized on demand, because there may be millions. */
 export interface Rows extends Iterable<readonly string[]> {
   readonly length: number;
   readonly at: (index: number) => readonly string[] | undefined;
@@ -46,15 +43,18 @@ export interface DataTable {
   readonly rows: Rows;
 }
 
-/** Where nobody says what an endpoint sends: a call with audio and video at 230 kbit/s. */
+/** Assumed uplink rate of an endpoint that declares none: an audio and video call at 230 kbit/s. */
 export const UPLINK_BPS_DEFAULT = 230_000;
 
-/** Connections that one active endpoint holds all the time it is there. */
+/** The connections that one endpoint holds for its whole session. */
 export interface HeldConnections {
   readonly each: number;
-  /** They go out from all addresses of the machine that lead to the target, and not only from the usual one. */
+  /** Whether they use all local addresses that can reach the target, instead of only the default one. */
   readonly areSpread: boolean;
-  /** What one costs in a large audience, when that is less than what is declared; small groups keep the plans they had. */
+  /**
+   * Cost of one endpoint in a large group, if lower than the declared cost. Small groups use the declared cost, so that
+   * their plans stay stable.
+   */
   readonly millicoresOfMany?: number;
 }
 
@@ -63,39 +63,36 @@ export interface ValidGroup {
   readonly index: number;
   readonly type: string;
   readonly description: string;
-  /** The endpoint type's own options, as its schema returned them. */
+  /** The options of the endpoint type, as parsed by its schema. */
   readonly behavior: unknown;
   /** Endpoints per meeting when the group is sized by meetings, else 0. */
   readonly perMeeting: number;
-  /** How slots go to meetings; null = the group's endpoints belong to no meeting. */
+  /** How slots are assigned to meetings. Null if the group's endpoints join no meeting. */
   readonly meetings: 'round-robin' | 'fill' | null;
   readonly load: ValidLoad;
-  /** Length of one session: null = as long as the curve wants the slot. */
+  /** Session duration. Null means as long as the curve keeps the slot active. */
   readonly stay: Spread | null;
-  /** Between two sessions of one slot. */
+  /** Pause between two sessions of one slot. */
   readonly pause: Spread | null;
   readonly constraints: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
-  /** Left out when all its callers have a clean network. */
+  /** Omitted if no caller of the group is impaired. */
   readonly impairment?: readonly MixPart[];
   readonly data: DataTable | null;
-  /** First row of `data` that is this group's: groups that share unique data do not share rows. */
+  /** The group's first row of `data`. Groups that use the same unique data get disjoint rows. */
   readonly dataRowFirst: number;
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */
   readonly costMillicores: number;
-  /** Declared bits a second that one active endpoint sends; null = its type cannot know. */
+  /** Declared bits per second that one active endpoint sends. Null if its type cannot tell. */
   readonly uplinkBps: number | null;
-  /** Null = not so many that they need to be counted. */
+  /** Null if there are too few to need counting. */
   readonly connections: HeldConnections | null;
-  /** URLs or host:port that the behaviour sends load to; may hold templates. */
+  /** URLs or host:port addresses that the behavior sends load to. May contain templates. */
   readonly targets: readonly string[];
 }
 
-/**
- * One call of the provisioning API. Strings are templates over meeting.index, vars, targets and (teardown) the saved
- * meeting.x.
- */
+/** One call to the provisioning API. Strings are templates over meeting.index, vars, targets and, for teardown, the captured meeting.x. */
 export type MeetingCall = CallOptions &
   LinkOptions &
   Required<Pick<CallOptions, 'method' | 'timeout' | 'expect'>> & {
@@ -118,24 +115,24 @@ export interface ValidScenario {
   readonly name: string;
   readonly description: string;
   readonly seed: number;
-  /** Every declared variable with its value as text. */
+  /** Every declared variable, with its value as a string. */
   readonly variables: Readonly<Record<string, string>>;
   readonly targets: Readonly<Record<string, string>>;
   readonly meetings: ValidMeetings | null;
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
-  /** Left out when the scenario has neither faults nor scouts. */
+  /** The fault schedule. Omitted if the scenario has neither faults nor scouts. */
   readonly timetable?: Timetable;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;
   readonly setupMsMax: number;
   readonly gracefulStopMs: number;
-  /** Endpoints and meetings per shard; null = plan.ts chooses. */
+  /** Endpoints and meetings per shard. If null, plan.ts chooses. */
   readonly shardEndpoints: number | null;
   readonly shardMeetings: number | null;
   readonly tags: Readonly<Record<string, string>>;
-  /** Files the scenario needs beside itself, relative to its folder: the bundle carries them. */
+  /** Files that the scenario references, relative to its folder. They are included in the bundle. */
   readonly files: readonly string[];
-  /** What its files leave open, and how it was read: for the person, not for the run. */
+  /** Warnings about how ambiguous files were interpreted. They are shown to the user and do not affect the run. */
   readonly notes: readonly Problem[];
 }

@@ -1,33 +1,32 @@
-// The load shape as arithmetic: stages that a person wrote become a piecewise linear curve over time, and the curve
-// answers "what level at t" and "how does it look once the operator scaled it". Levels are concurrent endpoints or
-// arrivals per second; this file does not care which. Nothing here depends on the number of nodes: that is what makes
-// the union of all shares the plan (P4).
+// Converts the stages of a load profile into a piecewise linear curve, evaluates it, and applies the operator's scale
+// commands. Levels are either concurrent endpoints or arrivals per second. Nothing here depends on the number of nodes,
+// which is why the union of all stripes equals the plan (P4).
 
 import { assert } from '../base/assert.ts';
 import type { ScaleOrder } from './plan-types.ts';
 import type { Segment } from './scenario-types.ts';
 
-/** One stage, levels resolved to numbers and durations to milliseconds. */
+/** One stage, with levels resolved to numbers and durations to milliseconds. */
 export type Stage =
-  /** Linear from the level before to `to`. */
+  /** Ramps linearly from the previous level to `to`. */
   | { readonly kind: 'ramp'; readonly to: number; readonly overMs: number }
   | { readonly kind: 'hold'; readonly forMs: number }
-  /** At once to `to`, then stay. */
+  /** Jumps to `to` and holds it. */
   | { readonly kind: 'step'; readonly to: number; readonly forMs: number }
-  /** Up to `to` within overMs, stay, and back to the level before within overMs. */
+  /** Ramps to `to` within overMs, holds it, and ramps back to the previous level within overMs. */
   | { readonly kind: 'spike'; readonly to: number; readonly overMs: number; readonly forMs: number }
-  /** `times` times: linear from `low` to `high` over the period, then at once back to `low`. */
+  /** Ramps linearly from `low` to `high` over the period and drops back to `low`, repeated `times` times. */
   | { readonly kind: 'sawtooth'; readonly low: number; readonly high: number; readonly periodMs: number; readonly times: number };
 
-/** Differences below this are rounding: 3 * 0.1 endpoints more than 200 do not make 201. */
+/** Tolerance for floating-point error, so that a level marginally above 200 does not start 201 endpoints. */
 const LEVEL_EPSILON = 1e-9;
 
-/** Whole endpoints that a level asks for: slot i is wanted while level > i, so a level of 0.5 wants one. */
+/** Returns the number of active slots at a level. Slot i is active while level > i, so a level of 0.5 activates one. */
 export function wantedSlots(level: number): number {
   return level <= LEVEL_EPSILON ? 0 : Math.ceil(level - LEVEL_EPSILON);
 }
 
-/** The curve of these stages, from time 0 and level `startLevel`. Stages of no length only change the level. */
+/** Returns the curve of these stages, starting at time 0 and `startLevel`. Zero-length stages only change the level. */
 export function segmentsOf(stages: readonly Stage[], startLevel = 0): Segment[] {
   const segments: Segment[] = [];
   let level = startLevel;
@@ -54,10 +53,10 @@ export function segmentsOf(stages: readonly Stage[], startLevel = 0): Segment[] 
   return segments;
 }
 
-/** When the curve ends, ms. */
+/** Returns the end time of the curve in milliseconds. */
 export const endOf = (segments: readonly Segment[]): number => segments.at(-1)?.toMs ?? 0;
 
-/** The highest level that the curve touches. */
+/** Returns the highest level of the curve. */
 export function peakOf(segments: readonly Segment[]): number {
   let peak = 0;
   for (const { fromLevel, toLevel } of segments) peak = Math.max(peak, fromLevel, toLevel);
@@ -65,8 +64,8 @@ export function peakOf(segments: readonly Segment[]): number {
 }
 
 /**
- * The level at a moment; 0 before the curve and from its end on. At a jump, the level after it. Binary search: O(log
- * segments).
+ * Returns the level at a given time, by binary search. It is 0 before the curve and from its end onward. At a jump, it
+ * is the level after the jump.
  */
 export function levelAt(segments: readonly Segment[], atMs: number): number {
   let low = 0;
@@ -81,7 +80,7 @@ export function levelAt(segments: readonly Segment[], atMs: number): number {
   return 0;
 }
 
-/** The orders that concern a group, by time; of two at the same time the one given later counts. */
+/** Returns the scale commands for a group, sorted by time. Of two with the same time, the later one takes effect. */
 export function ordersFor(group: string, scales: readonly ScaleOrder[]): ScaleOrder[] {
   const own = scales.filter((order) => order.group === group || order.group === '*');
   return own
@@ -91,8 +90,8 @@ export function ordersFor(group: string, scales: readonly ScaleOrder[]): ScaleOr
 }
 
 /**
- * The curve under an operator's orders: from each order's moment on, its factor times the planned curve (factors do not
- * pile up).
+ * Returns the curve with scale commands applied. From its time onward, each command's factor multiplies the planned
+ * curve; factors do not compound.
  */
 export function scaledSegments(segments: readonly Segment[], orders: readonly ScaleOrder[]): readonly Segment[] {
   if (orders.length === 0) return segments;
@@ -113,11 +112,11 @@ export function scaledSegments(segments: readonly Segment[], orders: readonly Sc
 function factorAt(orders: readonly ScaleOrder[], atMs: number): number {
   let factor = 1;
   for (const order of orders) if (order.atMs <= atMs) factor = order.factor;
-  assert(factor >= 0 && Number.isFinite(factor), 'a scale factor is a number from 0 on');
+  assert(factor >= 0 && Number.isFinite(factor), 'a scale factor must be finite and not negative');
   return factor;
 }
 
-/** The level of one segment at a moment within it, its end included. */
+/** Returns the level of one segment at a time within it, including its end. */
 function levelWithin({ fromMs, toMs, fromLevel, toLevel }: Segment, atMs: number): number {
   return atMs === toMs ? toLevel : fromLevel + ((toLevel - fromLevel) * (atMs - fromMs)) / (toMs - fromMs);
 }

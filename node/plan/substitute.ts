@@ -1,7 +1,7 @@
-// ${...} in scenarios, in two passes. Before validation, what is known then (vars.X, targets.X) is put in, so that a
-// variable may stand where a number is wanted. What only a participant knows (meeting.X, data.X, endpoint.X,
-// group.name, and the endpoint type's own names) stays a template (template.ts) and is filled from valuesFor. Every
-// name is checked before the run; there is no access to the environment.
+// Substitutes ${...} references in scenarios, in two passes. vars.X and targets.X are substituted before validation, so
+// that a variable can stand for a number. Per-endpoint values (meeting.X, data.X, endpoint.X, group.name and names
+// defined by the endpoint type) remain templates (template.ts) and are filled from valuesFor. Every name is checked
+// before the run, and the environment is not accessible.
 
 import { nearest } from '../base/suggest.ts';
 import type { MeetingFacts } from '../core/messages.ts';
@@ -12,24 +12,24 @@ import { compileTemplate, type Escape, NAME, REFERENCE } from './template.ts';
 
 export type Scalar = string | number | boolean;
 
-/** Every ${name} of a text, each once. `$${` is a literal and no name. */
+/** Returns each distinct ${name} in a string. `$${` is an escape, not a reference. */
 export const namesIn = (text: string): readonly string[] => compileTemplate(text).names;
 
-/** A text that is nothing but a reference. */
+/** Matches a string that consists of a single reference. */
 const WHOLE = new RegExp(String.raw`^\$\{\s*(${NAME})\s*\}$`, 'u');
 
-/** Texts that look like a reference but are none: `${`, `${a b}`, `${x`. */
+/** Returns the first malformed reference, such as `${`, `${a b}` or `${x`, or null if there is none. */
 export function malformedReference(text: string): string | null {
-  // What stands before and behind one must not meet: `$` and `{` would be another.
+  // Replace with a space, so that a `$` before a reference and a `{` after it do not form a new one.
   const rest = text.replace(REFERENCE, ' ');
   const at = rest.indexOf('${');
   return at < 0 ? null : rest.slice(at, at + 24);
 }
 
 /**
- * Puts known values in. A text that is nothing but one reference takes the value's own type (a number stays a number).
- * A `${` within a value is escaped, so that what a person passes with -e is never itself read as a template. Unknown
- * names stay as they are. `escapeAt`: what values become where they are put.
+ * Substitutes known values and leaves unknown references unchanged. A string that consists of a single reference takes
+ * the value's type, so a number stays a number. `${` inside a value is escaped, so that a value passed with -e is never
+ * expanded as a template. `escapeAt` encodes values for their position.
  */
 export function putIn(text: string, known: ReadonlyMap<string, Scalar>, escapeAt?: Escape): Scalar {
   const whole = WHOLE.exec(text);
@@ -40,16 +40,13 @@ export function putIn(text: string, known: ReadonlyMap<string, Scalar>, escapeAt
     if (found === undefined) return reference;
     const value = filter === undefined ? String(found) : (filters[filter]?.(String(found)) ?? '');
     const escaped = escapeAt?.(text.slice(0, at), filter)?.(value) ?? value;
-    // `http://host/` and `/users` make one path with one slash between them.
+    // Avoid a double slash when joining `http://host/` and `/users`.
     const isDoubled = name?.startsWith('targets.') && escaped.endsWith('/') && text[at + reference.length] === '/';
     return (isDoubled ? escaped.slice(0, -1) : escaped).replaceAll('${', () => '$${');
   });
 }
 
-/**
- * A hint for a name that is not known: the nearest one that is, or the one that this is the end of (`id` for
- * `meeting.id`).
- */
+/** Returns a hint for an unknown name: a known name that ends with it (`meeting.id` for `id`), or the closest known name. */
 export function nameHint(name: string, known: readonly string[]): string {
   if (name.startsWith('env.') || name === 'env')
     return 'the environment is not available to scenarios: declare a variable and pass it with -e NAME=VALUE';
@@ -58,13 +55,13 @@ export function nameHint(name: string, known: readonly string[]): string {
   if (near !== null && near !== undefined) return `did you mean \${${near}}?`;
   const shown = known.slice(0, 16).map((candidate) => `\${${candidate}}`);
   return shown.length === 0
-    ? 'nothing can be referred to here'
+    ? 'no references are available here'
     : `known here: ${shown.join(', ')}${known.length > shown.length ? ', ...' : ''}`;
 }
 
 /**
- * Everything that a life's templates may refer to, flat: EndpointContext.values. `meeting` is null when the group has
- * no meetings.
+ * Returns the flat map of values that a session's templates can reference (EndpointContext.values). `meeting` is null
+ * if the group has no meetings.
  */
 export function valuesFor(life: EndpointLife, scenario: ValidScenario, meeting: MeetingFacts | null): Record<string, string> {
   const group = scenario.groups[life.groupIndex];
@@ -80,7 +77,7 @@ export function valuesFor(life: EndpointLife, scenario: ValidScenario, meeting: 
   return values;
 }
 
-/** What provisioning and teardown templates may refer to; teardown also knows the saved values. */
+/** Returns the values that provisioning and teardown templates can reference. Teardown also gets the captured values. */
 export function meetingValues(scenario: ValidScenario, meetingIndex: number, facts: MeetingFacts | null): Record<string, string> {
   const values = scenarioValues(scenario);
   values['meeting.index'] = String(meetingIndex);

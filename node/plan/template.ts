@@ -1,31 +1,30 @@
-// Texts with ${name} in them, compiled once before the run so that rendering is string concatenation. A name is looked
-// up in the endpoint's flat values (EndpointContext.values) and then in what the endpoint type itself knows at that
-// moment (captures, message ids). A name that nobody knows is not an empty string: rendering answers undefined and the
-// caller counts it, because a request to /meetings//join would measure the wrong thing. `$${` writes a literal `${`,
-// and `${name | url}` the value as a part of a URL.
+// Compiles strings with ${name} references before the run, so that rendering is only concatenation. A name is resolved
+// from the endpoint type's local values (captures, message IDs) or the endpoint's flat values (EndpointContext.values).
+// An unknown name makes rendering return undefined, which the caller counts, because a request to /meetings//join would
+// measure the wrong thing. `$${` produces a literal `${`, and `${name | url}` URL-encodes the value.
 
 import { type Filter, filters } from './filters.ts';
 
 export type Values = Readonly<Record<string, string>>;
 
 export interface Template<Rendered = string> {
-  /** The text as it was written, for messages. */
+  /** The source text, for messages. */
   readonly source: string;
   /** Names used, without duplicates, in order of first use. */
   readonly names: readonly string[];
-  /** The rendered text when no name is used: callers take shortcuts with it. */
+  /** The rendered result if the template has no references, which lets callers skip rendering. */
   readonly constant: Rendered | undefined;
-  /** Undefined when a name is unknown to both. */
+  /** Returns undefined if a name is in neither map. */
   readonly render: (values: Values, local?: Values) => Rendered | undefined;
 }
 
 /**
- * What a value must become to stand there; `before` is the text up to it, with names as they are written, `filter` the
- * name behind its bar.
+ * Chooses the encoding for a value by its position. `before` is the source text up to the reference, and `filter` is
+ * the reference's filter name.
  */
 export type Escape = (before: string, filter: string | undefined) => Filter | undefined;
 
-/** Of a value that can be referred to: columns of tables have names in every language. */
+/** Pattern of a name. It allows any Unicode letter, because table columns may be named in any language. */
 export const NAME = String.raw`[\p{L}_][\p{L}\p{M}\p{N}_.\-]*`;
 
 /** `$${`, or a reference with its name and filter. */
@@ -34,11 +33,11 @@ export const REFERENCE = new RegExp(String.raw`\$(\$\{)|\$\{\s*(${NAME})\s*(?:\|
 interface Parts {
   readonly literals: readonly string[];
   readonly names: readonly string[];
-  /** Of each name; undefined: the value as it is. */
+  /** The filter for each name, or undefined to insert the value unchanged. */
   readonly filters: readonly (Filter | undefined)[];
 }
 
-/** n names between n+1 literals. */
+/** Splits a template into n names between n+1 literals. */
 function split(source: string, escapeAt: Escape | undefined): Parts {
   const literals: string[] = [];
   const names: string[] = [];
@@ -81,7 +80,7 @@ export function compileTemplate(source: string, escapeAt?: Escape): Template {
   return { source, names: [...new Set(names)], constant: undefined, render };
 }
 
-/** One thing made of several texts. */
+/** Combines several templates into one. */
 export function joinTemplates<Rendered>(parts: readonly Template[], join: (texts: readonly string[]) => Rendered): Template<Rendered> {
   const names = [...new Set(parts.flatMap((part) => part.names))];
   const render = (values: Values, local?: Values): Rendered | undefined => {
@@ -97,20 +96,20 @@ export function joinTemplates<Rendered>(parts: readonly Template[], join: (texts
   return { source, names, constant: names.length === 0 ? render({}) : undefined, render };
 }
 
-/** The names in `template` that neither map knows: what to tell the user when render answered undefined. */
+/** Returns the names in `template` that are in neither map, to explain why rendering returned undefined. */
 export function missingNames(template: Pick<Template, 'names'>, values: Values, local: Values = {}): string[] {
   return template.names.filter((name) => values[name] === undefined && local[name] === undefined);
 }
 
-/** Marks a text in a JSON value as the digits of a number that JavaScript would round. */
+/** Marks a string in a JSON value as the digits of a number that JavaScript would round. */
 const EXACT = '\ue000';
 export const exactNumber = (digits: string): string => EXACT + digits;
 const EXACT_NUMBER = new RegExp(`"${EXACT}(-?)\\+?0*(\\d+)"`, 'g');
 
 /**
- * A JSON value whose strings are templates; values are JSON-escaped. A string that is nothing but one name of
- * `numericNames` becomes a bare number ("${message.sentAtMs}" -> 1234.5): servers tell numbers from strings. Other
- * numbers are written with the filter json. `before` stands before it.
+ * Compiles a JSON value whose strings are templates, with substituted values JSON-escaped and `before` as a prefix. A
+ * string that consists of one name in `numericNames` becomes a bare number ("${message.sentAtMs}" -> 1234.5), because
+ * servers distinguish numbers from strings. Other numbers need the `json` filter.
  */
 export function compileJsonTemplate(json: unknown, numericNames: readonly string[] = [], before = ''): Template {
   let source = before.replaceAll('${', () => '$${') + JSON.stringify(json);
@@ -119,7 +118,7 @@ export function compileJsonTemplate(json: unknown, numericNames: readonly string
   return compileTemplate(source, (_before, filter) => (filter === 'json' ? undefined : jsonEscape));
 }
 
-/** A text that is nothing but `${name | json}` is that value itself. */
+/** A string that consists only of `${name | json}` is replaced by the value itself. */
 const WHOLE_JSON = new RegExp(String.raw`"(\$\{\s*${NAME}\s*\|\s*json\s*\})"`, 'gu');
 
 const NEEDS_ESCAPE = /["\\\u0000-\u001f]/;

@@ -1,5 +1,6 @@
-// What a fault does on the callers' side, as plain data that a node hands to its workers, and whom it meets. Who is among
-// "5% of the callers" follows from a seed and the endpoint's number alone, so it is the same on any number of nodes.
+// Describes a client-side fault as plain data that a node passes to its workers, and selects the affected endpoints.
+// Whether an endpoint is among "5% of the callers" depends only on the seed and its index, so the selection is the same
+// on any number of nodes.
 
 import { z } from 'zod';
 import { fail, ok, type Result } from '../base/errors.ts';
@@ -7,9 +8,9 @@ import { keyedRng } from '../base/rng.ts';
 import { IMPAIRED_TYPES, type Impairment, percentText } from './impairment.ts';
 
 export interface Trouble {
-  /** None = all that it can touch. */
+  /** If empty, all groups that support the fault. */
   readonly groups: readonly string[];
-  /** Of the endpoints of each. */
+  /** Fraction of each group's endpoints that is affected. */
   readonly share: number;
   readonly what: Impairment | 'cut';
 }
@@ -19,20 +20,20 @@ const CUT_TYPES: readonly string[] = ['h323', 'hls', 'http', 'sip', 'viewer', 'w
 
 export const groupsShape = z
   .union([z.string().transform((name) => [name]), z.array(z.string()).min(1)])
-  .meta({ description: 'A group, or a list of them. Default: all that it can touch.' });
+  .meta({ description: 'A group or a list of groups. Default: all groups that support this fault.' });
 
-/** The names of those that it touches, at least one. */
+/** Returns the names of the affected groups, or a problem if there are none. */
 export function groupsInTrouble(trouble: Trouble, groups: readonly { readonly name: string; readonly type: string }[]): Result<string[]> {
   const types = trouble.what === 'cut' ? CUT_TYPES : IMPAIRED_TYPES;
   const refuse = (why: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message: why });
-  const reach = `${trouble.what === 'cut' ? 'a cut' : 'an impairment'} is for groups of the types ${types.join(', ')}`;
+  const reach = `${trouble.what === 'cut' ? 'a cut' : 'an impairment'} applies only to groups of type ${types.join(', ')}`;
   for (const name of trouble.groups) {
     const group = groups.find((each) => each.name === name);
-    if (group === undefined) return refuse(`there is no group '${name}': the scenario has ${groups.map((each) => each.name).join(', ')}`);
-    if (!types.includes(group.type)) return refuse(`${reach}, and '${name}' is ${group.type}`);
+    if (group === undefined) return refuse(`unknown group '${name}': the scenario has ${groups.map((each) => each.name).join(', ')}`);
+    if (!types.includes(group.type)) return refuse(`${reach}, but '${name}' is of type ${group.type}`);
   }
   const touched = groups.filter(({ name, type }) => (trouble.groups.length === 0 ? types.includes(type) : trouble.groups.includes(name)));
-  return touched.length === 0 ? refuse(`${reach}, and the scenario has none`) : ok(touched.map(({ name }) => name));
+  return touched.length === 0 ? refuse(`${reach}, but the scenario has none`) : ok(touched.map(({ name }) => name));
 }
 
 export function whoText({ groups, share }: Pick<Trouble, 'groups' | 'share'>): string {
@@ -40,12 +41,13 @@ export function whoText({ groups, share }: Pick<Trouble, 'groups' | 'share'>): s
 }
 
 /**
- * Steps round a circle by a number that fractions approach badly fall evenly: 5% of 100 endpoints are 5, give or take
- * one or two, where dice would give 1 to 10. Mixes and faults step differently, so that one says nothing of the other.
+ * Irrational steps of a low-discrepancy (Weyl) sequence. It selects 5% of 100 endpoints as 5, give or take one or two,
+ * whereas random sampling would select 1 to 10. Mixes and faults use different steps, so that their selections are
+ * uncorrelated.
  */
 const STEPS = { mix: (Math.sqrt(5) - 1) / 2, fault: Math.SQRT2 - 1 } as const;
 
-/** Gives each endpoint of a group its place from 0 to 1: those below a share are in it. */
+/** Returns a function that ranks each endpoint of a group in [0, 1). Endpoints ranked below a fraction are selected. */
 export function placesOf(purpose: keyof typeof STEPS, seed: number, groupIndex: number): (endpointIndex: number) => number {
   const first = keyedRng(seed, groupIndex).float();
   return (endpointIndex) => (first + endpointIndex * STEPS[purpose]) % 1;

@@ -1,11 +1,11 @@
-// What the system says of a process by its number: whether it lives, and since when, because numbers are given again. A
-// process that has ended and that nobody has collected yet still has its number and does nothing any more.
+// Reads whether a process is alive and when it started. The start time identifies it, because PIDs are reused. A zombie
+// still has its PID but counts as dead.
 
 import { existsSync, readFileSync } from 'node:fs';
 
 /**
- * Clock ticks since the computer's boot, field 22 of /proc/PID/stat (proc(5)); empty for no process, for one that has
- * ended and was not collected, and where there is no /proc.
+ * Returns the start time in clock ticks since boot (field 22 of /proc/PID/stat, see proc(5)). Empty for a missing or
+ * zombie process, and where there is no /proc.
  */
 export function startTicksOf(pid: number): string {
   try {

@@ -1,7 +1,7 @@
-// One external program under supervision: started without a shell, its log kept to a bound, and gone for certain, with
-// everything that it started. It has a process group of its own, which is killed when the program ends, when this
-// process exits, and (where the machine has setpriv) by a guardian when this process is killed. What is said on its
-// pipes and what an exit code means is for the endpoint types that use it.
+// Supervises one external program: starts it without a shell, limits its log, and ensures that it and its descendants
+// terminate. The program runs in a dedicated process group, which is killed when the program ends, when this process
+// exits, and (where setpriv is available) by a guardian shell when this process is killed. The endpoint types interpret
+// its pipes and exit codes.
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -9,47 +9,46 @@ import type { Readable, Writable } from 'node:stream';
 import { findSetpriv } from './setpriv.ts';
 
 export interface ProgramInit {
-  /** Program and arguments; a relative path of the program counts from `folder`. */
+  /** Program and arguments. A relative program path is resolved against `folder`. */
   readonly command: readonly string[];
-  /** Added to what the program inherits. */
+  /** Variables added to the inherited environment. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Working folder. */
+  /** Working directory. */
   readonly folder: string;
-  /** Where what it prints on stderr goes; the file is made with its first byte. */
+  /** File for the program's stderr, created on the first output. */
   readonly logPath: string;
   readonly logBytesMax: number;
 }
 
-/** `code` is null when a signal ended it or it never ran; a guardian reports a signal as code 128 + its number. */
+/** `code` is null if the program was killed by a signal or never ran. A guardian reports a signal as 128 plus its number. */
 export interface ProgramEnd {
   readonly isStarted: boolean;
   readonly code: number | null;
-  /** For people: 'exit code 3', 'signal SIGKILL', or why it was not started. */
+  /** For display: 'exit code 3', 'signal SIGKILL', or the reason why it did not start. */
   readonly how: string;
 }
 
 export interface Program {
   readonly stdin: Writable;
-  /** Must be read or resumed, or the program stops when the pipe is full. */
+  /** Must be read or resumed, or the program blocks when the pipe is full. */
   readonly stdout: Readable;
-  /** It is already being read into the log. */
+  /** Already being copied to the log. */
   readonly stderr: Readable;
   /** Kills the whole process group. */
   readonly kill: () => void;
-  /** Resolves, and never rejects, when it is gone and what it said has been read. */
+  /** Resolves once the program has ended and its output has been read. Never rejects. */
   readonly ended: Promise<ProgramEnd>;
 }
 
 /**
- * A parent-death signal reaches one process only, so it goes to a shell that does nothing but wait and, when it comes,
- * kills the whole group. The program gets the shell's stdin by hand, because what a shell starts in the background
- * would get none.
+ * A parent-death signal reaches only one process, so it goes to a shell that just waits and then kills the whole group.
+ * The shell passes its stdin explicitly, because a background command would otherwise get none.
  */
 const GUARDIAN = 'trap "kill -9 0" TERM; exec 3<&0 </dev/null; "$@" <&3 3<&- & exec 3<&-; wait $!';
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
-/** Process groups to kill when this process exits, however it comes to that. */
+/** Process groups to kill when this process exits for any reason. */
 const running = new Set<Child>();
 let isExitWatched = false;
 
@@ -61,7 +60,7 @@ function watchExit(): void {
   });
 }
 
-/** The command with the parent-death signal and the environment in front. */
+/** Returns the command, prefixed to set the parent-death signal and the environment. */
 function argvOf({ command, environment = {} }: ProgramInit): string[] {
   const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const setpriv = findSetpriv();
@@ -78,7 +77,7 @@ export function startProgram(init: ProgramInit): Program {
   watchExit();
   running.add(child);
   keepLog(child, init.logPath, init.logBytesMax);
-  // A program that went away is told by its end; writing to it in the meantime is no event of its own.
+  // Ignore write errors. `ended` reports that the program is gone.
   child.stdin.on('error', () => {});
   const ended = new Promise<ProgramEnd>((resolve) => {
     const end = (isStarted: boolean, code: number | null, how: string): void => {
@@ -88,9 +87,9 @@ export function startProgram(init: ProgramInit): Program {
     child.once('error', (error) => {
       if (child.pid === undefined) end(false, null, error.message);
     });
-    // Children that it left behind would hold its output open.
+    // Leftover descendants would keep its output pipes open.
     child.once('exit', () => killGroup(child));
-    // 'close' and not 'exit': what it said last is read first.
+    // Use 'close' instead of 'exit', so that its last output is read first.
     child.once('close', (code, signal) => end(true, code, signal === null ? `exit code ${code}` : `signal ${signal}`));
   });
   return { stdin: child.stdin, stdout: child.stdout, stderr: child.stderr, kill: () => killGroup(child), ended };
@@ -101,11 +100,11 @@ function killGroup(child: Child): void {
   try {
     process.kill(-child.pid, 'SIGKILL');
   } catch {
-    // The group is gone already.
+    // The group has already exited.
   }
 }
 
-/** stderr into a file, the first bytes of it: the cause of a crash stands at its beginning or is repeated. */
+/** Copies the first `bytesMax` bytes of stderr to a file. The cause of a crash appears early or is repeated. */
 function keepLog(child: Child, path: string, bytesMax: number): void {
   let fd: number | null = null;
   let written = 0;

@@ -1,25 +1,26 @@
-// What a person's SIPp scenario (XML) needs beside itself, and what would keep SIPp from reading it. SIPp's own parser
-// takes more than XML allows (a bare & or < in a regular expression), so this one looks for no more than it needs.
+// Scans a user's SIPp scenario (XML) for the files that it needs and for encodings that SIPp cannot read. SIPp accepts
+// input that is not well-formed XML (a bare & or < in a regular expression), so this module uses patterns instead of a
+// parser.
 
 import { dirname, isAbsolute, join } from 'node:path';
 import { decodeText, withLineFeeds } from '../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 
 const PLAYED = /\b(?:play_pcap_(?:audio|video|image)|rtp_stream)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
-/** `rtp_stream` also steers, and makes patterns of its own. */
+/** `rtp_stream` values that are commands or generated patterns, not files. */
 const NO_FILE = /^(pause|resume|[av]pattern|$)/;
 
-/** The first message; what comes before it, such as <nop> and <pause>, tells nothing. */
+/** The first message. Preceding elements, such as <nop> and <pause>, are irrelevant. */
 const FIRST_MESSAGE = /<(?:send|recv|sendCmd|recvCmd)\b[^>]*>/;
 /** `[field2]`, and `[field2 file="other.csv"]`, which names its file. */
 const FIELD = /\[field(\d+)(\s[^\]]*\bfile\s*=)?/g;
 
 export interface ScenarioNeeds {
-  /** Paths of media that it plays, as they stand in it. */
+  /** Paths of the media files that the scenario plays, as written. */
   readonly media: readonly string[];
-  /** It begins with a request of somebody else. */
+  /** Whether the scenario starts by receiving a request (a server scenario). */
   readonly isWaiting: boolean;
-  /** Fields that it takes of the first injection file. */
+  /** Number of fields that it reads from the first injection file. */
   readonly fields: number;
 }
 
@@ -27,7 +28,7 @@ export function needsOf(bytes: Uint8Array): Result<ScenarioNeeds> {
   const decoded = decodeText(bytes);
   if (!decoded.ok) return decoded;
   const text = decoded.value.text.replace(/<!--.*?-->/gs, '');
-  if (!text.includes('<scenario')) return fail({ code: 'QUILT_SIPP_XML', message: 'holds no <scenario>' });
+  if (!text.includes('<scenario')) return fail({ code: 'QUILT_SIPP_XML', message: 'contains no <scenario> element' });
   const paths = [...text.matchAll(PLAYED)].map(([, one, other]) => (one ?? other ?? '').split(',')[0] as string);
   const own = [...text.matchAll(FIELD)].filter(([, , file]) => file === undefined);
   return ok({
@@ -38,8 +39,8 @@ export function needsOf(bytes: Uint8Array): Result<ScenarioNeeds> {
 }
 
 /**
- * The bytes as SIPp takes them, or null when they are so already: it knows neither byte order marks nor UTF-16, and makes
- * one line of those that end with a lone CR.
+ * Converts a scenario to text that SIPp can read, or returns null if no conversion is needed. SIPp supports neither
+ * byte order marks nor UTF-16, and does not treat a lone CR as a line ending.
  */
 export function plainXml(bytes: Uint8Array): string | null {
   const isMarked = (bytes[0] === 0xef && bytes[1] === 0xbb) || bytes[0] === 0xff || bytes[0] === 0xfe || bytes[0] === 0 || bytes[1] === 0;
@@ -53,12 +54,15 @@ export interface FileFacts {
   readonly read: (path: string) => Result<Uint8Array>;
 }
 
-/** What the scenario in the file `path` plays travels with it; `key`: where the file is named. */
+/**
+ * Checks that the media files played by the scenario at `path` exist, so that they can be bundled. `key` is the
+ * scenario key that names the file.
+ */
 export function mediaProblems(path: string, facts: FileFacts, key: string): Problem[] {
   const bytes = facts.read(path);
   const needs = bytes.ok ? needsOf(bytes.value) : bytes;
   if (!needs.ok) return needs.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key }));
   const missing = needs.value.media.filter((played) => !isAbsolute(played) && !facts.fileExists(join(dirname(path), played)));
-  const hint = 'its paths are relative to the XML file';
-  return missing.map((played) => ({ code: 'QUILT_SIPP_FILE', message: `${path} plays ${played}, which is not there`, hint, key }));
+  const hint = 'media paths are relative to the XML file';
+  return missing.map((played) => ({ code: 'QUILT_SIPP_FILE', message: `${path} plays ${played}, which does not exist`, hint, key }));
 }

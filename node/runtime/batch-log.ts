@@ -1,6 +1,6 @@
-// A replica's batch log: one append-only file of records, each with a length, a CRC-32 and an encoded batch. Opening it
-// replays the records and cuts off everything from the first damaged one, such as the torn tail that a crash leaves.
-// Other replicas and the nodes' spools supply what was cut off.
+// A replica's batch log: one append-only file of records, each with a length, a CRC-32 and an encoded batch. Opening
+// the log replays it and truncates it at the first damaged record, such as the torn tail after a crash. Other replicas
+// and the nodes' spools supply the truncated data again.
 
 import { closeSync, constants, fdatasync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -11,13 +11,13 @@ import type { Batch, Origin } from '../delivery/messages.ts';
 import { decodeBatch, encodeBatch } from '../wire/delivery-codec.ts';
 
 const HEADER_BYTES = 8;
-/** Larger than any batch. A damaged length must not be allocated. */
+/** Larger than any batch. Prevents allocating for a corrupt length. */
 const RECORD_BYTES_MAX = 8 * 1024 * 1024;
 
 export interface BatchLog {
-  /** Resolves when the batches are on disk, after one sync. Only one append may be under way. */
+  /** Resolves when the batches are on disk, after one sync. Only one append may be in progress. */
   append(batches: readonly Batch[]): Promise<void>;
-  /** The encoded batches `first` to `last` of `origin`, which must be in the log. */
+  /** Returns the encoded batches `first` to `last` of `origin`, which must be in the log. */
   read(origin: Origin, first: number, last: number): Uint8Array[];
   close(): void;
 }
@@ -29,7 +29,7 @@ function readAt(fd: number, position: number, length: number): Buffer {
   return bytes.subarray(0, readSync(fd, bytes, 0, length, position));
 }
 
-/** Returns null where the file ends or is damaged. */
+/** Returns null at the end of the file or at a damaged record. */
 function readRecord(fd: number, position: number): Uint8Array | null {
   const header = readAt(fd, position, HEADER_BYTES);
   if (header.length < HEADER_BYTES || header.readUInt32BE(0) > RECORD_BYTES_MAX) return null;
@@ -70,7 +70,7 @@ export function openBatchLog(path: string, replay: (batch: Batch) => void): Batc
   }
   if (fstatSync(fd).size > 0) {
     ftruncateSync(fd, sizeBytes);
-    // A killed process may have written records without syncing them, and this one acknowledges them.
+    // A killed process may have left unsynced records, which this process is about to acknowledge.
     fsyncSync(fd);
   }
 

@@ -1,8 +1,8 @@
-// Content-addressed bulk of one node: scenario bundles, kept in its data folder and served to peers by the mesh's
-// 'blob' request, which carries the hash and where to go on. They travel piece by piece and from disk to disk: a table
-// of a million users takes neither a node's memory nor its time for anything else. What a peer answers is believed only
-// when it hashes to what was asked for, so any peer will do. A node uploads a large blob to a few peers at a time and
-// tells the others that it is busy, so they take it from neighbors and the number of sources multiplies.
+// A node's content-addressed blob store for scenario bundles, kept in its data folder and served to peers over the
+// mesh's 'blob' protocol. Blobs are streamed from disk to disk in chunks, so a large data table neither fills memory
+// nor blocks the event loop, and they are verified by hash, so any peer can be a source. A node uploads a large blob to
+// a few peers at a time and reports busy to the rest, which then fetch from their neighbors, so the number of sources
+// multiplies.
 
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync, writeSync } from 'node:fs';
@@ -12,34 +12,34 @@ import type { NodeId } from '../core/messages.ts';
 import { BUNDLE_BYTES_MAX, hashOf, readBytes } from './bundle.ts';
 
 export interface Blobs {
-  /** Keeps the bytes and answers their hash. */
+  /** Stores the bytes and returns their hash. */
   put(bytes: Uint8Array): string;
   get(hash: string): Uint8Array | undefined;
-  /** From this node or else from the first of `peers` that has it. QUILT_BLOB_BUSY among the problems: ask again later. */
+  /** Returns the blob from this node, or from the first of `peers` that has it. If the problems include QUILT_BLOB_BUSY, retry later. */
   fetch(hash: string, peers: readonly NodeId[]): Promise<Result<Uint8Array>>;
-  /** Answers a peer's request; throws (which refuses it) when the blob is not here. */
+  /** Serves a peer's request. Throws, which rejects the request, if the blob is not stored here. */
   serve(from: NodeId, request: Uint8Array): Uint8Array;
 }
 
 type BlobRequest = (peer: NodeId, request: Uint8Array) => Promise<Result<Uint8Array>>;
 
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
-/** The hash, and from which byte on. An empty answer for byte 0 means that the peer is busy. */
+/** A request is a hash and a byte offset. An empty response at offset 0 means that the peer is busy. */
 const REQUEST_PATTERN = /^([0-9a-f]{64}) (\d{1,12})$/;
-/** Encrypting a piece keeps the peer's loop for some 20 ms; smaller ones wait for more round trips. */
+/** Encrypting a chunk blocks the peer's event loop for about 20 ms. Smaller chunks would need more round trips. */
 export const PIECE_BYTES = 2 * 1024 * 1024;
 
-/** Smaller blobs go to everybody at once: asking around would take longer than sending them. */
+/** Blobs up to this size are served without a concurrency limit, because finding another source would take longer than sending them. */
 const SMALL_BYTES_MAX = 64 * 1024;
 const UPLOADS_MAX = 4;
-/** An upload holds its slot this long after a request for a piece that is not the last, and after the last. */
+/** How long an upload holds its slot after a chunk request. LAST_SLOT_MS applies after the last chunk. */
 const SLOT_MS = 10_000;
 const LAST_SLOT_MS = 500;
 /** After this many uploads a peer's first request is declined even with a free slot, so that it tries its neighbors. */
 const UPLOADS_UNQUESTIONED = 8;
 const DECLINED_MAX = 8192;
 
-/** Returns whether the peer gets the piece now. */
+/** Returns a function that decides whether a peer gets its chunk now. */
 function createUploadSlots(nowMs: () => number): (peer: NodeId, isFirst: boolean, isLast: boolean) => boolean {
   const heldUntilMs = new Map<NodeId, number>();
   const declined = new Set<NodeId>();
@@ -59,7 +59,7 @@ function createUploadSlots(nowMs: () => number): (peer: NodeId, isFirst: boolean
   };
 }
 
-/** Of the node with that data folder. */
+/** Returns the blob folder within a node's data folder. */
 export const blobsFolderOf = (dataFolder: string): string => join(dataFolder, 'blobs');
 
 export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () => number): Blobs {
@@ -80,13 +80,13 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
     const path = join(folder, hash);
     if (!HASH_PATTERN.test(hash) || !existsSync(path)) return undefined;
     const bytes = readBytes(path);
-    // A file that a full disk cut short must not be served, nor be run.
+    // A file that was truncated by a full disk must not be served or run.
     return hashOf(bytes) === hash ? bytes : undefined;
   };
 
   const ask = (peer: NodeId, words: string): Promise<Result<Uint8Array>> => requestBlob(peer, new TextEncoder().encode(words));
 
-  /** Null: it is in the folder. */
+  /** Returns null once the blob is stored, otherwise the problems. */
   const fetchFrom = async (peer: NodeId, hash: string): Promise<readonly Problem[] | null> => {
     const path = join(folder, hash);
     const part = `${path}.part`;
@@ -102,7 +102,8 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
         size += piece.value.byteLength;
         if (piece.value.byteLength < PIECE_BYTES) break;
       }
-      if (digest.digest('hex') !== hash) return [{ code: 'QUILT_BLOB_MISMATCH', message: `what ${peer} sent is not ${hash}` }];
+      if (digest.digest('hex') !== hash)
+        return [{ code: 'QUILT_BLOB_MISMATCH', message: `the data from ${peer} does not match the hash ${hash}` }];
       renameSync(part, path);
       return null;
     } finally {
@@ -115,7 +116,7 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
     put,
     get,
     async fetch(hash, peers) {
-      if (!HASH_PATTERN.test(hash)) return fail({ code: 'QUILT_BLOB_MISSING', message: 'the bundle has no proper hash' });
+      if (!HASH_PATTERN.test(hash)) return fail({ code: 'QUILT_BLOB_MISSING', message: 'the bundle hash is invalid' });
       const local = get(hash);
       if (local !== undefined) return ok(local);
       const problems: Problem[] = [];

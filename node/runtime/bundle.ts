@@ -1,7 +1,7 @@
-// The scenario bundle: everything a node needs to expand and run a scenario, in one content-addressed blob, so that
-// `join` on another machine needs no files. Encoded as dag-cbor, whose canonical form makes equal bundles equal bytes;
-// addressed by sha-256. Data and script files keep their paths relative to the scenario; a path that leaves its folder
-// is refused, on packing as on unpacking, because a bundle comes from another machine.
+// Packs and unpacks the scenario bundle: one blob with everything that a node needs to run a scenario, so that `join`
+// on another machine needs no files. It is encoded as DAG-CBOR, whose canonical form gives equal bytes for equal
+// bundles, and addressed by SHA-256. Files keep their paths relative to the scenario. A path that escapes that folder
+// is rejected both when packing and when unpacking, because bundles come from other machines.
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -13,40 +13,40 @@ export interface Bundle {
   readonly scenarioFile: string;
   readonly scenarioText: string;
   readonly variables: Readonly<Record<string, string>>;
-  /** Tags of the run (--tag): whoever coordinates at the end writes them into the summary. */
+  /** Tags of the run (--tag). The final coordinator writes them to the summary. */
   readonly tags: Readonly<Record<string, string>>;
   readonly files: readonly BundleFile[];
 }
 export interface BundleFile {
-  /** Relative to the scenario's folder, forward slashes. */
+  /** Relative to the scenario's folder, with forward slashes. */
   readonly path: string;
   readonly bytes: Uint8Array;
   /** Whether the owner may execute it (scripts of exec endpoints). */
   readonly executable: boolean;
 }
 
-/** Every node holds and every joiner fetches this much; the mesh answers requests of at most 64 MiB. */
+/** Every node stores the bundle and every joiner fetches it. The mesh limits a response to 64 MiB. */
 export const BUNDLE_BYTES_MAX = 48 * 1024 * 1024;
 export const BUNDLE_FILES_MAX = 1_000;
 
 export const hashOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-/** Normalised relative path with forward slashes, or undefined when it points outside. */
+/** Returns the normalized relative path with forward slashes, or undefined if it escapes the folder. */
 function insidePath(path: string): string | undefined {
   const normal = normalize(path).split(sep).join('/');
   if (normal === '' || normal === '.' || isAbsolute(normal) || normal === '..' || normal.startsWith('../')) return undefined;
   return normal;
 }
 
-/** What packBundle reads from disk. */
+/** The inputs of packBundle. */
 export interface PackInit {
   readonly scenarioPath: string;
   readonly scenarioText: string;
   readonly variables: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
-  /** The files that the scenario names, as it names them. */
+  /** The files that the scenario references, as written. */
   readonly paths: readonly string[];
-  /** Names below `extras/` that come with the program. */
+  /** Folders below `extras/` that ship with the program and are therefore not bundled. */
   readonly extras?: readonly string[];
 }
 
@@ -58,7 +58,7 @@ export function packBundle({ scenarioPath, scenarioText, variables, tags, paths,
   for (const path of paths) {
     const inside = insidePath(path);
     if (inside === undefined) {
-      const hint = 'Files travel to the other nodes with the scenario: put it beside the scenario file or in a folder below it.';
+      const hint = 'Files are sent to the other nodes with the scenario: put the file next to the scenario or in a subfolder.';
       problems.push({ code: 'QUILT_BUNDLE_OUTSIDE', message: `${path} is outside the scenario's folder`, hint, file: scenarioPath });
       continue;
     }
@@ -77,7 +77,7 @@ export function packBundle({ scenarioPath, scenarioText, variables, tags, paths,
     }
   }
   if (sizeBytes > BUNDLE_BYTES_MAX || files.size >= BUNDLE_FILES_MAX) {
-    const message = `the scenario with its files is larger than ${BUNDLE_BYTES_MAX} bytes or ${BUNDLE_FILES_MAX} files`;
+    const message = `the scenario and its files exceed ${BUNDLE_BYTES_MAX} bytes or ${BUNDLE_FILES_MAX} files`;
     problems.push({
       code: 'QUILT_BUNDLE_SIZE',
       message,
@@ -90,13 +90,13 @@ export function packBundle({ scenarioPath, scenarioText, variables, tags, paths,
   return ok({ scenarioFile: basename(scenarioPath), scenarioText, variables, tags, files: sorted });
 }
 
-/** As decoding gives them: a plain array, without a copy. */
+/** Reads a file as a plain Uint8Array, the type that decoding returns, without copying. */
 export function readBytes(path: string): Uint8Array {
   const { buffer, byteOffset, byteLength } = readFileSync(path);
   return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
-/** The decoder copies bytes by slice(): of a table that every node has, a second copy is one too many. */
+/** Makes slice() return a view. The decoder would otherwise make a second copy of every data file. */
 class Views extends Uint8Array<ArrayBuffer> {
   override slice(start?: number, end?: number): Uint8Array<ArrayBuffer> {
     return new Uint8Array(this.buffer, this.byteOffset + (start ?? 0), (end ?? this.length) - (start ?? 0));
@@ -108,10 +108,7 @@ export const encodeBundle = (bundle: Bundle): Uint8Array => encode(bundle);
 const isTexts = (value: unknown): value is Record<string, string> =>
   typeof value === 'object' && value !== null && Object.values(value).every((each) => typeof each === 'string');
 
-/**
- * The bundle in these bytes; their hash was checked before, so anything odd here was made by whoever signed the
- * manifest.
- */
+/** Decodes and validates a bundle. The caller has verified its hash, so any invalid content comes from the signer of the manifest. */
 export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   const refused = (why: string) => fail({ code: 'QUILT_BUNDLE_BAD', message: `the scenario bundle is not usable: ${why}` });
   let value: Partial<Bundle>;
@@ -122,22 +119,19 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   }
   const { scenarioFile, scenarioText, variables, tags, files } = value ?? {};
   if (typeof scenarioFile !== 'string' || basename(scenarioFile) !== scenarioFile || insidePath(scenarioFile) === undefined) {
-    return refused('its file name is no file name');
+    return refused('its scenario file name is invalid');
   }
-  if (typeof scenarioText !== 'string' || !Array.isArray(files)) return refused('a part is missing');
-  if (!isTexts(variables) || !isTexts(tags)) return refused('a variable or tag is not text');
+  if (typeof scenarioText !== 'string' || !Array.isArray(files)) return refused('a required field is missing');
+  if (!isTexts(variables) || !isTexts(tags)) return refused('a variable or tag is not a string');
   for (const file of files) {
     if (typeof file?.path !== 'string' || insidePath(file.path) !== file.path || !(file.bytes instanceof Uint8Array)) {
-      return refused('a file in it has no proper path or content');
+      return refused('one of its files has an invalid path or content');
     }
   }
   return ok({ scenarioFile, scenarioText, variables, tags, files });
 }
 
-/**
- * Writes the bundle's files below `parentFolder` and answers their folder. Done before or half done: both end in the
- * same files.
- */
+/** Writes the bundle's files below `parentFolder` and returns their folder. Idempotent, even after an interrupted attempt. */
 export function unpackBundle(bundle: Bundle, hash: string, parentFolder: string): string {
   const folder = join(parentFolder, hash.slice(0, 16));
   if (existsSync(folder)) return folder;

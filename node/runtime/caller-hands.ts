@@ -1,6 +1,6 @@
-// Carries out faults on the callers' side of one node. It decides whether the scenario has anybody whom a fault can touch,
-// and hands it to the workers ahead of its time. They begin and end it by their own clock, which is this machine's too, so
-// nothing lasts longer because this process hangs. Nothing of it outlives a worker, and so nothing can be stuck.
+// Executes client-side faults on one node. It checks that the scenario has groups that the fault can affect, and passes
+// the fault to the workers in advance. The workers start and end it on their own timers, so a hang in this process
+// cannot prolong it. Its effects end with the worker, so it can never be stuck.
 
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { Hands } from '../goblin/hands.ts';
@@ -14,7 +14,7 @@ import type { WorkerPool } from './workers.ts';
 
 export interface CallerHandsInit {
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
-  /** Null while this node has none. */
+  /** Returns null while this node has no worker pool. */
   readonly pool: () => Pick<WorkerPool, 'trouble' | 'relieve'> | null;
   readonly scenario: () => ValidScenario | null;
 }
@@ -41,7 +41,7 @@ export function createCallerHands({ clock, pool, scenario }: CallerHandsInit): H
     if (!tasks.has(id)) return;
     if (!trouble.ok) return end(id, { is: 'refused', why: whyNot(trouble) });
     const workers = pool();
-    if (workers === null) return end(id, { is: 'refused', why: 'this node carries no load' });
+    if (workers === null) return end(id, { is: 'refused', why: 'this node generates no load' });
     const atMs = Math.max(dueMs, clock.nowMs());
     const untilMs = Math.max(atMs, dueMs + fault.forMs);
     workers.trouble({ ...trouble.value, id, seed, atMs, untilMs });
@@ -70,19 +70,20 @@ export function createCallerHands({ clock, pool, scenario }: CallerHandsInit): H
       void begin(task, held);
     },
     heal,
-    // Without the coordinator's answers the workers stop their endpoints (P3), and there is nobody left to trouble.
+    // Nothing to renew: without a lease, the workers stop their endpoints (P3), which ends the fault too.
     renew: () => {},
     async close() {
-      for (const id of [...tasks.keys()]) heal(id, 'the node ends');
+      for (const id of [...tasks.keys()]) heal(id, 'the node is shutting down');
     },
   };
 }
 
-/** With the names of all groups that it touches. */
+/** Resolves a fault to a client fault that lists all affected groups. */
 async function troubleOf(fault: Fault, scenario: ValidScenario | null): Promise<Result<Trouble>> {
   const refuse = (message: string): Result<Trouble> => fail({ code: 'QUILT_FAULT_REFUSED', message });
   const type = (await loadFaultTypes()).get(fault.type);
-  if (type?.actor !== 'callers') return refuse(`this node has no fault type '${fault.type}' for callers: use one release on all nodes`);
+  if (type?.actor !== 'callers')
+    return refuse(`this node has no client-side fault type '${fault.type}': use the same release on all nodes`);
   const options = type.options.safeParse(fault.options);
   if (!options.success) return refuse(`${fault.type}: ${options.error.issues[0]?.message}`);
   if (scenario === null) return refuse('this node has no scenario yet');

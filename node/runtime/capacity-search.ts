@@ -1,6 +1,7 @@
-// The search of `size`, in the statistics host of its seed: windows become the seconds of the search machine
-// (report/size/search.ts), and the machine's loads become scale orders, which the command signs and gives. Several
-// endpoint types are weighed after the search (report/size/weighing.ts).
+// Runs the capacity search of `size` in the statistics host of its seed. It feeds windows to the search state machine
+// (report/size/search.ts) as per-second samples, and turns the requested loads into scale commands, which the CLI signs
+// and submits. If there are several endpoint types, their relative costs are measured after the search
+// (report/size/weighing.ts).
 
 import type { NodeId } from '../core/messages.ts';
 import type { ScaleOrder } from '../plan/plan-types.ts';
@@ -15,44 +16,47 @@ export interface SearchPlan {
   readonly criteria: Criteria;
   readonly reading: Reading;
   readonly groups: readonly (WeighedGroup & { readonly name: string })[];
-  /** How long users take to come after a step up. */
+  /** Ramp-up time after a step up. */
   readonly rampMs: number;
   readonly lengthMs: number;
 }
 
-/** What the search needs to know of a running swarm. */
+/** The state of a running swarm that the search needs. */
 export interface SearchedSwarm {
   readonly t0SwarmMs: number;
-  /** The nodes that carry load. */
+  /** The nodes that generate load. */
   readonly carriers: ReadonlySet<NodeId>;
   readonly hasLostCarrier: boolean;
-  /** Of all scale orders in the log. */
+  /** Total number of scale commands in the log. */
   readonly scaleCount: number;
 }
 
 export interface SearchProgress {
-  /** The orders that are new since the previous look. */
+  /** The scale commands issued since the previous poll. */
   readonly orders: readonly ScaleOrder[];
   readonly steps: readonly Step[];
-  /** Of the search alone. */
+  /** The outcome of the search phase alone. */
   readonly searchEnding: Ending | null;
   readonly isWeighing: boolean;
   readonly split: Split | null;
-  /** Of search and weighing together. */
+  /** The outcome of the search and the cost measurement together. */
   readonly ending: Ending | null;
 }
 
-/** Every node must have heard of an order before it takes effect. */
+/** Every node must receive a command before it takes effect. */
 const AHEAD_MS = 1500;
-/** Users who all come in one moment go on asking in one moment. A prime, so that no round think time joins the batches. */
+/**
+ * Users that all start together would keep sending in lockstep, so they start in batches. The count is prime, so that
+ * no round think time realigns the batches.
+ */
 const BATCHES = 13;
-/** A second is closed without the windows that are later than this. */
+/** A second is closed without windows that are later than this. */
 const LAG_MS_MAX = 8000;
 
 export const hasSeveralTypes = ({ groups }: SearchPlan): boolean =>
   new Set(groups.filter(({ share }) => share > 0).map(({ type }) => type)).size > 1;
 
-/** Loads as scale orders. */
+/** Translates target loads into scale commands. */
 function createSteering({ groups: planned, rules, rampMs }: SearchPlan, give: (scale: ScaleOrder) => void) {
   let ordered = rules.from;
   let count = 0;
@@ -105,7 +109,7 @@ export class CapacitySearch {
     this.#hasNews = true;
   }
 
-  /** Takes the seconds that are complete. Null when no window has come since the previous look. */
+  /** Processes the seconds that are complete. Returns null if no window has arrived since the previous poll. */
   look({ t0SwarmMs, carriers, hasLostCarrier, scaleCount }: SearchedSwarm, nowSwarmMs: number): SearchProgress | null {
     if (!this.#hasNews) return null;
     this.#hasNews = false;
@@ -117,7 +121,7 @@ export class CapacitySearch {
       order: (load) => this.#steering.order(load, sinceT0Ms),
       raise: (type, load) => this.#steering.raise(type, load, sinceT0Ms),
     };
-    // In these cases the load is no longer the one that was ordered here.
+    // In these cases, the actual load no longer matches the load that the search requested.
     if (hasLostCarrier) this.#ending = 'swarm-failed';
     else if (scaleCount > this.#steering.count()) this.#ending = 'interrupted';
     else if (sinceT0Ms >= lengthMs) this.#ending = 'out-of-time';

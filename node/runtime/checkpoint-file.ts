@@ -1,8 +1,11 @@
-// A fold (report/run-fold.ts) as a file beside windows.bin, with the bytes of it that it stands for. It is a cache for the
-// very program that wrote it, so its form promises nothing: a line that names form and program, sections, and a CRC-32
-// of all. A section is the length of a state, that state as V8 serializes it, and its byte arrays. These, encoded histograms,
-// are most of the file. They are never changed, so they can be written while the fold goes on, and are not copied when they
-// are read. Each point of the timeline is a section after the first: all in one take many seconds, without a break.
+// Reads and writes a checkpoint: the aggregated state of a run (report/run-fold.ts), stored next to windows.bin with
+// the number of bytes that it covers. It is a cache for the exact program version that wrote it, so the format has no
+// compatibility guarantee.
+//
+// The file has a header line with the format and program version, a sequence of sections, and a CRC-32. Each section is
+// a length, a V8-serialized state, and that state's byte arrays. These encoded histograms make up most of the file;
+// they are immutable, so they can be written while aggregation continues and read without copying. Each timeline point
+// has its own section, because serializing all together would block for many seconds.
 
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
@@ -14,7 +17,7 @@ import { fail, ok, type Result } from '../base/errors.ts';
 import type { KeptFold } from '../report/run-fold.ts';
 import type { Point } from '../report/timeline.ts';
 
-// Documented by Node, and missing from its types.
+// Documented by Node.js, but missing from its type declarations.
 declare module 'v8' {
   interface DefaultSerializer {
     _writeHostObject(view: ArrayBufferView): void;
@@ -24,25 +27,25 @@ declare module 'v8' {
   }
 }
 
-/** Raise it when a fold changes its shape: a program that runs from its sources has no hash that would tell. */
+/** Increment this when the aggregated state changes shape. A program that runs from sources has no build hash to detect that. */
 const CHECKPOINT_VERSION = 2;
-/** Fewer are folded in a few seconds, and get no checkpoint. */
+/** Fewer windows are aggregated in a few seconds and need no checkpoint. */
 export const CHECKPOINT_WINDOWS_MIN = 20_000;
 
 const WORD_BYTES = 4;
-/** Summed and written in one turn of the event loop. */
+/** Bytes checksummed and written per event loop iteration. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 const SAMPLES = 64;
 const SAMPLE_BYTES = 4096;
 
 export interface Checkpoint {
   readonly fold: KeptFold;
-  /** From the start of windows.bin. */
+  /** Number of bytes covered, from the start of windows.bin. */
   readonly coveredBytes: number;
   readonly fingerprint: string;
 }
 
-/** Of samples spread over the first `bytes`, both ends among them: it tells another file, not every changed byte. */
+/** Hashes samples spread over the first `bytes`, including both ends. Detects a different file, but not every changed byte. */
 export function fingerprintOf(path: string, bytes: number): string {
   const hash = createHash('sha256');
   const sample = Buffer.alloc(Math.min(bytes, SAMPLE_BYTES));
@@ -137,15 +140,15 @@ function* piecesOf(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
   if (bytes > 0) yield Buffer.concat(waiting);
 }
 
-/** Throws before the disk is full: that would end a run, even if it were for a moment only. */
+/** Throws before the disk fills up, because even a briefly full disk would end the run. */
 async function* contentOf(parts: Iterable<Uint8Array>, folder: string): AsyncGenerator<Uint8Array> {
   const { blocks, bavail, bsize } = await statfs(folder);
   let sum = 0;
   let bytes = 0;
   for (const piece of piecesOf(parts)) {
     bytes += piece.length;
-    // Some file systems tell no size.
-    if (blocks > 0 && bytes > (bavail * bsize) / 2) throw new Error('it would take more than half of the room that is left on the disk');
+    // Some file systems report no size.
+    if (blocks > 0 && bytes > (bavail * bsize) / 2) throw new Error('it would use more than half of the free disk space');
     sum = crc32(piece, sum);
     yield piece;
   }
@@ -153,8 +156,8 @@ async function* contentOf(parts: Iterable<Uint8Array>, folder: string): AsyncGen
 }
 
 /**
- * The file is replaced whole or not at all. The state of a fold that `isGoingOn` is taken before the call returns; any
- * other is taken piece by piece, and must not change until it is written.
+ * Replaces the file atomically. If `isGoingOn`, the state is captured synchronously. Otherwise it is serialized
+ * incrementally, and must not change until the write completes.
  */
 export async function writeCheckpoint(path: string, program: string, checkpoint: Checkpoint, { isGoingOn = false } = {}): Promise<void> {
   const parts = partsOf(program, checkpoint);
@@ -175,7 +178,7 @@ export function readCheckpoint(path: string, program: string): Result<Checkpoint
     const body = file.subarray(0, -WORD_BYTES);
     if (!word(crc32(body)).equals(file.subarray(body.length))) return unusable('it is damaged');
     const line = firstLine(program);
-    if (!line.equals(body.subarray(0, line.length))) return unusable('another version of the program wrote it');
+    if (!line.equals(body.subarray(0, line.length))) return unusable('it was written by another version of the program');
     const [checkpoint, ...points] = [...sectionsIn(body.subarray(line.length))] as [Checkpoint, ...[number, Point][]];
     checkpoint.fold.aggregate.timeline.points = new Map(points);
     return ok(checkpoint);

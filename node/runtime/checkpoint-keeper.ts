@@ -1,6 +1,6 @@
-// The coordinator has folded every window once, and `report` should not have to do it again. So for a run that is planned
-// large, this gathers the rest of what a report needs (report/run-fold.ts) and writes it all as a checkpoint: now and
-// then, for the case that the coordinator dies, and at the end. Whatever goes wrong here costs the checkpoint, never the run.
+// Writes checkpoints on the coordinator, so that `report` does not have to aggregate every window again. For a run that
+// is planned to be large, it collects the remaining state that a report needs (report/run-fold.ts), and writes it
+// periodically, in case the coordinator fails, and at the end. A failure here loses only the checkpoint, never the run.
 
 import { statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -19,29 +19,32 @@ export interface CheckpointKeeperInit {
   readonly log: Pick<RuntimeLog, 'info' | 'warn'>;
   readonly runFolder: Pick<RunFolder, 'path' | 'flush'>;
   readonly version: string;
-  /** Empty as yet. */
+  /** Must still be empty. */
   readonly aggregate: Aggregate;
-  /** Null while the plan is not known. */
+  /** Returns null while the plan is unknown. */
   readonly windowsPlanned: () => number | null;
   readonly windowsMin?: number;
 }
 
-/** Between two checkpoints, in multiples of the least: five minutes of 700 nodes. A report may have to fold so many. */
+/** Windows between two checkpoints, as a multiple of the minimum: five minutes of 700 nodes. A report may have to aggregate this many. */
 const SPACING = 10;
-/** Taking the state stops the statistics host, and it grows. Longer stalls would delay acknowledgements and thresholds. */
+/**
+ * Capturing the state blocks the statistics host, for longer as the run grows. Longer stalls would delay
+ * acknowledgments and thresholds.
+ */
 const STALL_MS_MAX = 750;
-/** A timeline of more takes about that long. It may have five times as many before the first checkpoint is due. */
+/** A larger timeline takes about STALL_MS_MAX to capture. It may have five times as many cells before the first checkpoint is due. */
 const CELLS_MAX = 300_000;
 
 export class CheckpointKeeper {
   readonly #init: CheckpointKeeperInit;
   readonly #windowsMin: number;
   readonly #windowsPath: string;
-  /** Null = there will be no checkpoint. */
+  /** Null if there will be no checkpoint. */
   #fold: RunFold | null;
   #loading: Promise<void> | null = null;
   #tell: OnWindow | null = null;
-  /** For the watchers, until these are loaded. */
+  /** Windows buffered until the watchers are loaded. */
   #waiting: [NodeId, Window][] = [];
   #writing: Promise<void> | null = null;
   #dueAtWindows: number;
@@ -51,17 +54,17 @@ export class CheckpointKeeper {
     this.#windowsMin = init.windowsMin ?? CHECKPOINT_WINDOWS_MIN;
     this.#dueAtWindows = SPACING * this.#windowsMin;
     this.#windowsPath = join(init.runFolder.path, RUN_FILES.windows);
-    // Windows that an earlier process left in the file are not in the aggregate.
+    // Windows that an earlier process left in the file are missing from the aggregate.
     this.#fold = this.#fileBytes() === 0 ? createRunFold(init.aggregate) : null;
   }
 
-  /** Whether many windows may come at once. */
+  /** Returns whether a burst of windows can be added. */
   isReady(): boolean {
     void this.prepare();
     return this.#fold === null || this.#tell !== null;
   }
 
-  /** Decides, if the plan is known. To be waited for before many windows come at once. */
+  /** Decides whether to keep a checkpoint, once the plan is known. Await it before adding a burst of windows. */
   prepare(): Promise<void> | null {
     const fold = this.#fold;
     if (fold === null || this.#loading !== null) return this.#loading;
@@ -76,7 +79,7 @@ export class CheckpointKeeper {
     return this.#loading;
   }
 
-  /** Right after the aggregate has absorbed it. */
+  /** Call immediately after the aggregate has absorbed the window. */
   add(node: NodeId, window: Window): void {
     void this.prepare();
     if (this.#fold === null) return;
@@ -85,7 +88,7 @@ export class CheckpointKeeper {
     else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.giveUp();
   }
 
-  /** Null when it was given up. */
+  /** Returns null if checkpointing was abandoned. */
   async fold(): Promise<RunFold | null> {
     await this.#loading;
     return this.#tell === null ? null : this.#fold;
@@ -95,13 +98,13 @@ export class CheckpointKeeper {
     if (this.#fold !== null) this.#fold.flaws.unreadable += 1;
   }
 
-  /** Also for when the aggregate no longer is the fold of windows.bin. */
+  /** Abandons checkpointing. Also used when the aggregate no longer corresponds to windows.bin. */
   giveUp(): void {
     this.#fold = null;
     this.#waiting = [];
   }
 
-  /** Everything added must have been appended to the run folder. Never rejects. */
+  /** Every added window must already be appended to the run folder. Never rejects. */
   async writeIfDue(): Promise<void> {
     if (this.#fold === null || this.#writing !== null || this.#fold.windows < this.#dueAtWindows) return;
     const { clock, log } = this.#init;
@@ -117,7 +120,7 @@ export class CheckpointKeeper {
     this.#writing = null;
   }
 
-  /** Nothing may be added meanwhile. Never rejects. */
+  /** Writes the final checkpoint. No windows may be added meanwhile. Never rejects. */
   async finish(): Promise<void> {
     await this.#loading;
     await this.#writing;

@@ -1,7 +1,7 @@
-// The clouds that this build has: whatever files lie in bootstrap/clouds (registry-scan.ts). A cloud is loaded only
-// when somebody names it, because the vendors' libraries are large and a node of a swarm never needs one. A file may
-// hold several clouds that differ in profile only (`cloudTypes`); a name that is no file is looked for in the others,
-// one after the other. The bundle knows which file has which names and loads that one alone.
+// Registry of the cloud providers in bootstrap/clouds (see registry-scan.ts). A provider is loaded only on request,
+// because provider SDKs are large and swarm nodes never need them. A file may export several providers that differ only
+// in profile (`cloudTypes`), so a name without a matching file is searched for in the other files. The bundle has a
+// precomputed index and loads only the matching file.
 
 import type { CloudType } from '../../bootstrap/cloud.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
@@ -11,14 +11,14 @@ import { builtCloudFiles, filesOf, load, type ScannedModule, scan } from './regi
 const nameOfFile = (file: string): string => file.replace(/(\/index)?\.ts$/, '');
 
 /**
- * Which clouds each file has; throws when one has none, when it misses the one of its own name, or two have the same.
- * Loads all.
+ * Loads all files and returns the file of each provider. Throws if a file does not export the provider of its name, or
+ * if two files export the same one.
  */
 export async function cloudFiles(): Promise<Readonly<Record<string, string>>> {
   return builtCloudFiles ?? cloudFilesOf(await scan('clouds'));
 }
 
-/** File by the name of the cloud. */
+/** Maps each provider name to its file. */
 export function cloudFilesOf(modules: readonly ScannedModule[]): Readonly<Record<string, string>> {
   const files: Record<string, string> = {};
   for (const scanned of modules) {
@@ -34,19 +34,19 @@ function cloudTypesIn({ file, module }: ScannedModule): readonly CloudType[] {
   const { cloudType, cloudTypes } = module as { cloudType?: CloudType; cloudTypes?: readonly CloudType[] };
   const types = cloudTypes ?? (cloudType === undefined ? [] : [cloudType]);
   if (!types.some(({ name }) => name === nameOfFile(file)))
-    throw new Error(`bootstrap/clouds/${file} exports no cloudType of the name '${nameOfFile(file)}'`);
+    throw new Error(`bootstrap/clouds/${file} exports no cloudType named '${nameOfFile(file)}'`);
   return types;
 }
 
-/** Problem: QUILT_CLOUD_UNKNOWN. A file that exports no cloud of its name is a programmer's error and throws. */
+/** Problem: QUILT_CLOUD_UNKNOWN. A file that does not export the provider of its name is a programming error and throws. */
 export async function loadCloudType(name: string): Promise<Result<CloudType>> {
-  // Only a name that is no file costs the others' loading.
+  // The other files are loaded only if no file has this name.
   const file = filesOf('clouds').find((each) => nameOfFile(each) === name) ?? (await cloudFiles())[name];
   if (file === undefined) {
     const hint = suggestion(name, Object.keys(await cloudFiles()).sort());
-    return fail({ code: 'QUILT_CLOUD_UNKNOWN', message: `'${name}' is no cloud`, hint });
+    return fail({ code: 'QUILT_CLOUD_UNKNOWN', message: `'${name}' is not a known cloud provider`, hint });
   }
   const type = cloudTypesIn({ file, module: await load('clouds', file) }).find((each) => each.name === name);
-  if (type === undefined) throw new Error(`bootstrap/clouds/${file} has no cloud '${name}' any more`);
+  if (type === undefined) throw new Error(`bootstrap/clouds/${file} no longer exports the cloud '${name}'`);
   return ok(type);
 }

@@ -1,6 +1,6 @@
-// Folds the windows that a voter counts into the run's aggregate, and appends them to windows.bin. Every voter does so
-// all the time, so a successor already has the history. Only while its node acts as coordinator does the collector check
-// thresholds and the cost limit once a second; at the end, the coordinator asks it for the report.
+// Adds the windows that a voter counts to the run's aggregate, and appends them to windows.bin. Every voter does this
+// continuously, so a new coordinator already has the history. While its node is the acting coordinator, the collector
+// also checks thresholds and the cost limit once per second, and it writes the report at the end.
 
 import { join } from 'node:path';
 import { assert } from '../base/assert.ts';
@@ -62,17 +62,17 @@ export interface CollectorInit {
   readonly runFolder: RunFolder;
   readonly state: NodeState;
   readonly run: () => LoadedRun | null;
-  /** The term in which this node acts as coordinator; null while it does not. */
+  /** Returns the term in which this node is the acting coordinator, or null. */
   readonly actingTerm: () => number | null;
-  /** Gets each window once, after it was folded. */
+  /** Receives each window once, after it was aggregated. */
   readonly onCounted: (windows: readonly DecodedWindow[]) => void;
   readonly version: string;
-  /** How long nodes may stay after the end to upload artifacts, which costs money. */
+  /** How long nodes may keep running after the end to upload artifacts, which counts toward the cost limit. */
   readonly uploadMsMax: number;
   readonly renderSummary: (summary: Summary) => string;
-  /** Without it, witnesses get no analysis, and need the windows for an HTML report. */
+  /** If omitted, witnesses receive no analysis and need the windows to build an HTML report. */
   readonly analyze?: ((run: FoldedRun) => Promise<Analysis>) | undefined;
-  /** Gets the thresholds that are crossed or met again. */
+  /** Receives a note whenever a threshold is crossed or met again. */
   readonly note: (note: Note) => void;
   readonly onAbortWanted: (abort: AbortWanted) => void;
   /** For tests. */
@@ -87,18 +87,18 @@ export interface LiveTimeline {
   readonly timeline: TimelineReport;
   readonly heat: readonly HeatColumns[];
 }
-/** What a coordinator answers. */
+/** The coordinator's response to a timeline request. */
 export interface TimelineAnswer extends LiveTimeline {
-  /** Whose notes these are: as many as are kept when the whole run was asked for, else those since. */
+  /** The event notes of `node`: all retained ones if the whole run was requested, otherwise those since the requested time. */
   readonly notes: readonly EventNote[];
   readonly node: NodeId;
 }
 export interface NodeHealth {
   readonly active: number;
-  /** Of the whole run. */
+  /** Total for the whole run. */
   readonly started: number;
   readonly failed: number;
-  /** Of the target, as this node counted them in the whole run. */
+  /** Target errors that this node counted in the whole run. */
   readonly errors: number;
   readonly cpuCores: number;
   readonly memoryMb: number;
@@ -106,11 +106,11 @@ export interface NodeHealth {
   readonly latenessMs: number;
   readonly tainted: readonly string[];
   readonly windowLast: number;
-  /** Against the newest window of all. */
+  /** Lag behind the newest window of any node. */
   readonly behindMs: number;
 }
 
-/** What only the coordinator's statistics know of the moment. */
+/** Live statistics that only the coordinator has. */
 export interface LiveFacts {
   readonly health: ReadonlyMap<NodeId, NodeHealth>;
   readonly thresholds: readonly ThresholdResult[];
@@ -126,7 +126,7 @@ export interface JudgeInput {
   readonly reason: EndReason;
   readonly message: string;
   readonly missing: readonly MissingWindows[];
-  /** Of a node whose run ended without a coordinator. Whatever it has not counted of the others is then missing. */
+  /** Set by a node whose run ended without a coordinator. Any windows of other nodes that it has not counted are then missing. */
   readonly madeAloneBy?: string;
   /** The verdict of a coordinator whose report did not arrive. A report that contradicts it is not written. */
   readonly sealedExit?: ExitName;
@@ -134,7 +134,7 @@ export interface JudgeInput {
 
 export interface JudgeRequest extends JudgeInput {
   readonly notes: readonly EventNote[];
-  /** When this node learned that others were lost, which limits the gaps that they left. */
+  /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
 }
 
@@ -145,16 +145,16 @@ export interface Judgement {
 
 const EVALUATE_MS = 1000;
 const WINDOW_MS = 1000;
-/** Thresholds say nothing of a load that has hardly begun. */
+/** Thresholds are meaningless during the first moments of load. */
 const JUDGED_FROM_MS = 2000;
-/** Until a new coordinator has the windows that were on their way to its predecessor. */
+/** Time for a new coordinator to receive the windows that were in transit to its predecessor. */
 const GATHER_MS = 5000;
-/** Writing a report pauses this often, so that the thread can answer others meanwhile. */
+/** Writing a report yields at this interval, so that the thread can serve other requests. */
 const WORK_MS_MAX = 300;
 const BREAK_MS = 50;
-/** Beyond this, windows are folded although their node or the scenario is unknown. They then count under no place. */
+/** Beyond this, windows are aggregated even if their node or the scenario is unknown. They are then attributed to no region. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
-/** Folding this many windows again takes a minute, and the whole swarm waits for the verdict. A larger run is tainted instead. */
+/** Reaggregating this many windows takes a minute, while the whole swarm waits for the verdict. A larger run is tainted instead. */
 const REFOLD_WINDOWS_MAX = 500_000;
 
 export class Collector {
@@ -163,7 +163,7 @@ export class Collector {
   readonly #keeper: CheckpointKeeper;
   /** Never rejects. */
   #writing: Promise<unknown> = Promise.resolve();
-  /** Groups that cannot be folded yet: a report is being written, or their node or the scenario is unknown. */
+  /** Groups that cannot be aggregated yet, because a report is being written or their node or the scenario is unknown. */
   #waiting: WindowGroup[] = [];
   #waitingBytes = 0;
   #isWriting = false;
@@ -191,7 +191,7 @@ export class Collector {
     const { config, chain } = this.#init.state;
     const run = this.#init.run();
     if (run === null) return null;
-    // The analysis needs the same fold as a checkpoint, however small the run is.
+    // The analysis needs the same aggregated state as a checkpoint, however small the run is.
     if (this.#isAnalysisWanted()) return Number.POSITIVE_INFINITY;
     return (Math.max(config.expectNodes, chain.roster.size) * run.plan.durationMs) / WINDOW_MS;
   }
@@ -220,18 +220,18 @@ export class Collector {
     },
   };
 
-  /** Starts the checks of every second. Idempotent. */
+  /** Starts the once-per-second checks. Idempotent. */
   start(): void {
     this.#cancelTimer();
     this.#cancelTimer = this.#init.clock.after(EVALUATE_MS, () => this.#evaluate());
   }
 
-  /** While this is false, `add` keeps windows in memory, so a long history should wait. */
+  /** While this is false, `add` buffers windows in memory, so replaying a long history should wait. */
   isReady(): boolean {
     return this.#init.run() !== null && !this.#isWriting && this.#keeper.isReady();
   }
 
-  /** A group is left out completely when one of its windows was counted before. */
+  /** A group is skipped entirely if any of its windows was already counted. */
   add(groups: readonly WindowGroup[]): void {
     const due: WindowGroup[] = [];
     for (const group of groups) {
@@ -245,7 +245,7 @@ export class Collector {
     if (this.#waitingBytes > WAITING_BYTES_MAX && !this.#isWriting) this.#fold(this.#takeWaiting());
   }
 
-  /** To be called when the state or the run has changed. */
+  /** Call when the state or the run has changed. */
   foldWaiting(): void {
     if (this.#waiting.length > 0) this.add(this.#takeWaiting());
   }
@@ -266,7 +266,7 @@ export class Collector {
     for (const group of groups) {
       if (group.some(({ node, frame }) => hasWindow(this.#aggregate, node, frame.number))) continue;
       const [decoded] = completeGroups(group, { onUnreadable: (window) => this.#storeUnreadable(window) });
-      // A node could give a raw window the marker of a merged one.
+      // A malicious node could mark an unmerged window as merged.
       if (decoded?.length !== group.length) continue;
       for (const each of decoded) {
         if (absorb(this.#aggregate, each.node, each.window) === 'absorbed') this.#keeper.add(each.node, each.window);
@@ -288,7 +288,7 @@ export class Collector {
     this.#store(window);
   }
 
-  /** For claims that turned out to have another winner (P3). False when the run is too large for it. */
+  /** Rebuilds the aggregate when a claim turns out to have another owner (P3). Returns false if the run is too large. */
   #foldAgain(): boolean {
     const { runFolder, refoldWindowsMax = REFOLD_WINDOWS_MAX } = this.#init;
     if (this.#windowsStored > refoldWindowsMax) return false;
@@ -302,7 +302,7 @@ export class Collector {
 
   #evaluation(run: LoadedRun): EvaluationFacts {
     const { t0SwarmMs } = this.#init.state.chain;
-    // As far as windows have come: seconds of which nothing is known yet would lower every rate.
+    // Count time only up to the newest window. Seconds without data yet would lower every rate.
     const elapsedMs = t0SwarmMs === null ? 0 : Math.max(0, this.#aggregate.newestStartMs + WINDOW_MS - t0SwarmMs);
     return { elapsedMs, metrics: metricsOf(run) };
   }
@@ -331,7 +331,7 @@ export class Collector {
     const { state, onAbortWanted } = this.#init;
     const spending = this.#spending(run);
     if (spending !== null && mustEndFor(spending, run.plan.gracefulStopMs + WIND_DOWN_MS + this.#init.uploadMsMax)) {
-      const message = `${formatUsd(spending.usd)} of ${formatUsd(spending.limitUsd ?? 0)} are spent, and leaving costs the rest`;
+      const message = `${formatUsd(spending.usd)} of ${formatUsd(spending.limitUsd ?? 0)} spent, and shutting down costs the rest`;
       return onAbortWanted({ type: 'abort-wanted', reason: 'cost-limit', message });
     }
     if (state.chain.phase !== 'running') return;
@@ -360,8 +360,8 @@ export class Collector {
   }
 
   /**
-   * Writes the report; the scenario must be loaded. The checkpoint follows after the answer, because nobody waits for it.
-   * Windows that come meanwhile wait, so that all files agree.
+   * Evaluates the run and writes the report. The scenario must be loaded. The checkpoint is written after this
+   * resolves, because nothing waits for it. Windows that arrive meanwhile are held back, so that all files agree.
    */
   judge(request: JudgeRequest): Promise<Judgement> {
     const written = this.#writing.then(() => this.#write(request));
@@ -394,7 +394,7 @@ export class Collector {
     };
     const summary = summarize(aggregate, facts);
     if (sealedExit !== undefined && sealedExit !== summary.verdict.exit)
-      throw new Error("this node's windows do not lead to the coordinator's verdict, so it writes no report");
+      throw new Error("this node's windows contradict the coordinator's verdict, so it writes no report");
     const [report, saved] = [{ summary, text: renderSummary(summary) }, savedFacts(facts, aggregate)];
     runFolder.flush();
     runFolder.writeSummary(summary, report.text);
@@ -411,7 +411,7 @@ export class Collector {
     return { report, saved };
   }
 
-  /** A failure here must not cost the verdict. */
+  /** A failure here must not prevent the verdict. */
   async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<Analysis | null> {
     const { analyze, runFolder, log } = this.#init;
     const fold = await this.#keeper.fold();
@@ -426,14 +426,14 @@ export class Collector {
     }
   }
 
-  /** Whether this node has counted as many windows of each node as a coordinator's summary has. */
+  /** Returns whether this node has counted as many windows of each node as the coordinator's summary lists. */
   hasWindowsOf(nodes: Summary['nodes']): boolean {
     return nodes.every(({ node, windows }) => (this.#aggregate.nodes.get(node)?.windows ?? 0) === windows);
   }
 
   #missingOfOthers(): MissingWindows[] {
     const { chain, config, facts } = this.#init.state;
-    // A node that is done has named its last window, which tells the summary exactly what is missing.
+    // A finished node has reported its last window, so the summary already knows exactly what is missing.
     const others = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && node !== config.self && !facts.done.has(node));
     return others.map(({ node }) => {
       const numbers = this.#aggregate.nodes.get(node)?.numbers;
@@ -483,7 +483,7 @@ export class Collector {
     };
   }
 
-  /** The run so far by the second, from `fromMs` after T0. Null while T0 is not known. */
+  /** Returns the per-second timeline so far, starting `fromMs` after T0. Null while T0 is unknown. */
   timeline(fromMs?: number): LiveTimeline | null {
     const run = this.#init.run();
     const { t0SwarmMs } = this.#init.state.chain;
@@ -494,7 +494,7 @@ export class Collector {
     return { timeline: timelineReport(this.#aggregate, t0SwarmMs, stretch, plannedOf(this.#init.state, run)), heat };
   }
 
-  /** Waits for a report that is being written. */
+  /** Waits for any report that is being written. */
   async stop(): Promise<void> {
     this.#cancelTimer();
     await this.#writing;

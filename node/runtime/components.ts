@@ -1,19 +1,18 @@
-// What the runtime needs from the outside, as small interfaces: the clock, the mesh, the store, the log, the worker
-// processes. The commands compose the real ones (commands/compose.ts) and hand them in, so this level imports no
-// adapter and its tests use plain objects. The shapes are those of node/adapters; each one's promises are written
-// there.
+// The runtime's dependencies as small interfaces: clock, mesh, store, log and worker processes. The commands construct
+// the real ones (commands/compose.ts) and inject them, so this layer imports no adapter and its tests use plain
+// objects. The interfaces mirror those in node/adapters, which document their guarantees.
 
 import type { Result } from '../base/errors.ts';
 import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
 import type { FromWorker, ToWorker } from '../worker/protocol.ts';
 
 export interface RuntimeClock {
-  /** Monotonic, ms. */
+  /** Monotonic time in milliseconds. */
   readonly nowMs: () => number;
   readonly wallMs: () => number;
-  /** Calls back once after about `ms`; the answer cancels it. */
+  /** Calls `callback` once after about `ms`. Returns a function that cancels the timer. */
   readonly after: (ms: number, callback: () => void) => () => void;
-  /** Resolves after the process's other pending work had its turn. */
+  /** Yields to the event loop, so that other pending work can run. */
   readonly turn: () => Promise<void>;
 }
 
@@ -22,9 +21,9 @@ export interface RuntimeLog {
   readonly info: (fields: LogFields, message: string) => void;
   readonly warn: (fields: LogFields, message: string) => void;
   readonly error: (fields: LogFields, message: string) => void;
-  /** Everything logged so far is in the file when it returns. */
+  /** Ensures that everything logged so far is in the file. */
   readonly flush: () => void;
-  /** The last lines, oldest first. */
+  /** Returns the most recent lines, oldest first. */
   readonly tail: () => readonly string[];
 }
 
@@ -56,18 +55,18 @@ export interface RuntimeMesh {
 }
 
 export interface RuntimeStore {
-  /** On disk and synced when it resolves; a rejection means that it is not (disk full, read-only). */
+  /** Resolves once the entries are synced to disk. Rejects if they are not (disk full, read-only). */
   appendOwn(entries: readonly Entry[]): Promise<void>;
-  /** On disk some time. */
+  /** Writes other nodes' entries without waiting for a sync. */
   keep(entries: readonly Entry[]): Promise<void>;
   /** Idempotent by (node, number). Synced. */
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
-  /** In order of number, those of [from, to] that are there. */
+  /** Returns the stored windows with numbers in [from, to], in order. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
   close(): Promise<void>;
 }
 
-/** One worker process, seen from its node. */
+/** A node's handle to one worker process. */
 export interface WorkerLink {
   readonly pid: number;
   readonly send: (message: ToWorker) => void;
@@ -75,7 +74,7 @@ export interface WorkerLink {
 }
 export interface WorkerHandlers {
   readonly message: (message: FromWorker) => void;
-  /** Once, when the process is gone (or never came to be). `output` is the beginning of what it printed. */
+  /** Called once, when the process has exited or failed to start. `output` is the beginning of its output. */
   readonly exit: (description: string, output?: string) => void;
 }
 export type SpawnWorker = (workerIndex: number, handlers: WorkerHandlers) => WorkerLink;

@@ -1,7 +1,7 @@
-// How commands talk to a running node: one JSON line in, one JSON line out, over a Unix socket in the node's data
-// folder that only its owner can open. The same requests come over the mesh ('control'), from whoever holds the ticket.
-// Reading is open to both; orders carry the operator's signature and are judged by the core, so neither way gives more
-// than the other.
+// The control protocol between CLI commands and a running node: one JSON line per request and response, over an
+// owner-only Unix socket in the node's data folder. Ticket holders can send the same requests over the mesh
+// ('control'). Both channels allow reads, and operator commands need the operator's signature, which the core verifies,
+// so neither channel grants more than the other.
 
 import { createHash } from 'node:crypto';
 import { chmodSync, rmSync } from 'node:fs';
@@ -13,13 +13,13 @@ import { fail, ok, type Result } from '../base/errors.ts';
 export const CONTROL_ASKS = ['status', 'order', 'report', 'timeline', 'log'] as const;
 export interface ControlRequest {
   readonly ask: (typeof CONTROL_ASKS)[number];
-  /** order: base64 of the signed order's encoding. */
+  /** For `order`: the encoded signed command, in base64. */
   readonly order?: string;
-  /** timeline: only points that reach beyond it, ms from T0. */
+  /** For `timeline`: return only points that extend beyond this time, in ms from T0. */
   readonly fromMs?: number;
-  /** log: whose; default: the asked node's own. */
+  /** For `log`: the node whose log to return. Defaults to the receiving node. */
   readonly node?: string;
-  /** Answer for yourself: do not ask the coordinator. */
+  /** Respond locally instead of forwarding to the coordinator. */
   readonly direct?: boolean;
 }
 export type ControlAnswer =
@@ -32,14 +32,14 @@ export interface ControlServer {
   close(): Promise<void>;
 }
 
-/** A signed order is some 30 kB at most; a status of a thousand nodes some 300 kB. */
+/** A signed command is at most about 30 kB, and the status of 1,000 nodes about 300 kB. */
 const LINE_BYTES_MAX = 4 * 1024 * 1024;
 const CONNECTIONS_MAX = 32;
 const ANSWER_MS_MAX = 10_000;
-/** Kernels limit socket paths to 104 bytes or so. */
+/** Kernels limit socket paths to about 104 bytes. */
 const PATH_BYTES_MAX = 100;
 
-/** The socket of the node with this data folder; elsewhere when the folder's name is too long for a socket. */
+/** Returns the socket path of the node with this data folder. Uses the temporary folder if that path would be too long. */
 export function socketPathOf(dataFolder: string): string {
   const path = join(resolve(dataFolder), 'control.sock');
   if (Buffer.byteLength(path) <= PATH_BYTES_MAX) return path;
@@ -65,7 +65,7 @@ export function parseControlRequest(text: string): ControlRequest | undefined {
 
 export const badRequest: ControlAnswer = { ok: false, code: 'QUILT_CONTROL_BAD', message: 'this node does not understand the request' };
 
-/** Calls `onLine` with the first line; destroys a connection that sends more than one line may hold. */
+/** Calls `onLine` with the first line. Destroys a connection that exceeds the line size limit. */
 function readLine(socket: Socket, onLine: (line: string) => void): void {
   const parts: Buffer[] = [];
   let sizeBytes = 0;
@@ -112,17 +112,21 @@ export async function serveControl(path: string, handle: ControlHandler): Promis
   };
 }
 
-/** The client's side. Problems: QUILT_NODE_AWAY when nobody listens there. */
+/** Sends a request to a node's control socket. Fails with QUILT_NODE_AWAY if no node responds. */
 export function askControl(path: string, request: ControlRequest): Promise<Result<ControlAnswer>> {
   return new Promise((settle) => {
     const socket = createConnection(path);
     const away = (why: string): void => {
       socket.destroy();
       settle(
-        fail({ code: 'QUILT_NODE_AWAY', message: `no node answers at ${path}: ${why}`, hint: 'Is the run still going? See its log.' }),
+        fail({
+          code: 'QUILT_NODE_AWAY',
+          message: `no node responds at ${path}: ${why}`,
+          hint: 'Check that the run is still in progress, and see its log.',
+        }),
       );
     };
-    socket.setTimeout(ANSWER_MS_MAX, () => away('no answer in time'));
+    socket.setTimeout(ANSWER_MS_MAX, () => away('the request timed out'));
     socket.on('error', (error) => away(error.message));
     socket.on('close', () => away('it closed the connection'));
     socket.on('connect', () => socket.write(`${JSON.stringify(request)}\n`));
@@ -131,7 +135,7 @@ export function askControl(path: string, request: ControlRequest): Promise<Resul
         settle(ok(JSON.parse(line) as ControlAnswer));
         socket.destroy();
       } catch {
-        away('its answer is no JSON');
+        away('its response is not valid JSON');
       }
     });
   });

@@ -1,5 +1,5 @@
-// Starts a node's worker processes before the node knows its run. A worker needs about 0.3 s to load its code, and this
-// way it does so while the node joins the swarm. The worker pool later takes these processes instead of starting its own.
+// Starts a node's worker processes before the node has its run. A worker needs about 0.3 s to load its code, which then
+// overlaps with joining the swarm. The worker pool later adopts these processes instead of starting new ones.
 
 import type { SpawnWorker, WorkerHandlers, WorkerLink } from './components.ts';
 
@@ -9,8 +9,8 @@ interface EarlyWorker {
 }
 
 /**
- * A worker sends nothing before its setup message. One that exits before it is taken is forgotten: the pool starts
- * another, and reports the failure if that one fails too. Workers that are never taken exit with the node process.
+ * A worker sends nothing before its setup message. If one exits before it is adopted, the pool starts another, and
+ * reports a failure only if that one fails too. Workers that are never adopted exit with the node process.
  */
 export function startWorkersEarly(spawn: SpawnWorker, count: number): SpawnWorker {
   const waiting = new Map<number, EarlyWorker>();

@@ -1,12 +1,12 @@
-// The fault types that this build has: whatever files lie in node/faults (registry-scan.ts). A file is named after its
-// type, so no two can claim one; a file that exports something else is a programmer's error.
+// Registry of the fault types in node/faults (see registry-scan.ts). Each file is named after its type, so types are
+// unique. A file that exports a different type is a programming error.
 
 import type { FaultRegistry, FaultType } from '../faults/fault.ts';
 import { type ScannedModule, scan } from './registry-scan.ts';
 
 let loaded: Promise<FaultRegistry> | null = null;
 
-/** Scans once a process. */
+/** Scans once per process. */
 export function loadFaultTypes(): Promise<FaultRegistry> {
   loaded ??= scan('faults').then((modules) => new Map(modules.map(entryOf)));
   return loaded;

@@ -1,6 +1,6 @@
-// A witness's side of getting the files of the report from the coordinator (run-files.ts). First come the files that a
-// complete report needs, whose size does not grow with the swarm. The windows follow only if they can arrive in time;
-// otherwise the coordinator's analysis stays in their place.
+// Downloads the report files from the coordinator to a witness (see run-files.ts). The files that a complete report
+// needs come first, and their size does not grow with the swarm. The windows follow only if they can arrive in time;
+// otherwise the coordinator's analysis is kept instead.
 
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -13,21 +13,21 @@ import { RUN_FILES } from './run-folder.ts';
 export interface FetchInit {
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
-  /** Null when the request failed. */
+  /** Resolves to null if the request failed. */
   readonly ask: (request: FileRequest) => Promise<Uint8Array | null>;
-  /** True for a voter that has counted every window of the report itself. */
+  /** True for a voter that has already counted every window of the report. */
   readonly hasWindows: boolean;
   readonly hasArtifactStore: boolean;
 }
 
-/** Requests under way. The mesh serves 16 for each peer. It starts low, so that a slow link is not flooded. */
+/** Concurrent requests. The mesh serves 16 per peer. The limit starts low, so that a slow link is not flooded. */
 const IN_FLIGHT = { first: 4, max: 14 } as const;
 const ATTEMPTS_MAX = 3;
-/** Ends before the coordinator leaves. */
+/** Ends before the coordinator exits. */
 const FETCH_MS_MAX = LEND_MS_MAX - 5000;
 /** The operator waits for the summary meanwhile, so windows that are safe in an artifact store get less time. */
 const STORED_WINDOWS_MS_MAX = 20_000;
-/** An optional file is given up when even this multiple of the rate so far would not bring it in time. */
+/** An optional file is abandoned if it would not arrive in time even at this multiple of the rate so far. */
 const RATE_OPTIMISM = 3;
 const RATE_KNOWN_MS = 3000;
 const LOOK_MS = 500;
@@ -37,7 +37,7 @@ interface Limit {
   readonly isOptional: boolean;
 }
 
-/** The transfer of one file, with several parts under way. */
+/** The transfer of one file, with several parts in flight. */
 class Transfer {
   readonly #init: FetchInit;
   readonly #file: string;
@@ -57,7 +57,7 @@ class Transfer {
     this.#beganMs = init.clock.nowMs();
   }
 
-  /** Whether the whole file has arrived. */
+  /** Resolves to whether the whole file has arrived. */
   into(draft: FileHandle, limit: Limit): Promise<boolean> {
     this.#watch(limit);
     this.#askMore(draft);
@@ -99,7 +99,7 @@ class Transfer {
     const part = await this.#partAt(offset);
     if (this.#isEnded) return;
     if (part === null || part.sizeBytes === 0) return this.#end(false);
-    // The file may still grow by late windows. The first size that is heard holds.
+    // Late windows may still extend the file. The first reported size applies.
     if (this.#sizeBytes === Number.POSITIVE_INFINITY) this.#sizeBytes = part.sizeBytes;
     const length = Math.max(0, Math.min(PART_BYTES, this.#sizeBytes - offset));
     if (part.bytes.length < length || (await draft.write(part.bytes, 0, length, offset)).bytesWritten < length) return this.#end(false);
@@ -111,7 +111,7 @@ class Transfer {
   }
 }
 
-/** The file arrives completely or not at all, so what this node had itself stays unless something better comes. */
+/** Replaces the local file atomically, so the local copy stays unless the download completes. */
 async function fetchFile(init: FetchInit, file: string, limit: Limit, localName = file): Promise<boolean> {
   const draftPath = join(init.folder, `.${localName}.part`);
   const draft = await open(draftPath, 'w', 0o600);
@@ -144,7 +144,7 @@ export async function fetchReportFiles(init: FetchInit): Promise<boolean> {
   if (hasWindows) return true;
   if (!(await fetchFile(init, RUN_FILES.windows, optional))) return false;
   rmSync(join(folder, RUN_FILES.fetchedAnalysis), { force: true });
-  // This node's own checkpoint is of the file that was just replaced.
+  // The local checkpoint refers to the file that was just replaced.
   rmSync(join(folder, RUN_FILES.localCheckpoint), { force: true });
   await fetchFile(init, RUN_FILES.checkpoint, optional);
   return true;

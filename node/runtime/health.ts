@@ -1,7 +1,6 @@
-// The node measures itself (P8): CPU, memory and event-loop delay of its own process, joined with what its workers
-// report of theirs. Where a figure says that the generator, not the target, shaped the samples of a second, that
-// second's window is marked with the reason; the verdict decides what marked windows mean. Limits stand here, each with
-// its reason.
+// Monitors the health of the load generator (P8): the CPU, memory and event loop delay of the node process, combined
+// with what its workers report. If a metric shows that the generator, not the target, influenced the samples of a
+// second, that window is tainted with the reason. The verdict decides what tainted windows mean.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { GeneratorHealth, GroupLoad } from '../report/stats-types.ts';
@@ -12,33 +11,36 @@ import type { AllowanceMonitor } from './network-allowances.ts';
 import { taintCauseOf } from './taint-cause.ts';
 
 export const HEALTH_LIMITS = {
-  /** Endpoints that start this late are not the planned load any more. */
+  /** Endpoints that start this late no longer represent the planned load. */
   latenessMsP99Max: 250,
-  /** A worker's loop that stood still this long put its own delay into every sample it held. */
+  /** A worker whose event loop stalled this long added the delay to every sample in progress. */
   workerLoopDelayMsMax: 250,
-  /** One core is all a worker has; at this share it queues. */
+  /** A worker can use only one core, and starts queuing at this utilization. */
   workerCpuCoresMax: 0.95,
 } as const;
 
 const NS_PER_MS = 1e6;
 const US_PER_MS = 1e3;
-/** A worker averages its CPU use over this time at least. */
+/** A worker averages its CPU use over at least this time. */
 const WORKER_PERIOD_MS = 1000;
-/** Sampling period of the delay monitor: its timer's own period is subtracted. */
+/** Sampling period of the delay monitor, which is subtracted from its readings. */
 const RESOLUTION_MS = 20;
 
 export interface HealthMonitor {
-  /** A worker's part of the current second; of several in one second the latest level and the worst figures count. */
+  /**
+   * Adds a worker's report for the current second. With several reports in one second, the latest memory use and the
+   * worst other values count.
+   */
   add(worker: number, health: WorkerHealth, load?: readonly GroupLoad[]): void;
-  /** Everything since the last call. */
+  /** Returns the health since the last call. */
   take(nowMs: number): GeneratorHealth;
   close(): void;
 }
 
 export interface HealthOptions {
-  /** Watching the event loop wakes the process fifty times a second, which a host under test should not pay for. */
+  /** Monitoring the event loop wakes the process 50 times per second, which is too much overhead for a host under test. */
   readonly watchesLoop?: boolean;
-  /** The cores that the node may use. With them, a tainted window also names the cause. */
+  /** The cores that the node may use. If set, a tainted window also names the cause. */
   readonly cores?: number;
   readonly allowances?: AllowanceMonitor | null;
 }
@@ -59,7 +61,7 @@ export function createHealthMonitor(
     try {
       residentMb = process.memoryUsage.rss() / BYTES_PER_MB;
     } catch {
-      // No descriptor is left to read it with. The last figure stands, for the window must close.
+      // No file descriptor is available to read it. Keep the last value, because the window must still close.
     }
     return residentMb;
   };
@@ -126,7 +128,7 @@ function worse(before: WorkerHealth, now: WorkerHealth): WorkerHealth {
   };
 }
 
-/** Why this second's samples are not to be trusted. The node process's own delay is no reason: it hosts no load. */
+/** Returns the reasons why this second's samples are tainted. The node process's own delay is not one, because it generates no load. */
 export function reasonsOf(workers: readonly WorkerHealth[]): string[] {
   const reasons = new Set<string>();
   for (const { cpuCores, loopDelayMsMax, latenessMsP99, socketDrops, tainted } of workers) {

@@ -1,5 +1,5 @@
-// The end of a node as a list of parts that are closed one after the other: one that cannot be closed (a full disk)
-// does not keep the others open.
+// Runs a node's shutdown steps in sequence. A step that fails, for example on a full disk, is logged and does not
+// prevent the others.
 
 import type { RuntimeLog } from './components.ts';
 

@@ -1,7 +1,7 @@
-// From bytes of strangers to events: decoded, and every entry's signature verified, before the core hears of anything
-// (P7). Whatever is malformed, not signed by its author or not meant for this version is refused and counted by the
-// peer that sent it; nobody crashes and nothing is answered. Copies of an entry are common (gossip, anti-entropy,
-// retries): a verified hash is remembered, so that only its first copy costs a signature check.
+// Turns untrusted bytes into events: messages are decoded and every entry's signature is verified before the core sees
+// them (P7). Malformed, unsigned or wrong-version input is dropped without a response and counted per peer. Duplicate
+// entries are common (gossip, anti-entropy, retries), so verified hashes are cached and only the first copy costs a
+// signature check.
 
 import type { Entry, NodeId } from '../core/messages.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
@@ -10,22 +10,22 @@ import type { Decode, EventDraft, Loop } from './loop.ts';
 
 export interface InboundInit {
   readonly codec: Pick<MessageCodec, 'decodeGossip' | 'decodeMessage'>;
-  /** Whether its author signed it. */
+  /** Verifies the author's signature. */
   readonly verifyEntry: (entry: Entry) => boolean;
   readonly receive: Loop['receive'];
 }
 
 export interface Inbound {
   gossip(from: NodeId, topic: MeshTopic, bytes: Uint8Array): void;
-  /** False when the sender's queue is full. */
+  /** Returns false if the sender's queue is full. */
   message(from: NodeId, bytes: Uint8Array): boolean;
-  /** Refused things by peer and reason, `${reason} ${peer}`. */
+  /** Returns the rejection counts, keyed by `${reason} ${peer}`. */
   refused(): ReadonlyMap<string, number>;
 }
 
-/** Verified hashes remembered: some 100 bytes each. */
+/** Size of the cache of verified hashes, at about 100 bytes each. */
 const VERIFIED_MAX = 50_000;
-/** Distinct (reason, peer) pairs; further peers are counted as one. */
+/** Maximum number of distinct (reason, peer) pairs. Further peers are counted together. */
 const REFUSED_KEYS_MAX = 1_000;
 
 export function createInbound(init: InboundInit): Inbound {
