@@ -1,5 +1,6 @@
-// Ends exchanges whose deadline passed: one timer for a whole group instead of one a request. It runs only while
-// something is in flight, and its period is how late a timeout can be noticed; the recorded duration is the real one.
+// Ends exchanges whose deadline has passed, with one timer per group instead of one per request. The timer runs only
+// while requests are in flight. A timeout can be noticed up to one period late, and the recorded duration is the actual
+// one.
 
 import type { Clock } from '../base/clock.ts';
 import type { Exchange } from './exchange.ts';
@@ -11,7 +12,7 @@ export interface Sweeper {
 }
 
 const PERIOD_MS = 50;
-/** Periods without anything in flight after which the timer rests. */
+/** Number of idle periods after which the timer stops. */
 const IDLE_PERIODS_MAX = 20;
 
 export function createSweeper(clock: Clock): Sweeper {

@@ -5,7 +5,7 @@ import type { Trace, TraceHeader } from '../base/trace.ts';
 import type { Exchange } from './exchange.ts';
 import type { HttpRequest } from './types.ts';
 
-/** `fields` holds names and values alternately. */
+/** `fields` holds alternating names and values. */
 export const requestHeaders = (fields: readonly string[]): TraceHeader[] =>
   fields.flatMap((name, index) => (index % 2 === 0 ? [[name, fields[index + 1] ?? ''] as const] : []));
 
@@ -30,7 +30,7 @@ export function traceRequest(trace: Trace, { method, origin, path, body }: HttpR
 const isEncoded = (headers: IncomingHttpHeaders): boolean =>
   headers['content-encoding'] !== undefined || /charset=/i.test(headers['content-type'] ?? '');
 
-/** Reports as much of the response as arrived, and then why the rest did not. */
+/** Traces the part of the response that arrived, and then the reason if it is incomplete. */
 export function traceResponse(trace: Trace, exchange: Exchange): void {
   const { ended, status, request, dispatchedMs, sentMs, firstByteMs, endMs } = exchange;
   const state = (text: string): void => trace({ kind: 'state', protocol: 'http', text });

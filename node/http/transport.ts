@@ -1,5 +1,5 @@
-// What the HTTP clients of a group share in one worker: sockets and their figures, connections, the sweep of deadlines,
-// and the question whether the run's targets list an origin.
+// State that the HTTP clients of a group share in one worker: the sockets and their metrics, the connections, the
+// deadline sweeper, and a cache of target allowlist decisions.
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';
@@ -10,12 +10,12 @@ import { createSweeper, type Sweeper } from './sweeper.ts';
 
 export interface TransportInit extends ConnectionsOptions {
   readonly clock: Clock;
-  /** Throws for what the manifest does not list. */
+  /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
-  /** Longest that a request may take: a connection attempt need not wait longer. */
+  /** The longest request timeout, which also limits a connection attempt. */
   readonly timeoutMs: number;
   readonly link: Link;
-  /** Null: nobody asks for the figures of connections. */
+  /** Null if connection metrics are not recorded. */
   readonly figures: SocketFigures | null;
   readonly trace?: Trace | undefined;
 }
@@ -26,14 +26,14 @@ export interface Transport {
   readonly sweeper: Sweeper;
   readonly trace?: Trace | undefined;
   readonly isAdmitted: (origin: string) => boolean;
-  /** Brings the figures up to date. */
+  /** Updates the byte counters. */
   readonly countBytes: () => void;
   readonly close: () => Promise<void>;
 }
 
-/** Longer request timeouts do not make a connection attempt worth waiting for. */
+/** Upper limit for a connection attempt, even with a longer request timeout. */
 const CONNECT_TIMEOUT_MS_MAX = 60_000;
-/** A target that redirects to ever new hosts must not grow the memory without end. */
+/** Limits the cache if a target keeps redirecting to new hosts. */
 const ORIGINS_MAX = 1000;
 
 export function createTransport(init: TransportInit): Transport {

@@ -1,11 +1,10 @@
-// The face of the HTTP client, for whoever plays a participant: requests and answers as data. Nothing here throws or
-// rejects for what a target does. How long things took is told in clock time, so that each endpoint type can measure
-// what it means by latency.
+// The public types of the HTTP client: requests and responses as data. The client never throws or rejects because of
+// the target. Timings are reported as clock times, so that each endpoint type can apply its own definition of latency.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { StatusRange } from '../plan/option-shapes.ts';
 
-/** Where a request goes: what connections are kept by, and what stands in the request line. url.ts makes them. */
+/** A URL split into the origin, by which connections are pooled, and the request target. Created by url.ts. */
 export interface Place {
   /** scheme://host[:port] */
   readonly origin: string;
@@ -13,67 +12,67 @@ export interface Place {
   readonly path: string;
 }
 
-/** Several pieces go out one after the other, without a copy: files are shared by all participants. */
+/** A list of buffers is sent in order without copying, so that all endpoints can share a file. */
 export type RequestBody = string | Buffer | readonly Buffer[];
 
 export interface HttpRequest extends Place {
   readonly method: string;
-  /** Names in lower case, and values, alternately. `host` and `content-length` are added. */
+  /** Alternating lowercase names and values. `host` and `content-length` are added automatically. */
   readonly headers: readonly string[];
   readonly body: RequestBody | undefined;
 }
 
 export interface HttpTerms {
-  /** Of each request, from when it is due to the end of its answer. */
+  /** Timeout for each request, from its scheduled start to the end of its response. */
   readonly timeoutMs: number;
-  /** The same, to the beginning of its answer. */
+  /** Timeout from the scheduled start to the first byte of the response. */
   readonly firstByteMsMax?: number | undefined;
-  /** Redirects followed. With 0 a redirect is an answer like others. */
+  /** Maximum redirects to follow. With 0, a redirect is returned like any other response. */
   readonly redirectsMax: number;
-  /** What is kept of the response body: all of it for text(), enough for an error example, or nothing. */
+  /** How much of the response body is kept: all of it for text(), enough for an error example, or nothing. */
   readonly body: 'text' | 'beginning' | 'count';
-  /** Of a response with another status, the beginning is kept even with `count`. Default: all below 400. */
+  /** Expected statuses. For any other status, the beginning of the body is kept even with `count`. Default: all below 400. */
   readonly expect?: readonly StatusRange[];
-  /** What the bodies of many participants may take. Undefined: they are short, or few. */
+  /** A memory budget for the bodies of many endpoints. Omit it if the bodies are small or few. */
   readonly memory?: SharedMemory;
 }
 
 export interface SharedMemory {
   bytes: number;
-  /** Of all together. */
+  /** Limit for all bodies together. */
   readonly bytesMax: number;
-  /** A longer body is an error of the target. */
+  /** Limit for one body. A longer body is an error of the target. */
   readonly bodyBytesMax: number;
 }
 
-/**
- * `refused`: not sent, because the run's targets do not list where it was to go. `interrupted`: the participant's
- * leaving cut it.
- */
+/** `refused`: not sent, because the host is not a target of the run. `interrupted`: canceled because the endpoint left. */
 export type RequestEnd = 'answered' | 'failed' | 'timeout' | 'interrupted' | 'refused';
 
-/** What became of a request. Valid until the same client's next one. */
+/** The result of a request, whether or not a response arrived. Valid until the same client's next request. */
 export interface HttpAnswer {
   readonly ended: RequestEnd;
-  /** The request that this answers, without the cookies of the jar: after redirects the last one. */
+  /** The request, without the cookies from the jar. After redirects, the last request. */
   readonly request: HttpRequest;
-  /** How many redirects led to it. */
+  /** Number of redirects that led to this request. */
   readonly redirects: number;
-  /** 0 before there was one. */
+  /** 0 if no response has arrived. */
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The body when it was to be kept, unpacked and read by its charset: the first 16 MiB of it, or what is quoted. */
+  /** Returns the kept part of the body, decompressed and decoded: its first 16 MiB, or the beginning for an error example. */
   readonly text: () => string;
-  /** The same, as it came. */
+  /** Returns the kept part of the body as received. */
   readonly content: () => Uint8Array;
-  /** Why the text is not the whole body, for messages; null when it is. */
+  /** Why the text is not the whole body, or null if it is. */
   readonly bodyProblem: string | null;
   readonly bodyBytes: number;
-  /** The first byte of the body, also of one that is only counted. */
+  /** The first byte of the body, even if the body is only counted. */
   readonly leadByte: number | undefined;
-  /** Why it failed. */
+  /** The error, if the request failed. */
   readonly error: Error | null;
-  /** When it was due, was given to a connection, went out, its answer began, and it was over; NaN for what did not happen. */
+  /**
+   * Times at which the request was due, dispatched to a connection and sent, and at which the response started and
+   * ended. NaN for a phase that did not occur.
+   */
   readonly dueMs: number;
   readonly dispatchedMs: number;
   readonly sentMs: number;
@@ -82,13 +81,13 @@ export interface HttpAnswer {
 }
 
 /**
- * Whether an answer sends the client elsewhere. `too-many`: it does, and as many redirects as may be followed led to it,
- * so that it is no answer to anything.
+ * Whether a response is a redirect that is followed. `too-many`: it is a redirect, but the limit has been reached, so
+ * the request fails.
  */
 export type Redirection = 'none' | 'followed' | 'too-many';
 
-/** Hears of every single request, those that redirects asked for included. */
+/** Notified of every request, including each redirect. */
 export interface RequestObserver {
-  /** Not called for what was refused. */
+  /** Not called for a request that the target allowlist refused. */
   requestOver(answer: HttpAnswer, redirection: Redirection): void;
 }

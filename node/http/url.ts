@@ -1,12 +1,12 @@
-// Splitting a URL into what a connection needs and what a request line needs. `new URL` costs a microsecond or two,
-// which is a tenth of a request, so plain URLs are cut by hand and everything unusual goes to the real parser.
+// Splits a URL into its origin and request target. `new URL` takes one or two microseconds, a tenth of the cost of a
+// request, so simple URLs are split by hand and only unusual ones go to the full parser.
 
 import type { Place } from './types.ts';
 
-/** Nothing in it that a browser would write otherwise. */
+/** Matches URLs that a browser would not normalize. */
 const PLAIN = /^https?:\/\/[a-z0-9.:[\]-]+(\/[!$-&(-;=?-[\]_a-z|~]*)?$/;
 
-/** Undefined when the text is no http(s) URL. */
+/** Returns undefined if the text is not an http(s) URL. */
 export function splitUrl(url: string): Place | undefined {
   if (!PLAIN.test(url) || url.includes('/.')) return splitUnusual(url);
   const slash = url.indexOf('/', url.indexOf('://') + 3);
@@ -19,7 +19,7 @@ function splitUnusual(url: string): Place | undefined {
   return { origin: parsed.origin, path: parsed.pathname + parsed.search };
 }
 
-/** `http://ann:secret@host/` logs in, unless the fields do. */
+/** Adds Basic authentication from the userinfo of a URL (`http://ann:secret@host/`), unless an Authorization header is present. */
 export function withLogin(fields: readonly string[] | undefined, url: string | undefined): readonly string[] | undefined {
   const login = url === undefined || fields === undefined || fields.includes('authorization') ? undefined : loginIn(url);
   return fields === undefined || login === undefined ? fields : [...fields, 'authorization', login];
@@ -40,7 +40,7 @@ function decoded(part: string): string {
   }
 }
 
-/** Where a Location header, or any reference in a body, points, seen from the request that it answered. */
+/** Resolves a Location header, or a reference in a body, against the URL of the request. */
 export function resolveLocation(from: Place, location: string): Place | undefined {
   const target = URL.parse(location, from.origin + from.path);
   return target === null ? undefined : splitUnusual(target.href);

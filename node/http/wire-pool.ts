@@ -1,5 +1,5 @@
-// Connections to one origin that all participants of a group share: a request takes one that is free, makes one while
-// there are fewer than allowed, or waits its turn.
+// A pool of HTTP/1.1 connections to one origin, shared by all endpoints of a group. A request takes a free connection,
+// opens a new one if the pool is below its limit, or waits in a queue.
 
 import type { Socket } from 'node:net';
 import type { Exchange, Wire } from './exchange.ts';
@@ -17,7 +17,7 @@ export class WirePool implements Wire {
   readonly #connectionsMax: number;
   readonly #all: WireClient[] = [];
   readonly #free: WireClient[] = [];
-  /** In order; those before `#first` have had their turn. */
+  /** FIFO queue. The entries before `#first` have been served. */
   #waiting: Waiting[] = [];
   #first = 0;
 
@@ -32,7 +32,7 @@ export class WirePool implements Wire {
     else client.dispatch(request, exchange);
   }
 
-  /** A connection that is made already, and has carried nothing yet. */
+  /** Adopts an established connection that has not been used yet. */
   take(socket: Socket, reading: Reading): void {
     const client = this.#another();
     if (client === undefined) return void socket.destroy();
@@ -60,7 +60,7 @@ export class WirePool implements Wire {
         this.#waiting = this.#waiting.slice(this.#first);
         this.#first = 0;
       }
-      // Its participant did not wait so long.
+      // Skip requests that timed out or were interrupted while queued.
       if (!exchange.isSpent) return client.dispatch(request, exchange);
     }
     this.#free.push(client);

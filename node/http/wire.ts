@@ -1,8 +1,7 @@
-// One connection to an origin, on the codec of node/wire/http1.ts, made when it is needed and made again when it was
-// closed. It exists for speed: the general machinery of a client library costs about as much again as the request
-// itself, and a generator's cores are what a large run pays for (tools/bench/http-rate.ts measures it). And for truth: a
-// server may close an idle connection just when the next request is on its way, and then that is sent again, as every
-// browser does it. What the server may have had is not: it would be done twice, and its failure would not be seen.
+// One HTTP/1.1 connection to an origin, opened on demand and reopened after it closes. A general client library would
+// roughly double the CPU cost of a request (measured by tools/bench/http-rate.ts). Like a browser, this client retries
+// a request that raced with the server closing an idle connection. It does not retry a request that the server may have
+// received, because that would execute it twice and hide the failure.
 
 import { connect, type Socket } from 'node:net';
 import { AnswerParser, requestHead, unsendableField } from '../wire/http1.ts';
@@ -14,24 +13,24 @@ import { SLOW_READ_BYTES, type SlowLine } from './slow-line.ts';
 import type { Sockets } from './sockets.ts';
 import type { HttpRequest } from './types.ts';
 
-/** An idle connection is used again up to this age, and up to a second before the server said it would close it. */
+/** An idle connection is reused up to this age, and up to one second before the server's announced keep-alive timeout. */
 const IDLE_MS_MAX = 60_000;
 const IDLE_MARGIN_MS = 1_000;
-/** By how much more than two trips a server's machine may be late in telling that a connection was closed. */
+/** Allowance, on top of two round trips, for the server's host to signal that a connection was closed. */
 const LATE_MS_MAX = 10;
-/** Methods that may be done twice (RFC 9110, 9.2.2). */
+/** Idempotent methods (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
-/** A line that servers skip before a request (RFC 9112, 2.2). */
+/** An empty line, which servers ignore before a request (RFC 9112, 2.2). */
 const NOTHING = '\r\n';
 
 export interface WireInit {
   readonly origin: string;
   readonly sockets: Sockets;
   readonly nowMs: () => number;
-  /** False: each request has a connection of its own. */
+  /** If false, each request uses a new connection. */
   readonly keepAlive: boolean;
   readonly line: SlowLine | null;
-  /** It can carry another request. */
+  /** Called when the client can take another request. */
   readonly onFree?: (client: WireClient) => void;
 }
 
@@ -53,25 +52,25 @@ interface KnownHead {
 export class WireClient implements Wire, Carrier {
   readonly #init: WireInit;
   readonly #host: string;
-  /** What stands before paths: a proxy that requests are sent to, and not through, wants to know the host. */
+  /** Prefix of the request target. A forward proxy needs the absolute form. */
   readonly #prefix: string;
   readonly #parser: AnswerParser;
   #socket: Socket | null = null;
   #exchange: Exchange | null = null;
-  /** What the exchange has sent, or will as soon as there is a connection. */
+  /** The request that has been sent, or will be once the connection is open. */
   #request: HttpRequest | null = null;
   #head = '';
-  /** The connection has carried an answer before. */
+  /** True if the connection has completed a response before. */
   #isUsed = false;
-  /** Something has come back for this request. */
+  /** True once any bytes have been received for this request. */
   #isHeard = false;
   #known: KnownHead | null = null;
   #idleSinceMs = 0;
   #readMs = 0;
   #idleMsMax = IDLE_MS_MAX;
-  /** What making the connection took. */
+  /** Connect time, used as an estimate of the round-trip time. */
   #tripMs = 0;
-  /** Of TLS. */
+  /** TLS session, for resumption. */
   #session: Buffer | undefined;
 
   constructor(init: WireInit) {
@@ -83,13 +82,13 @@ export class WireClient implements Wire, Carrier {
         this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
         this.#exchange?.begin(status, fields.all, this.#readMs);
       },
-      // A copy only where it is kept: the buffer is every socket's.
+      // The bytes are in the shared read buffer, so the exchange copies what it keeps.
       onData: (bytes) => this.#exchange?.take(bytes),
       onEnd: (isKept) => this.#ended(isKept),
     });
   }
 
-  /** Plain requests are the proxy's to pass on; for others it makes a tunnel, as for all when it is itself behind TLS. */
+  /** The proxy that forwards plain HTTP requests. HTTPS targets, and all targets behind a TLS proxy, use a tunnel instead. */
   get #proxy(): ForwardProxy | null {
     const { proxy } = this.#init.sockets.link;
     return proxy?.isSecure === false && this.#init.origin.startsWith('http:') ? proxy : null;
@@ -110,7 +109,7 @@ export class WireClient implements Wire, Carrier {
     else this.#connect();
   }
 
-  /** The exchange gives up: nothing that still comes on this connection could be told from the next answer. */
+  /** Closes the connection, because the rest of the aborted response could not be distinguished from the next one. */
   abort(): void {
     this.destroy();
   }
@@ -122,7 +121,7 @@ export class WireClient implements Wire, Carrier {
     if (wasBusy) this.#init.onFree?.(this);
   }
 
-  /** A journey's constant requests bring the same list of fields each time: their head is made once. */
+  /** A constant request passes the same header list each time, so its head is serialized only once. */
   #headOf({ method, path, headers: fields, body }: HttpRequest): string | null {
     const known = this.#known;
     if (body === undefined && known !== null && known.fields === fields && known.path === path && known.method === method)
@@ -147,7 +146,7 @@ export class WireClient implements Wire, Carrier {
     const { method, body } = request;
     this.#isHeard = false;
     exchange.sent(this);
-    // Its participant had given up, and this connection with it.
+    // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
     this.#parser.expect(method);
     if (body === undefined) socket.write(head, 'latin1');
@@ -186,7 +185,7 @@ export class WireClient implements Wire, Carrier {
     const reading = this.#reading();
     const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#session, reading };
     this.#init.sockets.dial(target, (error, socket) => {
-      // It was given up meanwhile, and may be making another connection already.
+      // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
       if (error !== null || socket === null) return this.#fail(error ?? new Failure('ECONNRESET', 'no connection'));
       this.#tripMs = this.#init.nowMs() - startedMs;
@@ -195,7 +194,7 @@ export class WireClient implements Wire, Carrier {
     });
   }
 
-  /** A connection that has carried nothing yet. */
+  /** Adopts an established connection that has not been used yet. */
   take(socket: Socket, reading: Reading): void {
     this.#hold(socket);
     this.#isUsed = false;
@@ -206,7 +205,7 @@ export class WireClient implements Wire, Carrier {
     this.#listen(socket, reading);
   }
 
-  /** Over a slow line less is read at once: more would come in gulps. */
+  /** A throttled link uses smaller reads, so that data does not arrive in bursts. */
   #reading(): Reading {
     return new Reading(this.#init.line === null ? undefined : SLOW_READ_BYTES);
   }
@@ -220,7 +219,7 @@ export class WireClient implements Wire, Carrier {
 
   #hold(socket: Socket): void {
     this.#socket = socket;
-    // Else nothing can be asked of a connection that the server has closed.
+    // Keep the socket writable after the server's FIN, so that it can be probed.
     socket.allowHalfOpen = true;
     socket.on('error', (error) => this.#lost(socket, error));
     socket.on('end', () => this.#closed(socket));
@@ -245,8 +244,8 @@ export class WireClient implements Wire, Carrier {
   }
 
   /**
-   * A request that comes after the server has closed the connection is answered by the server's machine with a reset, and
-   * writing fails then. Where it does not, the server had the request before it closed.
+   * Probes whether the server closed before the request arrived. In that case its host responds with a TCP reset, and
+   * this write fails. If the write succeeds, the server received the request before it closed.
    */
   #askWhenClosed(socket: Socket, { sentMs }: Exchange, error: Failure): void {
     const ask = (): void => {
@@ -278,7 +277,7 @@ export class WireClient implements Wire, Carrier {
     if (exchange !== null) this.#init.onFree?.(this);
   }
 
-  /** Whether the server had closed the connection before it could have the whole request. */
+  /** Returns true if the server closed the connection before it could have received the whole request. */
   #isMissed({ sentMs, request }: Exchange, code: string | undefined): boolean {
     if (!this.#isUsed || this.#isHeard) return false;
     const { origin, sockets, nowMs } = this.#init;
@@ -287,7 +286,7 @@ export class WireClient implements Wire, Carrier {
       sockets.idleEnds.saw(origin, idleMs);
       return true;
     }
-    // Other ends may mean either: they are taken for that of an idle connection where it was due.
+    // Other errors are ambiguous. They count as an idle close only if the server's keep-alive timeout was due.
     return IDEMPOTENT.has(request.method) && nowMs() - sentMs <= this.#missedMsMax && sockets.idleEnds.isDue(origin, idleMs);
   }
 
@@ -301,7 +300,7 @@ export class WireClient implements Wire, Carrier {
     this.#isUsed = true;
     if (!isKept || !this.#init.keepAlive) this.#drop();
     this.#idleSinceMs = this.#readMs;
-    // What the end of the connection ended was over when that came, not with the last bytes.
+    // A body that is delimited by connection close ends at the close, not at its last bytes.
     exchange?.end(isKept ? this.#readMs : this.#init.nowMs());
     this.#init.onFree?.(this);
   }
@@ -316,10 +315,10 @@ export class WireClient implements Wire, Carrier {
 export function unsendable({ method, path, headers }: HttpRequest): Failure {
   const field = unsendableField(headers);
   const why = field === undefined ? 'its path' : `its header ${field}`;
-  return new Failure('UND_ERR_INVALID_ARG', `${method} ${path} cannot be sent: ${why} holds a line end or another control character`);
+  return new Failure('UND_ERR_INVALID_ARG', `${method} ${path} cannot be sent: ${why} contains a line break or another control character`);
 }
 
-/** Connections come in long runs to one origin, and parsing it is a tenth of what opening one costs. */
+/** Caches the last parsed origin, because consecutive connections usually share it and parsing is a tenth of the cost of opening one. */
 let lastAddress = { origin: '', hostname: '', port: 0 };
 
 function addressOf(origin: string): Pick<ForwardProxy, 'hostname' | 'port'> {

@@ -1,6 +1,7 @@
-// atop's raw logs. Their layout changes with atop's version, so atop reads them itself, and this reads its parsable
-// output (atop(1), PARSEABLE OUTPUT). That output is taken as a file too, for hosts with another version. A sample
-// tells of the interval before it; the one after RESET tells of all the time since boot, and is left out.
+// Metric source `atop`: reads atop's raw logs. Their layout depends on the atop version, so atop converts them to its
+// parsable output (atop(1), PARSEABLE OUTPUT), which is read here. A file with that output is also accepted, for hosts
+// with another version. Each sample covers the preceding interval; the one after RESET covers the time since boot and
+// is skipped.
 
 import { execFile } from 'node:child_process';
 import { open, readFile, stat } from 'node:fs/promises';
@@ -12,7 +13,7 @@ import type { PullContext, PulledSource, SourceContext, Span } from './metric.ts
 const LABELS = 'CPU,CPL,MEM,DSK,NET';
 const RAW_MAGIC = 0xfeedbeef;
 const TEXT_MIB_MAX = 64;
-/** The sample that covers a run's end comes up to an interval later: ten minutes, as atop is installed. */
+/** The sample that covers the end of a run is written up to one interval later, which is ten minutes by default. */
 const LATER_MS = 16 * 60_000;
 const SAMPLES_MIN = 3;
 
@@ -60,7 +61,7 @@ function figuresOf(label: string, fields: readonly string[], seconds: number): F
 function readSamples(text: string, { span, findings }: PullContext): void {
   let isSinceBoot = false;
   let intervalMsMax = 0;
-  // What follows the last line feed was cut off.
+  // Text after the last line feed is a truncated line.
   for (const line of text.split(/\r?\n/).slice(0, -1)) {
     if (line === 'RESET' || line === 'SEP') isSinceBoot = line === 'RESET';
     const [label = '', host = '', epoch, , , interval, ...fields] = line.split(' ');
@@ -73,38 +74,42 @@ function readSamples(text: string, { span, findings }: PullContext): void {
       findings.line({ name, unit, tags: { host, ...tags } })((fromMs + toMs) / 2, value);
   }
   if (intervalMsMax * SAMPLES_MIN > span.toMs - span.fromMs)
-    findings.lack(`its samples are means over ${formatDuration(intervalMsMax)}, too long for this run: record with atop -w FILE 1`);
+    findings.lack(
+      `its samples are averages over ${formatDuration(intervalMsMax)}, which is too coarse for this run: record with atop -w FILE 1`,
+    );
 }
 
 async function isRawLog(path: string): Promise<boolean> {
   const state = await stat(path).catch(() => null);
-  if (!state?.isFile()) throw new Error('there is no such file');
+  if (!state?.isFile()) throw new Error('the file does not exist');
   const file = await open(path);
   const { buffer } = await file.read(Buffer.alloc(256)).finally(() => file.close());
   if (buffer.readUInt32LE() === RAW_MAGIC) return true;
   if (!/^(RESET|SEP|\w{3} \S+ \d+ \d{4}\/)/.test(buffer.toString()))
-    throw new Error('it is neither a raw log of atop nor what atop -P prints');
-  if (state.size > TEXT_MIB_MAX * 2 ** 20) throw new Error(`it is larger than ${TEXT_MIB_MAX} MiB: print less, with -b and -e`);
+    throw new Error('the file is neither an atop raw log nor the output of atop -P');
+  if (state.size > TEXT_MIB_MAX * 2 ** 20)
+    throw new Error(`the file is larger than ${TEXT_MIB_MAX} MiB: limit the time range with -b and -e`);
   return false;
 }
 
 /** YYYYMMDDhhmm */
 const minuteOf = (atMs: number): string => new Date(atMs).toISOString().replace(/\D/g, '').slice(0, 12);
 
-/** What atop printed before it failed is worth having: a log that is copied while it grows ends in half a sample. */
+/** Returns the output even if atop fails, because a log that was copied while it was being written ends in a partial sample. */
 function replay({ settings, variable, signal }: SourceContext, { fromMs, toMs }: Span): Promise<{ text: string; failure: Error | null }> {
   const args = ['-r', resolve(settings.from), '-P', LABELS, '-b', minuteOf(fromMs), '-e', minuteOf(toMs + LATER_MS)];
   const options = { env: { PATH: variable('PATH'), TZ: 'UTC' }, signal, killSignal: 'SIGKILL', maxBuffer: TEXT_MIB_MAX * 2 ** 20 } as const;
   return new Promise((done) => {
     execFile('atop', args, options, (error, text, said) => {
       if (error === null) return done({ text, failure: null });
-      const reason = error.code === 'ENOENT' ? 'atop is not installed here' : `atop failed (${said.trim().slice(0, 160) || error.code})`;
-      done({ text, failure: new Error(`${reason}: name a file with what atop -r LOG -P ${LABELS} prints on its host`) });
+      const reason =
+        error.code === 'ENOENT' ? 'atop is not installed on this machine' : `atop failed (${said.trim().slice(0, 160) || error.code})`;
+      done({ text, failure: new Error(`${reason}: run atop -r LOG -P ${LABELS} on the log's host, and pass a file with its output`) });
     });
   });
 }
 
-/** Before any log: atop reads the header, which tells whether it can read the rest, and no more. */
+/** A time before any log, so that atop reads only the header, which shows whether it supports the file. */
 const LONG_AGO_MS = Date.UTC(2001, 0);
 
 export const metricSource: PulledSource = {
@@ -113,7 +118,7 @@ export const metricSource: PulledSource = {
   example: 'atop_20260131',
   secrets: [],
   takes: [],
-  complaints: ({ settings }) => (settings.from.includes('://') ? ['it reads a file: copy the log here'] : []),
+  complaints: ({ settings }) => (settings.from.includes('://') ? ['this source reads a local file: copy the log to this machine'] : []),
   async check(context) {
     if (await isRawLog(context.settings.from)) {
       const { failure } = await replay(context, { fromMs: LONG_AGO_MS, toMs: LONG_AGO_MS });

@@ -1,22 +1,23 @@
-// The contract of a metric source: something that knows what machines did while a run lasted. A file of this folder
-// exports one as `metricSource`, named as the file is. A source only translates. Deadlines, repeats, bounds, clocks and
-// hiding secrets are done for all in kit/, and whatever a source throws becomes a named gap of the report.
+// The interface of a metric source, which provides metrics of the machines during a run. Each source is a file in this
+// folder that exports `metricSource` with the same name as the file. A source only converts data. Timeouts, retries,
+// limits, clock offsets and secret masking are handled centrally, and any error that a source throws becomes a named
+// gap in the report.
 
 import type { MetricUnit, Tags, Window } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 
-/** One line of a chart. Lines of one name share the chart. `percent` is a share from 0 to 1, as everywhere. */
+/** One series of a chart. Series with the same name share a chart. As everywhere, `percent` is a fraction from 0 to 1. */
 export interface Line {
   readonly name: string;
   readonly tags: Tags;
   readonly unit: MetricUnit;
 }
 
-/** Takes what a source found, in any order. Times are the source's own; what lies outside the run is dropped. */
+/** Receives the data of a source, in any order. Times are on the source's clock, and anything outside the run is dropped. */
 export interface Findings {
   line(line: Line): (atMs: number, value: number) => void;
   mark(atMs: number, kind: string, text: string): void;
-  /** Names a gap. */
+  /** Reports a gap in the data. */
   lack(text: string, span?: Span): void;
 }
 
@@ -31,21 +32,21 @@ export interface Query {
   readonly unit: MetricUnit;
 }
 
-/** What the user said of one source. */
+/** The user's configuration of one source. */
 export interface SourceSettings {
-  /** What follows `NAME=`. */
+  /** The text after `NAME=`. */
   readonly from: string;
   readonly queries: readonly Query[];
-  /** Whether the source's own queries are asked too. */
+  /** Whether the source's default queries also run. */
   readonly defaults: boolean;
-  /** Narrows those, in the source's language. */
+  /** A filter for the default queries, in the source's query language. */
   readonly where?: string | undefined;
 }
 
 export interface Question {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Makes it a POST. */
+  /** If set, the request is a POST. */
   readonly body?: string | URLSearchParams;
 }
 
@@ -57,45 +58,45 @@ export interface Answer {
 export interface SourceContext {
   readonly settings: SourceSettings;
   readonly variable: (name: string) => string | undefined;
-  /** Rejects with a sentence for people. */
+  /** Sends a request to the source's API. Rejects with a user-facing message. */
   readonly ask: (question: Question) => Promise<Answer>;
-  /** Fires when the source's time is up. */
+  /** Aborts when the source's timeout expires. */
   readonly signal: AbortSignal;
 }
 
 export interface PullContext extends SourceContext {
-  /** The run, in Unix time by the source's clock. */
+  /** The time range of the run, in Unix time on the source's clock. */
   readonly span: Span;
   readonly findings: Findings;
-  /** Work whose failure is a gap of this name, after which the rest goes on. */
+  /** Runs one part of the pull. If it fails, a gap with this name is reported and the pull continues. */
   readonly part: (name: string, work: () => Promise<void>) => Promise<void>;
 }
 
-/** Is asked after the run, when the user names it. */
+/** A source that is queried after the run, if the user specifies it. */
 export interface PulledSource {
   readonly kind: 'pulled';
   readonly name: string;
-  /** Of `from`. */
+  /** An example value of `from`. */
   readonly example: string;
-  /** Stands in for a `from` that is left out. */
+  /** Environment variable that provides the default for `from`. */
   readonly fromVariable?: string;
-  /** Variables whose values must show nowhere. */
+  /** Environment variables whose values must never be shown. */
   readonly secrets: readonly string[];
   readonly takes: readonly ('queries' | 'where')[];
-  /** What is wrong with the settings, without asking anybody and without repeating them. */
+  /** Returns the errors in the settings, without contacting the source or quoting the settings. */
   complaints(context: Pick<SourceContext, 'settings' | 'variable'>): string[];
-  /** One cheap question that proves address and credentials. Gives the source's time of day, or NaN. */
+  /** Sends one cheap request to verify the address and credentials. Returns the source's wall-clock time, or NaN. */
   check(context: SourceContext): Promise<number>;
   pull(context: PullContext): Promise<void>;
 }
 
-/** Reads the run's own windows, unasked. Its times are swarm time. */
+/** A source that reads the run's own windows and is always enabled. Its times are swarm time. */
 export interface WindowSource<State = unknown> {
   readonly kind: 'windows';
   readonly name: string;
-  /** Goes on from the `state` of an earlier watch, which a checkpoint has kept. */
+  /** Starts collecting, or resumes from a `state` that was saved in a checkpoint. */
   watch(state?: State): {
-    /** All that `onWindow` has gathered, as plain data (report/run-fold.ts). */
+    /** Everything that `onWindow` has collected, as plain data for checkpoints. */
     readonly state: State;
     onWindow(node: string, window: Window): void;
     tell(findings: Findings, summary: Pick<Summary, 'nodes'>): void;
@@ -104,7 +105,7 @@ export interface WindowSource<State = unknown> {
 
 export type MetricSource = PulledSource | WindowSource;
 
-/** The user's come first, in case time runs out, and take the place of defaults with their names. */
+/** Returns the queries to run. The user's queries come first, in case the timeout expires, and replace defaults with the same name. */
 export const queriesOf = ({ queries, defaults }: SourceSettings, usual: readonly Query[]): Query[] => [
   ...queries,
   ...usual.filter(({ name }) => defaults && !queries.some((query) => query.name === name)),

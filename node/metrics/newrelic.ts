@@ -1,6 +1,6 @@
-// New Relic, by NRQL through NerdGraph. By default it is asked what its infrastructure and APM agents say, and for
-// deployments, which become markers. The time and the buckets of every query are set here. NRQL travels as a GraphQL
-// variable, so nothing in it needs escaping.
+// Metric source `newrelic`: runs NRQL queries through NerdGraph. By default it queries the data of the infrastructure
+// and APM agents, and deployments, which become chart markers. This source sets the time range and buckets of every
+// query. The NRQL is sent as a GraphQL variable, so it needs no escaping.
 
 import { z } from 'zod';
 import { addressComplaints, timeOf } from './kit/ask.ts';
@@ -11,9 +11,9 @@ const REGIONS = new Map([
   ['us', 'https://api.newrelic.com/graphql'],
   ['eu', 'https://api.eu.newrelic.com/graphql'],
 ]);
-/** NRQL refuses more than 366. */
+/** NRQL allows at most 366. */
 const BUCKETS_MAX = 360;
-/** The infrastructure agent samples no more often. */
+/** The infrastructure agent's shortest sample interval. */
 const BUCKET_S_MIN = 5;
 const FACETS_MAX = 100;
 const GRAPHQL = 'query($account: Int!, $nrql: Nrql!) { actor { account(id: $account) { nrql(query: $nrql, timeout: 30) { results } } } }';
@@ -47,13 +47,13 @@ async function run({ settings, variable, ask }: SourceContext, nrql: string): Pr
     headers: { 'content-type': 'application/json', 'api-key': variable('NEW_RELIC_API_KEY')! },
     body: JSON.stringify({ query: GRAPHQL, variables: { account: Number(settings.from), nrql } }),
   });
-  // GraphQL refuses with status 200.
+  // GraphQL reports errors with status 200.
   const refusal = ERRORS.parse(answer.json).errors?.[0];
-  if (refusal !== undefined) throw new Error(`it refuses: ${refusal.message}`);
+  if (refusal !== undefined) throw new Error(`the query was rejected: ${refusal.message}`);
   return { rows: DATA.parse(answer.json).data.actor.account.nrql.results, nowMs: timeOf(answer) };
 }
 
-/** A column is a number, or as `percentile` gives it, an object of numbers. */
+/** A column is a number, or an object of numbers as returned by `percentile`. */
 function numbersIn(columns: object): [column: string, value: number][] {
   return Object.entries(columns)
     .flatMap(([column, value]): [string, unknown][] =>
@@ -66,7 +66,7 @@ async function pullQuery(context: PullContext, { name, query, unit }: Query): Pr
   const { fromMs, toMs } = context.span;
   const durationS = (toMs - fromMs) / 1000;
   const bucketS = Math.max(Math.min(BUCKET_S_MIN, Math.floor(durationS)), Math.ceil(durationS / BUCKETS_MAX));
-  // On a line of its own, for a query that ends in a comment.
+  // The time range goes on a new line, in case the query ends in a comment.
   const { rows } = await run(context, `${query}\nSINCE ${fromMs} UNTIL ${toMs} TIMESERIES ${bucketS} seconds`);
   const samples = rows.flatMap((row) => {
     const { beginTimeSeconds, endTimeSeconds, facet, inspectedCount, ...columns } = BUCKET.parse(row);
@@ -101,10 +101,10 @@ export const metricSource: PulledSource = {
   complaints({ settings, variable }) {
     const address = addressOf(variable);
     const complaints = address === undefined ? ['NEW_RELIC_REGION must be US or EU'] : addressComplaints(address);
-    if (!/^\d{1,10}$/.test(settings.from)) complaints.push('the id of the account must be a number');
-    if (variable('NEW_RELIC_API_KEY') === undefined) complaints.push('NEW_RELIC_API_KEY is not set: it takes a user key');
+    if (!/^\d{1,10}$/.test(settings.from)) complaints.push('the account ID must be a number');
+    if (variable('NEW_RELIC_API_KEY') === undefined) complaints.push('NEW_RELIC_API_KEY is not set: set it to a user key');
     for (const { name } of settings.queries.filter(setsItsTime))
-      complaints.push(`query ${name}: leave out SINCE, UNTIL, TIMESERIES and COMPARE WITH; the time is the run's`);
+      complaints.push(`query ${name}: remove SINCE, UNTIL, TIMESERIES and COMPARE WITH; the time range of the run is used`);
     return complaints;
   },
   check: async (context) => (await run(context, 'SELECT count(*) FROM SystemSample SINCE 1 minute ago')).nowMs,

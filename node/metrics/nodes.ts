@@ -1,6 +1,6 @@
-// Each node that carried load, and its machine. `node_*` is what its own processes took, from the health that the windows
-// of every release have; `machine_*` is the whole machine, from the rows of report/machine-rows.ts. Which nodes fared
-// worst is known only at the end, so all are kept: in a large swarm, in fewer steps.
+// Metric source `nodes`: resource use of each load node and its machine. `node_*` covers the node's own processes and
+// comes from the health data that windows of every release contain; `machine_*` covers the whole machine. The busiest
+// nodes are known only at the end, so all are kept, at a lower resolution in a large swarm.
 
 import { MACHINE_ROW } from '../report/machine-rows.ts';
 import type { MetricUnit, Window } from '../report/stats-types.ts';
@@ -9,10 +9,10 @@ import { addSample, createExtremes, type Extremes, narrowed, peakOf, pointsOf } 
 import { READING_BOUNDS } from './kit/reading.ts';
 import type { WindowSource } from './metric.ts';
 
-/** Beyond so many nodes a line has so many steps: 700 nodes take 12 MB, and not 41. */
+/** With more than `nodes` nodes, each series is limited to `stepsMax` steps. 700 nodes then take 12 MB instead of 41. */
 const LARGE_SWARM = { nodes: 200, stepsMax: 60 } as const;
 
-/** A share, or an amount a second; NaN without the row. */
+/** Returns a fraction or a per-second rate, or NaN if the window lacks the row. */
 function rowOf({ series, durationMs }: Window, row: string): number {
   const data = series.findLast(({ metric }) => metric === row)?.data;
   if (data?.kind === 'rate') return data.pass / data.total;
@@ -56,10 +56,10 @@ export const metricSource: WindowSource<Map<string, Extremes[]>> = {
         }
       },
       tell(findings, { nodes }) {
-        // Chosen here: a reading holds fewer lines than a large swarm has.
+        // Select the nodes here, because a reading holds fewer series than a large swarm has.
         const { linesInChart } = READING_BOUNDS;
         if (byNode.size > linesInChart)
-          findings.lack(`each chart shows the ${linesInChart} of ${byNode.size} nodes with its highest peaks`);
+          findings.lack(`each chart shows the ${linesInChart} of ${byNode.size} nodes with the highest peaks`);
         for (const [index, { name, unit }] of FIGURES.entries()) {
           const lines = nodes.flatMap((node) => {
             const extremes = byNode.get(node.node)?.[index];

@@ -1,6 +1,7 @@
-// Prometheus, and whatever has its HTTP API (`/api/v1/query_range`). By default it is asked what node exporters say of
-// their hosts, under the names that scouts use. Prometheus stamps samples itself, so only its own clock matters.
-// A rate tells of a time that is over, so ours are moved back to it. What the user's queries look back on is not known.
+// Metric source `prometheus`: queries Prometheus or any server with its HTTP API (`/api/v1/query_range`). By default it
+// reads node exporter metrics, under the same names that scouts use. Prometheus timestamps the samples itself, so only
+// its clock matters. A rate describes an earlier interval, so the default rate queries are shifted back; user queries
+// are not, because their ranges are unknown.
 
 import { z } from 'zod';
 import { median } from '../report/numbers.ts';
@@ -8,12 +9,12 @@ import { addressComplaints, below } from './kit/ask.ts';
 import { NOTHING } from './kit/reading.ts';
 import { type PullContext, type PulledSource, type Query, queriesOf, type SourceContext } from './metric.ts';
 
-/** Some 35 bytes each: the answer for 400 hosts is within its bound. */
+/** At about 35 bytes per point, the response for 400 hosts stays within the size limit. */
 const POINTS_MAX = 1000;
-/** Holds two scrapes at Prometheus's default interval of a minute. */
+/** Covers two scrapes at Prometheus's default interval of one minute. */
 const LOOK_BACK_S = 150;
 const USUAL_SCRAPE_S = 15;
-/** Moments of a run at which the hosts' scrape intervals are asked. */
+/** Number of points in a run at which the hosts' scrape intervals are sampled. */
 const INTERVAL_PROBES = 10;
 
 const SAMPLE = z.tuple([z.number(), z.string()]);
@@ -25,14 +26,14 @@ const MATRIX = z.object({
 
 type Matrix = z.infer<typeof MATRIX>;
 
-/** How late the values of a query are, and up to when it is asked for that. */
+/** The lag of a query's values, and the end time of the query that compensates for it. */
 interface Lag {
   readonly secondsOf: (instance: string | undefined) => number;
   readonly endS: number;
 }
 
 const selector = (metric: string, ...matchers: (string | undefined)[]): string => `node_${metric}{${matchers.filter(Boolean).join(',')}}`;
-/** irate is as sharp as the scrapes are, but would skip those between wide steps. */
+/** irate has the resolution of the scrapes, but would skip scrapes between wide steps. */
 const isSharp = (stepS: number): boolean => stepS <= USUAL_SCRAPE_S;
 const lookBackS = (stepS: number): number => Math.max(LOOK_BACK_S, stepS);
 
@@ -53,7 +54,7 @@ function nodeExporterQueries(where: string | undefined, stepS: number): Query[] 
     { name: 'host_net_out', unit: 'bps', query: bits('transmit') },
     { name: 'host_tcp_retransmits_per_second', unit: 'count', query: rate('netstat_Tcp_RetransSegs') },
   ];
-  // A rate would go on for as long as it looks back, and show a dead host as a steady one.
+  // Exclude hosts that are down. A rate continues for its look-back range and would show a dead host as steady.
   return queries.map((each) => ({ ...each, query: `max by (instance) (${each.query}) unless on (instance) max by (instance) (up) == 0` }));
 }
 
@@ -81,7 +82,7 @@ async function range(context: PullContext, query: string, stepS: number, endS = 
   return MATRIX.parse(await call(context, 'query_range', form));
 }
 
-/** Seconds by instance: what a counter grew between two scrapes, over its rate. */
+/** Returns the scrape interval of each instance in seconds: a counter's increase between two scrapes, divided by its rate. */
 async function scrapeIntervals(context: PullContext): Promise<Map<string | undefined, number>> {
   const { span, settings } = context;
   const counters = `${selector('cpu_seconds_total', 'cpu="0"', settings.where)}[${LOOK_BACK_S}s]`;
@@ -92,13 +93,13 @@ async function scrapeIntervals(context: PullContext): Promise<Map<string | undef
   );
 }
 
-/** irate shows an interval between scrapes during the next one; rate is the mean of all that it looks back on. */
+/** irate reports a scrape interval during the following one. rate is the mean over its whole look-back range. */
 async function lagOfRates(context: PullContext, stepS: number): Promise<Lag> {
   const intervals = isSharp(stepS) ? await scrapeIntervals(context) : null;
   const toS = context.span.toMs / 1000;
   return {
     secondsOf: (instance) => (intervals === null ? lookBackS(stepS) / 2 : (intervals.get(instance) ?? 0)),
-    // Asked for the future, Prometheus repeats the last rate.
+    // For future times, Prometheus repeats the last rate.
     endS: Math.max(toS, Math.min(toS + lookBackS(stepS), await nowS(context))),
   };
 }
@@ -109,7 +110,7 @@ async function pullQuery(context: PullContext, { name, query, unit }: Query, ste
   if (warnings.length > 0) findings.lack(`${name}: ${warnings.join('; ')}`);
   const hasOneName = new Set(data.result.map(({ metric }) => metric.__name__)).size === 1;
   for (const { metric, values } of data.result) {
-    if (values === undefined) throw new Error('a histogram is no line: use histogram_quantile');
+    if (values === undefined) throw new Error('a histogram cannot be plotted as a series: use histogram_quantile');
     const { __name__, ...labels } = metric;
     const add = findings.line({ name, unit, tags: hasOneName ? labels : metric });
     const lagS = lag?.secondsOf(metric.instance) ?? 0;

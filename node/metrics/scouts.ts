@@ -1,5 +1,6 @@
-// What scouts measured on the hosts under test, from their windows, folded as the summary's table of hosts is
-// (report/host-tracks.ts). Counters are by the second. A figure that was zero all the time makes no line.
+// Metric source `scouts`: the metrics that scouts measured on the hosts under test, aggregated from their windows in
+// the same way as the summary's host table. Counters become per-second rates. A metric that was always zero produces no
+// series.
 
 import { addToHostTracks, createHostTracks, HEARD, type HostTracks, meanOfTrack, sortedTracks } from '../report/host-tracks.ts';
 import type { WindowSource } from './metric.ts';

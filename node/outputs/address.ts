@@ -1,6 +1,6 @@
-// Where an output over HTTP sends to and what it says of itself: the URL of the flag, and headers from the environment
-// in OpenTelemetry's form (`name=value,name=value`, values percent-encoded). Credentials are never in a flag, which
-// everybody on a machine can read and which goes to other machines.
+// Parses the destination of an HTTP output: the URL from the flag, and headers from the environment in OpenTelemetry's
+// format (`name=value,name=value`, with percent-encoded values). Credentials are never accepted in a flag, because
+// other users of the machine can read it and it is sent to other machines.
 
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 
@@ -13,16 +13,16 @@ export function outputUrl(name: string, text: string): Result<URL> {
     return problem(`--out ${name}=${text} is not an http(s) address`, `--out ${name}=https://metrics.example.com/...`);
   }
   if (url.username !== '' || url.password !== '') {
-    // The text is not shown again: it holds the password.
+    // The URL is not repeated in the message, because it contains the password.
     return problem(
-      `--out ${name}: credentials do not belong into the address`,
+      `--out ${name}: the address must not contain credentials`,
       'put an Authorization header into the environment (node/outputs/README.md)',
     );
   }
   return ok(url);
 }
 
-/** `variable`: which one it is from, for the problem. */
+/** `variable` is the name of the environment variable, for the error message. */
 export function headersOf(variable: string, text: string | undefined): Result<Record<string, string>> {
   const headers: Record<string, string> = {};
   for (const part of (text ?? '').split(',')) {
@@ -30,9 +30,9 @@ export function headersOf(variable: string, text: string | undefined): Result<Re
     const at = part.indexOf('=');
     const name = part.slice(0, at).trim().toLowerCase();
     const value = decoded(part.slice(at + 1).trim());
-    // The value is not shown: it is a secret.
+    // The value is not shown, because it is a secret.
     if (at < 1 || !/^[!#$%&'*+.^_`|~0-9a-z-]+$/.test(name) || value === null || /[\r\n\0]/.test(value)) {
-      return problem(`${variable} holds something that is no header`, `${variable}='authorization=Bearer%20TOKEN,x-scope=team'`);
+      return problem(`${variable} contains an invalid header`, `${variable}='authorization=Bearer%20TOKEN,x-scope=team'`);
     }
     headers[name] = value;
   }

@@ -1,6 +1,6 @@
-// `--out csv=FILE`: columns metric_name, timestamp (Unix seconds), metric_value as k6's csv output has them, then what
-// a second consists of (count, sum, min, max, pass, total), and the tags as one column, name=value joined by &, as k6
-// joins its extra tags. RFC 4180: quoted where needed, CRLF not, since no tool of today wants it.
+// `--out csv=FILE`. The columns metric_name, timestamp (Unix seconds) and metric_value match k6's CSV output. They are
+// followed by the aggregates of one second (count, sum, min, max, pass, total) and by the tags as name=value pairs
+// joined by &, like k6's extra tags. Fields are quoted as in RFC 4180, but lines end in LF.
 
 import { csvField } from '../base/csv-field.ts';
 import type { RunOutputType } from './output.ts';
@@ -13,7 +13,7 @@ const tagText = (tags: Readonly<Record<string, string>>): string =>
   Object.entries(tags)
     .map(([name, value]) => `${encodeTag(name)}=${encodeTag(value)}`)
     .join('&');
-/** Only what separates. */
+/** Escapes only the separator characters. */
 const encodeTag = (text: string): string => text.replaceAll(/[%&=]/g, (found) => encodeURIComponent(found));
 
 export const csv: RunOutputType = {

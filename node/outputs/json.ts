@@ -1,6 +1,6 @@
-// `--out json=FILE`: lines of JSON in the form of k6's json output: a Metric line before the first use of each metric,
-// and Points with time, value and tags, one for each node, second and series. Beside k6's one value a point has what a
-// second of a trend, rate or gauge consists of.
+// `--out json=FILE`: JSON Lines in the format of k6's JSON output. A Metric line precedes the first use of each metric,
+// and there is one Point per node, second and series. In addition to k6's single value, a point has the aggregates of
+// that second for a trend, rate or gauge.
 
 import type { RunOutputType } from './output.ts';
 import { rowsOf } from './rows.ts';

@@ -1,6 +1,6 @@
-// `--out otlp=URL`: every node exports its own metrics over OTLP/HTTP with JSON to an OpenTelemetry collector or
-// whoever speaks that. Headers: OTEL_EXPORTER_OTLP_HEADERS, as with every OpenTelemetry exporter; the path /v1/metrics
-// is added unless it is there.
+// `--out otlp=URL`: each node exports its own metrics over OTLP/HTTP with JSON encoding, to an OpenTelemetry collector
+// or a compatible receiver. As with other OpenTelemetry exporters, headers come from OTEL_EXPORTER_OTLP_HEADERS. The
+// path /v1/metrics is appended if it is missing.
 
 import { ok } from '../base/errors.ts';
 import type { MetricSnapshot } from '../report/metric-snapshot.ts';
@@ -13,7 +13,7 @@ const NAME = 'otlp';
 const HEADERS = 'OTEL_EXPORTER_OTLP_HEADERS';
 const PATH = '/v1/metrics';
 
-/** OTLP/HTTP, "Retryable Response Codes": after others the batch is lost, and the next one has its totals. */
+/** OTLP/HTTP, "Retryable Response Codes". After any other error the batch is dropped, and the next one carries its cumulative totals. */
 const RETRYABLE: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 
 const bodyOf = (snapshot: MetricSnapshot): Uint8Array => new TextEncoder().encode(JSON.stringify(otlpMetrics(snapshot)));

@@ -1,9 +1,8 @@
-// The contract of an output: a way for a run's figures to leave the swarm. Three kinds. A *node* output is on every node
-// and sends what that node itself counted, so that nothing passes through one node; a *run* output is where the run
-// folder is and writes what the coordinator merged; a *summary* output is there too and writes the result at the end. An
-// output never holds up load: it returns at once, bounds what it keeps, says what went wrong by `note`, and never
-// throws. A new output is one new file here and a row in commands/parts/outputs.ts, or in
-// commands/parts/run-outputs.ts for a run output.
+// The interface of an output, which exports the metrics of a run. A node output runs on every node and sends that
+// node's own metrics, so no single node is a bottleneck; a run output writes the windows that the coordinator merged; a
+// summary output writes the final result. An output never blocks the load: it returns immediately, limits its buffers,
+// reports problems through `note`, and never throws. To add one, create a file in this folder and add it to the table
+// of outputs, or of run outputs.
 
 import type { Result } from '../base/errors.ts';
 import type { MetricSnapshot, MetricSource } from '../report/metric-snapshot.ts';
@@ -18,53 +17,53 @@ export interface OutputClock {
 
 export interface OutputComponents {
   readonly clock: OutputClock;
-  /** For people, among the events of the run; few, and never a secret in it. */
+  /** Adds a message to the events of the run. Use it sparingly, and never include secrets. */
   readonly note: (level: 'info' | 'warning', text: string) => void;
 }
 
 export interface NodeOutput {
-  /** Every few seconds. Cumulative: one that is lost costs resolution only. */
+  /** Called every few seconds. Snapshots are cumulative, so losing one only reduces the resolution. */
   push(snapshot: MetricSnapshot): void;
-  /** The last one; resolves when it is sent, or after `msMax`. */
+  /** Sends the last snapshot. Resolves when it has been sent, or after `msMax`. */
   finish(snapshot: MetricSnapshot, msMax: number): Promise<void>;
 }
 
-/** One window of one node, as it was merged; each comes once. */
+/** One window of one node, as it was merged. Each is delivered once. */
 export interface MergedWindow {
   readonly source: MetricSource;
   readonly run: string;
   readonly window: Window;
-  /** Wall clock at the window's start, ms. */
+  /** Wall-clock time at the start of the window, in milliseconds. */
   readonly startWallMs: number;
   readonly declarations: ReadonlyMap<string, MetricDeclaration>;
 }
 
-/** Gets each window, in the statistics thread. */
+/** Called for each window, in the statistics thread. */
 export type RunOutput = (merged: MergedWindow) => void;
 
-/** What a node is told to send; made when the node is, since only then is there somebody to tell. */
+/** Opens a validated node output. Called when the node starts, because only then can notes be reported. */
 export type OpenNodeOutput = (components: OutputComponents) => NodeOutput;
 
 export interface OutputEnvironment {
   readonly environment: (name: string) => string | undefined;
-  /** 0 up to 1, for waiting times. */
+  /** Returns a number in [0, 1), for backoff jitter. */
   readonly random: () => number;
 }
 
-/** Writes the result, once; a disk that is full by then is the caller's to tell. */
+/** Writes the result once. The caller reports write errors such as a full disk. */
 export type SummaryOutput = (summary: Summary) => void;
 
-/** The argument of a run output is its file, to which `write` appends. */
+/** The argument of a run output is the file to which `write` appends. */
 export interface RunOutputType {
   readonly scope: 'run';
   readonly about: string;
   start(write: (text: string) => void): RunOutput;
 }
 
-/** By the name in `--out`. */
+/** Keyed by the name used in `--out`. */
 export type RunOutputTypes = Readonly<Record<string, RunOutputType>>;
 
-/** `argument`: what stands behind the `=`. Problems are the user's to put right, and found before anything runs. */
+/** `argument` is the text after the `=`. `check` reports user errors before the run starts. */
 export type OutputType =
   | { readonly scope: 'node'; readonly about: string; check(argument: string, around: OutputEnvironment): Result<OpenNodeOutput> }
   | RunOutputType

@@ -1,5 +1,5 @@
-// `--out prometheus-rw=URL`: every node writes its own series to a Prometheus remote-write receiver (Prometheus, Mimir,
-// Thanos, VictoriaMetrics, a vendor's). Headers: QUILT_OUT_HEADERS.
+// `--out prometheus-rw=URL`: each node writes its own series to a Prometheus remote-write receiver (Prometheus, Mimir,
+// Thanos, VictoriaMetrics or a hosted service). Headers come from QUILT_OUT_HEADERS.
 
 import { ok } from '../base/errors.ts';
 import { REMOTE_WRITE_HEADERS, remoteWriteBodies } from '../wire/remote-write.ts';

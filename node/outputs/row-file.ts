@@ -1,13 +1,13 @@
-// A file that rows are appended to for as long as a run lasts. Opened before anything runs, so that a wrong path is
-// told then. A disk that is full later ends the file, with a note, and not the run.
+// A file to which rows are appended during a run. It is opened before the run starts, so that a wrong path is reported
+// early. If the disk fills up later, the output stops with a warning and the run continues.
 
 import { openSync, writeSync } from 'node:fs';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { OutputComponents } from './output.ts';
 
-/** Plain data, so that another thread can write to it. The thread that opened it closes it. */
+/** Plain data, so that another thread can write to the file. The thread that opened it closes it. */
 export interface RowFile {
-  /** Of the output. */
+  /** Name of the output. */
   readonly name: string;
   readonly path: string;
   readonly fd: number;
@@ -18,17 +18,17 @@ export interface RowWriter {
   flush(): void;
 }
 
-/** One write a window of a large node; what is not written yet dies with the process. */
+/** About one write per window of a large node. Buffered text is lost if the process dies. */
 const BUFFER_CHARS_MAX = 64 * 1024;
 
-/** An older file of that name is replaced, as k6 does. */
+/** As in k6, an existing file is overwritten. */
 export function openRowFile(name: string, path: string): Result<RowFile> {
-  if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= names no file`, hint: `--out ${name}=FILE` });
+  if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= needs a file name`, hint: `--out ${name}=FILE` });
   try {
     return ok({ name, path, fd: openSync(path, 'w', 0o600) });
   } catch (error) {
     const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_OUT', message, hint: 'name a file in a folder that exists and that this user may write to' });
+    return fail({ code: 'QUILT_OUT', message, hint: 'choose a file in an existing folder that this user can write to' });
   }
 }
 
@@ -45,7 +45,7 @@ export function createRowWriter({ name, path, fd }: RowFile, note: OutputCompone
       for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at);
     } catch (error) {
       hasFailed = true;
-      note('warning', `--out ${name}=${path} ends here: ${(error as Error).message}`);
+      note('warning', `--out ${name}=${path} stopped after a write error: ${(error as Error).message}`);
     }
   };
   return {

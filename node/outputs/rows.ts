@@ -1,6 +1,7 @@
-// A merged window as rows for files: one row a series, node and second, in k6's words (metric, type, value, tags). A
-// trend's second is its count, sum, extremes and percentiles; a rate's its share with both counts; a counter's what was
-// added. Rows add up: sums over all rows are the run's totals (percentiles do not add up; the summary merges them).
+// Converts a merged window to rows for file outputs: one row per series, node and second, in k6's terms (metric, type,
+// value, tags). A trend row has the count, sum, minimum, maximum and percentiles; a rate row has the ratio and both
+// counts; a counter row has the increase. Sums over all rows equal the totals of the run, but percentiles cannot be
+// added up.
 
 import { isLoadLevel, METRIC } from '../report/builtin-metrics.ts';
 import { createHistogram, mergeEncoded, release, valueAtPercentile } from '../report/histogram.ts';
@@ -15,9 +16,9 @@ export interface Row {
   readonly metric: string;
   readonly kind: SeriesData['kind'];
   readonly tags: Readonly<Record<string, string>>;
-  /** The one figure for who wants one: what was added, the share, the level, the mean. */
+  /** The row's main value: the increase of a counter, the ratio of a rate, the level of a gauge or the mean of a trend. */
   readonly value: number;
-  /** All of them. */
+  /** All aggregates of the row. */
   readonly figures: Readonly<Record<string, number>>;
 }
 
@@ -42,7 +43,7 @@ function figuresOf(data: SeriesData): Readonly<Record<string, number>> & { reado
   }
 }
 
-/** What the window's tables of load and errors say, as the series that they are in thresholds. */
+/** Converts the window's load and error tables to the series that thresholds use for them. */
 function derived({ load, errors }: Window): Series[] {
   const level = (value: number): SeriesData => ({ kind: 'gauge', last: value, min: value, max: value });
   const added = (sum: number): SeriesData => ({ kind: 'counter', sum });
@@ -67,7 +68,7 @@ function derived({ load, errors }: Window): Series[] {
 const isMetric = (series: Series): boolean =>
   !isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series) && !isMergeMarker(series);
 
-/** The sums that a merged window carries for several nodes get their place, but no node. */
+/** Sums over several nodes in a merged window are tagged with the provider and region, but not with a node. */
 export function rowsOf({ source, window }: MergedWindow): Row[] {
   const { name: node, vendor, region } = source;
   const place = { ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };

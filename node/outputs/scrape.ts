@@ -1,6 +1,6 @@
-// The scrape endpoint of a node (`--metrics-listen HOST:PORT`): GET /metrics answers what the node counted so far. Off
-// unless asked for, on loopback unless a host is written: who can reach it reads the figures, and nothing else. Bounded
-// connections and times: a scraper that hangs costs a socket.
+// The Prometheus scrape endpoint of a node (`--metrics-listen HOST:PORT`). GET /metrics returns the node's cumulative
+// metrics. It is off by default, listens on loopback unless a host is given, and exposes nothing but metrics.
+// Connections and request times are limited, so a hanging scraper costs only a socket.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -11,7 +11,7 @@ import { OPEN_METRICS_TYPE, prometheusText, TEXT_TYPE } from '../wire/prometheus
 
 export interface Scrape {
   readonly url: string;
-  /** Until then 503. */
+  /** Starts serving metrics. Until then, requests get a 503. */
   serve(snapshot: () => MetricSnapshot): void;
   close(): Promise<void>;
 }
@@ -34,7 +34,7 @@ function answer(request: IncomingMessage, response: ServerResponse, snapshot: ((
 
 export async function openScrape({ host, port }: ListenAddress): Promise<Result<Scrape>> {
   let snapshot: (() => MetricSnapshot) | null = null;
-  // An import would load all that the module can give, a WebSocket client too, into every node and scout.
+  // An import would load the module's lazy exports, including a WebSocket client, into every node and scout.
   const { createServer } = process.getBuiltinModule('node:http');
   const server = createServer({ requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX }, (request, response) => {
     answer(request, response, snapshot);
@@ -46,9 +46,9 @@ export async function openScrape({ host, port }: ListenAddress): Promise<Result<
   });
   if (error !== null) {
     const message = `--metrics-listen ${host}:${port} cannot be opened: ${error.message}`;
-    return fail({ code: 'QUILT_METRICS_LISTEN', message, hint: 'name another port, or 0 for any that is free' });
+    return fail({ code: 'QUILT_METRICS_LISTEN', message, hint: 'choose another port, or 0 for any free port' });
   }
-  // Metrics do not keep a process alive.
+  // The metrics server must not keep the process alive.
   server.unref();
   const { port: opened } = server.address() as AddressInfo;
   return ok({

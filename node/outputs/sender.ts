@@ -1,28 +1,27 @@
-// Sends bodies to one address, one after the other, for as long as the run lasts: what every output over HTTP has in
-// common. A bounded queue that drops its oldest, waiting times that double, Retry-After obeyed, a deadline at the end.
-// 429 and 5xx are tried again, other answers are not. Only the first failure of a kind and its end are told, so that a
-// receiver that is away for an hour is two notes. An address is shown without its query, where tokens may stand;
-// headers are never shown.
+// Sends batches to one URL in sequence, for all HTTP outputs. It has a limited queue that drops the oldest batch,
+// exponential backoff that honors Retry-After, and a deadline at the end of the run; by default only 429 and 5xx are
+// retried. Only the first failure and the recovery are reported, so an outage of an hour produces two notes. Messages
+// never show headers or the URL's query, which may contain tokens.
 
 import { parseRetryAfterMs, retryWaits } from '../base/retry.ts';
 import type { OutputComponents } from './output.ts';
 
 export interface SenderInit extends OutputComponents {
-  /** Of the output, for notes. */
+  /** Name of the output, for messages. */
   readonly name: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly random: () => number;
-  /** What the receiver says in a good answer's body that it did not take; null when it took all. */
+  /** Parses a successful response for rejected data points. Returns null if all were accepted. */
   readonly rejection?: (answer: string) => Rejection | null;
-  /** Statuses after which the same batch is worth another try; default: 429 and all 5xx. */
+  /** Returns true for statuses that are retried. Default: 429 and all 5xx. */
   readonly isPassing?: (status: number) => boolean;
   readonly post?: Post;
 }
 
 export interface Rejection {
   readonly points: number;
-  /** Empty when it does not say. */
+  /** Empty if the receiver gives no reason. */
   readonly why: string;
 }
 
@@ -35,9 +34,9 @@ export interface Answer {
 }
 
 export interface Sender {
-  /** The bodies of one moment. */
+  /** Queues the batches of one snapshot. */
   push(bodies: readonly Uint8Array[]): void;
-  /** Sends these as the last, and nothing else that still waits: they hold the totals. */
+  /** Sends the final batches and drops those still queued, because the final ones contain the cumulative totals. */
   finish(bodies: readonly Uint8Array[], msMax: number): Promise<void>;
 }
 
@@ -45,19 +44,19 @@ const BODIES_MAX = 64;
 const BYTES_MAX = 32 * 1024 * 1024;
 const ATTEMPT_MS_MAX = 10_000;
 const backOffMs = retryWaits({ firstMs: 500, maxMs: 30_000 });
-/** Who asks for more is asked again nevertheless: the run may be over by then. */
+/** A longer Retry-After is capped, because the run might end before it expires. */
 const RETRY_AFTER_MS_MAX = 60_000;
 const ANSWER_CHARS_MAX = 64 * 1024;
 const NOTES_MAX = 20;
 
-/** Of receivers that name no others: too much at once, and whatever is wrong with the server itself. */
+/** The default retryable statuses: rate limiting and server errors. */
 const isServerError = (status: number): boolean => status === 429 || status >= 500;
 const shown = (url: string): string => {
   const { origin, pathname } = new URL(url);
   return `${origin}${pathname}`;
 };
 
-/** A redirect is refused: it would carry the headers to a stranger. */
+/** Redirects are rejected, because they would forward the headers to another host. */
 const postByFetch: Post = async (url, headers, body, signal) => {
   const answer = await fetch(url, { method: 'POST', headers, body: new Uint8Array(body), signal, redirect: 'error' });
   let text = '';
@@ -69,27 +68,27 @@ const postByFetch: Post = async (url, headers, body, signal) => {
   return { status: answer.status, retryAfter: answer.headers.get('retry-after'), text: text.slice(0, ANSWER_CHARS_MAX) };
 };
 
-/** Seconds or a date (RFC 9110, 10.2.3); 0 when it says nothing. */
+/** Parses Retry-After as seconds or a date (RFC 9110, 10.2.3). Returns 0 if it is missing or invalid. */
 export function retryAfterMs(text: string | null, wallMs: number): number {
   return Math.min(RETRY_AFTER_MS_MAX, parseRetryAfterMs(text, wallMs) ?? 0);
 }
 
 export const createSender = (init: SenderInit): Sender => new Sending(init);
 
-/** A class for its lifecycle: idle, sending, waiting, finishing, over. */
+/** The sender's lifecycle: idle, sending, backing off, finishing, finished. */
 class Sending implements Sender {
   readonly #init: SenderInit;
   readonly #over = new AbortController();
   #queue: Uint8Array[] = [];
   #bytes = 0;
-  /** Of the queue: it is at the receiver, or on its way. */
+  /** The queued batch that is in flight. */
   #current: Uint8Array | null = null;
   #pumping: Promise<void> | null = null;
   #isFinishing = false;
   #failures = 0;
   #dropped = 0;
   #sent = 0;
-  /** Points of batches that were taken in part. */
+  /** Data points rejected from partially accepted batches. */
   #rejected = 0;
   #notes = 0;
   #wake: () => void = () => {};
@@ -112,17 +111,17 @@ class Sending implements Sender {
     for (const body of bodies) this.#add(body);
     this.#start();
     const cancel = this.#init.clock.after(msMax, () => this.#over.abort());
-    // What waits for its next attempt makes it now: there is not much time left.
+    // Skip the current backoff, because little time is left.
     this.#wake();
     await this.#pumping;
     cancel();
-    if (this.#rejected > 0) this.#say('warning', `${shown(this.#init.url)} refused ${this.#rejected} data points in all`, true);
+    if (this.#rejected > 0) this.#say('warning', `${shown(this.#init.url)} rejected ${this.#rejected} data points in total`, true);
     const missing = this.#dropped + this.#queue.length;
     if (missing > 0) this.#say('warning', `${missing} of ${this.#sent + missing} batches were not delivered${this.#totals()}`, true);
   }
 
   #totals(): string {
-    return this.#queue.length > 0 ? ', the last among them: its totals are short' : '; later ones hold their totals';
+    return this.#queue.length > 0 ? ', including the last one, so the reported totals are too low' : '; later batches contain their totals';
   }
 
   #start(): void {
@@ -163,14 +162,14 @@ class Sending implements Sender {
     }
   }
 
-  /** Answers how long to wait before the next attempt. */
+  /** Returns the wait before the next attempt. */
   async #attempt(body: Uint8Array): Promise<number> {
     const { url, headers, clock, rejection, isPassing = isServerError, post = postByFetch } = this.#init;
     const attempt = new AbortController();
     const cancel = clock.after(ATTEMPT_MS_MAX, () => attempt.abort());
     try {
       const answer = await post(url, headers, body, AbortSignal.any([attempt.signal, this.#over.signal]));
-      if (isPassing(answer.status)) return this.#failed(`answers ${answer.status}`, retryAfterMs(answer.retryAfter, clock.wallMs()));
+      if (isPassing(answer.status)) return this.#failed(`returned ${answer.status}`, retryAfterMs(answer.retryAfter, clock.wallMs()));
       if (answer.status < 200 || answer.status > 299) {
         this.#drop(body);
         this.#refused(answer);
@@ -183,7 +182,7 @@ class Sending implements Sender {
       return 0;
     } catch (error) {
       if (this.#over.signal.aborted) return 0;
-      return this.#failed(attempt.signal.aborted ? `gave no answer within ${ATTEMPT_MS_MAX / 1000} s` : causeOf(error), 0);
+      return this.#failed(attempt.signal.aborted ? `did not respond within ${ATTEMPT_MS_MAX / 1000} s` : causeOf(error), 0);
     } finally {
       cancel();
     }
@@ -191,28 +190,32 @@ class Sending implements Sender {
 
   #failed(what: string, askedMs: number): number {
     this.#failures += 1;
-    if (this.#failures === 1) this.#say('warning', `${shown(this.#init.url)} ${what}; it is tried again, and the run goes on without it`);
+    if (this.#failures === 1) this.#say('warning', `${shown(this.#init.url)} ${what}; retrying while the run continues`);
     return Math.max(askedMs, backOffMs(this.#failures, this.#init.random()));
   }
 
   #refused({ status, text }: Answer): void {
     this.#failures += 1;
     const why = text.replaceAll(/\s+/g, ' ').trim().slice(0, 200);
-    const hint = status === 401 || status === 403 ? '; credentials come by environment (node/outputs/README.md)' : '';
-    if (this.#failures === 1) this.#say('warning', `${shown(this.#init.url)} refuses with ${status}${why === '' ? '' : `: ${why}`}${hint}`);
+    const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (node/outputs/README.md)' : '';
+    if (this.#failures === 1)
+      this.#say('warning', `${shown(this.#init.url)} rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint}`);
   }
 
   #recovered(): void {
-    if (this.#failures > 0) this.#say('info', `${shown(this.#init.url)} takes them again`);
+    if (this.#failures > 0) this.#say('info', `${shown(this.#init.url)} is accepting batches again`);
     this.#failures = 0;
   }
 
-  /** Who refuses a point refuses its like in every batch: the first is told, and the sum at the end. */
+  /** A receiver that rejects a point rejects similar ones in every batch, so only the first rejection and the total are reported. */
   #count(rejection: Rejection | null): void {
     if (rejection === null) return;
     const { points, why } = rejection;
     if (this.#rejected === 0)
-      this.#say('warning', `${shown(this.#init.url)} took a batch in part, without ${points} data points${why === '' ? '' : `: ${why}`}`);
+      this.#say(
+        'warning',
+        `${shown(this.#init.url)} accepted a batch partially and rejected ${points} data points${why === '' ? '' : `: ${why}`}`,
+      );
     this.#rejected += points;
   }
 
@@ -237,7 +240,7 @@ class Sending implements Sender {
   }
 }
 
-/** `fetch` says "fetch failed" and hides why. */
+/** `fetch` reports only "fetch failed". The reason is in the error's cause. */
 function causeOf(error: unknown): string {
   const { cause, message } = error as { cause?: { code?: string; message?: string }; message?: string };
   return `cannot be reached: ${cause?.code ?? cause?.message ?? message ?? 'unknown'}`;

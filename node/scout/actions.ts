@@ -1,6 +1,6 @@
-// What the actions and checks of faults/fault.ts do on a host, and how a person would type an action. A failure is thrown,
-// as a sentence. All of it may run as root in folders of other users, so no file is written through a link. In which order,
-// and what a failure means: watchdog.ts and undo.ts.
+// Performs the actions and checks of a fault (faults/fault.ts) on a host, and formats actions as shell commands.
+// Failures are thrown with a user-facing message. This code may run as root in other users' folders, so it never writes
+// through a symbolic link. The order of actions and the handling of failures are in watchdog.ts and undo.ts.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -36,16 +36,17 @@ import {
   softFileLimitOf,
 } from './processes.ts';
 
-/** A process with much memory takes seconds to give it back. */
+/** A process with a lot of memory takes seconds to exit. */
 const DYING_MS_MAX = 10_000;
-/** A service that fails this soon has not been started, although it could be seen. */
+/** A service that exits with an error within this time counts as not started. */
 const STARTING_MS = 300;
 const FILLS_MAX = 64;
 const COMPLAINT_LENGTH_MAX = 200;
 
 /**
- * The open folders of the files that this process has filled: a folder that is rotated takes its file along. The file itself
- * is not held, so that whoever deletes it has the room at once. They close with the watchdog.
+ * Open descriptors of the folders that contain this process's fill files, so that a file is still found after its
+ * folder is rotated. The file itself is not kept open, so deleting it frees the space immediately. The descriptors
+ * close when the watchdog exits.
  */
 const foldersOfFills = new Map<string, number>();
 
@@ -54,7 +55,7 @@ function presentPathOf(file: string): string {
   return folder === undefined ? file : join(readlinkSync(`/proc/self/fd/${folder}`), basename(file));
 }
 
-/** But for a hog, which is started ahead of its time (hog.ts). */
+/** Performs any action except a hog, which is started in advance (hog.ts). */
 export async function perform(action: Action, machine: Machine): Promise<void> {
   if ('run' in action) await succeed(action, machine);
   else if ('start' in action) await start(action, machine);
@@ -63,9 +64,8 @@ export async function perform(action: Action, machine: Machine): Promise<void> {
   else if ('remove' in action) unlinkSync(presentPathOf(action.remove));
   else if ('endMarked' in action) await killAll(() => findMarked(action.endMarked), machine);
   else if ('lift' in action) for (const pid of pidsUnder(action.lift)) await succeed(limitFiles(pid, action.toSoft), machine);
-  else if ('hog' in action) throw new Error('a hog undoes nothing');
-  else if (action.to.filter((each) => maybeSignal(each, action.signal)).length === 0)
-    throw new Error('the process has ended in the meantime');
+  else if ('hog' in action) throw new Error('a hog cannot be used as an undo action');
+  else if (action.to.filter((each) => maybeSignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
 }
 
 export async function isMet(check: Check, machine: Machine): Promise<boolean> {
@@ -79,7 +79,7 @@ export async function isMet(check: Check, machine: Machine): Promise<boolean> {
   return check.lacks === undefined || !out.includes(check.lacks);
 }
 
-/** Of an undo, for a shell, with the processes as they are now. */
+/** Formats an undo action as shell commands, using the current process IDs. */
 export function commandsOf(action: Action): string[] {
   const kill = (signal: string, all: readonly FoundProcess[]) => all.filter(isRunning).map(({ pid }) => `kill -${signal.slice(3)} ${pid}`);
   const print = (text: string): string => words('printf', '%b', text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'));
@@ -100,10 +100,10 @@ async function succeed(run: Run, machine: Machine): Promise<string> {
   const { code, out, err } = await runProgram(run, machine);
   if (code === 0) return out;
   const said = clean(err.trim()).slice(0, COMPLAINT_LENGTH_MAX);
-  throw new Error(`${run.run[0]} ${code === null ? 'could not be started' : `ended with ${code}`}${said === '' ? '' : `: ${said}`}`);
+  throw new Error(`${run.run[0]} ${code === null ? 'could not be started' : `exited with code ${code}`}${said === '' ? '' : `: ${said}`}`);
 }
 
-/** Looks again after each round: one may have started another. */
+/** Searches again after each round, because a process may have started another. */
 async function killAll(find: () => readonly FoundProcess[], { clock }: Machine): Promise<void> {
   let dying: FoundProcess[] = [];
   const areGone = await comesTrue(clock, DYING_MS_MAX, () => {
@@ -112,7 +112,7 @@ async function killAll(find: () => readonly FoundProcess[], { clock }: Machine):
     );
     return dying.length === 0;
   });
-  if (!areGone) throw new Error(`process ${dying[0]?.pid} does not end`);
+  if (!areGone) throw new Error(`process ${dying[0]?.pid} did not exit`);
 }
 
 async function start(
@@ -125,7 +125,7 @@ async function start(
   await once(child, 'spawn');
   child.unref();
   await comesTrue(machine.clock, STARTING_MS, () => child.exitCode !== null);
-  if ((child.exitCode ?? 0) !== 0) throw new Error(`${program} ended with ${child.exitCode}`);
+  if ((child.exitCode ?? 0) !== 0) throw new Error(`${program} exited with code ${child.exitCode}`);
 }
 
 function withPlainFile<Value>(path: string, flags: number, use: (file: number) => Value): Value {
@@ -139,7 +139,7 @@ function withPlainFile<Value>(path: string, flags: number, use: (file: number) =
 
 export const plainTextOf = (path: string): string => withPlainFile(path, constants.O_RDONLY, (file) => readFileSync(file, 'utf8'));
 
-/** In place: it keeps its owner, needs no room, and is never empty for who reads it meanwhile. */
+/** Overwrites in place, so that the file keeps its owner, needs no free space, and is never empty for a concurrent reader. */
 export function overwrite(path: string, text: string): void {
   withPlainFile(path, constants.O_WRONLY, (file) => {
     const bytes = writeSync(file, text);
@@ -147,7 +147,7 @@ export function overwrite(path: string, text: string): void {
   });
 }
 
-/** A file system needs some of its room to keep track of the rest, so the last of it is taken in smaller and smaller pieces. */
+/** A file system needs some space for metadata, so the last of it is allocated in decreasing chunks. */
 async function fill(path: string, leaveBytes: number, machine: Machine): Promise<void> {
   foldersOfFills.set(path, openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY));
   const file = openSync(path, 'wx', 0o600);

@@ -1,6 +1,6 @@
-// Whether a host has room for one more fault, by what its journal holds: one run at a time, so many faults at once, and one
-// fault on one thing, because the second would take the first one's damage for the state to go back to. A fault that is
-// stuck counts until it is healed.
+// Decides from the journal whether a host can accept another fault. It allows one run at a time, a limited number of
+// concurrent faults, and one fault per resource, because a second fault would record the first one's damage as the
+// state to restore. A stuck fault counts until it is healed.
 
 import type { Change } from '../faults/fault.ts';
 import { bootId, networkOf, type Page } from './journal.ts';
@@ -17,7 +17,7 @@ export function otherRunIn(pages: readonly Page[], runId: string): string | null
   if (other === undefined) return null;
   return other.keeper === null
     ? `the fault ${other.name} of run ${other.runId} is not healed: run quilt-swarm heal on this host`
-    : `run ${other.runId} plays faults on this host (process ${other.keeper.pid}): wait for its end, or stop it`;
+    : `run ${other.runId} is injecting faults on this host (process ${other.keeper.pid}): wait until it ends, or stop it`;
 }
 
 export function clashIn(pages: readonly Page[], tag: string, changes: readonly Change[], atOnce: number): string | null {
@@ -25,8 +25,8 @@ export function clashIn(pages: readonly Page[], tag: string, changes: readonly C
   const wanted = new Set(changes.map(({ holds }) => holds));
   for (const other of others) {
     const held = other.changes.find(({ holds }) => holds !== undefined && wanted.has(holds));
-    if (held !== undefined) return `the fault ${other.name} has ${held.holds}: play them one after the other`;
+    if (held !== undefined) return `the fault ${other.name} is already changing ${held.holds}: schedule them one after the other`;
   }
   if (others.length < atOnce) return null;
-  return `scout.yaml allows ${atOnce} at once, and this host has ${others.map(({ name }) => name).join(', ')}: wait, or raise allow.atOnce`;
+  return `the limit of concurrent faults in scout.yaml is ${atOnce}, and this host already has ${others.map(({ name }) => name).join(', ')}: wait, or raise allow.atOnce`;
 }

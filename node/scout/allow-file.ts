@@ -1,6 +1,7 @@
-// `scout.yaml`: what the owner of a host calls it and its processes, what is watched there, and what may be broken. What
-// the file does not name is denied. Programs stand only here, never in a scenario, so whoever holds the operator's key
-// cannot run anything on the host that its owner did not write down. Whether a fault is within it: allowance.ts.
+// Parses `scout.yaml`, in which the owner of a host defines its labels and processes, what is monitored, and which
+// faults are allowed. Anything that the file does not list is denied. Commands are defined only here and never in a
+// scenario, so the holder of the operator's key cannot run anything that the host's owner has not approved. Faults are
+// checked against the file in fault-policy.ts.
 
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -15,7 +16,7 @@ import { suggestion } from '../base/suggest.ts';
 import { durationShape, nameShape, absolutePathShape as path, regexShape } from '../plan/option-shapes.ts';
 import { parseSelector } from './meters/exposition.ts';
 
-/** Of each map: its names become tags of series. */
+/** Maximum entries per map, because the names become metric tags. */
 const NAMES_MAX = 32;
 const FINDERS = ['comm', 'pattern', 'pidFile', 'unit', 'cgroup'] as const;
 
@@ -43,7 +44,10 @@ const processShape = z
       .transform((unit) => (/\.(service|scope)$/.test(unit) ? unit : `${unit}.service`))
       .optional(),
     cgroup: path
-      .refine((given) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(given), 'expected a cgroup as /proc/PID/cgroup shows it, and not the root')
+      .refine(
+        (given) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(given),
+        'expected a cgroup path as shown in /proc/PID/cgroup, other than the root',
+      )
       .optional(),
     start: program.optional(),
     clockFile: path.optional(),
@@ -53,7 +57,7 @@ const processShape = z
 const portsShape = text
   .refine((given) => /^\d+(-\d+)?$/.test(given), { error: 'expected a port or a range such as 10000-20000', abort: true })
   .transform((given) => ({ from: Number.parseInt(given, 10), to: Number(given.split('-').at(-1)) }))
-  .refine(({ from, to }) => from >= 1 && from <= to && to <= 65_535, 'ports are from 1 to 65535, the lower one first');
+  .refine(({ from, to }) => from >= 1 && from <= to && to <= 65_535, 'ports must be from 1 to 65535, with the lower one first');
 
 function isPeer(given: string): boolean {
   const [, address = '', bits] = /^([\w.:-]+)(?:\/(\d+))?$/.exec(given) ?? [];
@@ -75,7 +79,10 @@ const selectorShape = z.string().transform((given, { issues }) => {
 
 const exporterShape = z.strictObject({
   url: z.url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' }),
-  series: named(selectorShape).refine((series) => Object.keys(series).length > 0, 'name what to take, such as { calls: mixer_calls }'),
+  series: named(selectorShape).refine(
+    (series) => Object.keys(series).length > 0,
+    'list the series to collect, such as { calls: mixer_calls }',
+  ),
   every: durationShape.prefault('1s'),
 });
 
@@ -91,7 +98,7 @@ const allowShape = z.strictObject({
   peers: someOrAll(peerShape),
   paths: z.array(path).default([]),
   commands: named(z.strictObject({ run: program, undo: program, healed: program.optional() })),
-  /** In ms. */
+  /** In milliseconds. */
   longest: durationShape.prefault('5m'),
   atOnce: z.preprocess((given) => (typeof given === 'string' ? (numberIn(given) ?? given) : given), z.int().min(1).max(16)).default(1),
 });
@@ -106,12 +113,12 @@ const fileShape = z.strictObject({
 export type ScoutFile = z.output<typeof fileShape>;
 export type NamedProcess = z.output<typeof processShape>;
 
-/** Of a scout without a file. */
+/** The configuration of a scout without a file, which only monitors. */
 export const ONLY_WATCHING: ScoutFile = fileShape.parse({});
 
-/** `types`: the fault types that there are, so that a misspelt one is told now. */
+/** `types` lists the existing fault types, so that a misspelled one is reported immediately. */
 export function readScoutFile(file: string, types?: readonly string[]): Result<ScoutFile> {
-  const unread = (message: string) => fail({ code: 'QUILT_FILE', file, message, hint: "name the host's scout.yaml" });
+  const unread = (message: string) => fail({ code: 'QUILT_FILE', file, message, hint: "pass the path of the host's scout.yaml" });
   let bytes: Uint8Array;
   try {
     const state = statSync(file);
@@ -120,7 +127,7 @@ export function readScoutFile(file: string, types?: readonly string[]): Result<S
     bytes = readFileSync(file);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return unread(code === 'ENOENT' ? 'there is no such file' : `cannot be read: ${message}`);
+    return unread(code === 'ENOENT' ? 'the file does not exist' : `cannot be read: ${message}`);
   }
   const decoded = decodeText(bytes);
   return decoded.ok ? parseScoutFile(decoded.value.text, file, types) : fail(...decoded.problems.map((problem) => ({ ...problem, file })));
@@ -147,7 +154,7 @@ function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: 
       path: ['allow', key, names.indexOf(name)],
       part: 'value',
       code: 'QUILT_SCOUT_UNKNOWN_NAME',
-      message: `${name} is ${key === 'faults' ? 'no fault type' : 'not named under processes'}`,
+      message: `${name} is ${key === 'faults' ? 'not a fault type' : 'not defined under processes'}`,
       hint: known.length === 0 ? `add processes: { ${name}: { comm: ${name} } }` : suggestion(name, known),
     }));
 }

@@ -1,6 +1,6 @@
-// Whether `scout.yaml` allows a fault, from the two alone: `plan` asks it far from the host, and the scout again before it
-// does anything. Names are compared as names and labels as labels, never by what they stand for at the moment. How many
-// faults there are at once, and where a link leads, only the host knows (hands.ts).
+// Decides whether `scout.yaml` allows a fault, using only the file and the fault. `plan` checks this away from the
+// host, and the scout checks again before it acts. Names and labels are compared literally and never resolved.
+// Concurrency limits and symbolic links can be checked only on the host (scout-executor.ts).
 
 import { BlockList, isIP } from 'node:net';
 import { posix } from 'node:path';
@@ -13,18 +13,19 @@ type Allow = ScoutFile['allow'];
 
 const denied = (what: string, key: keyof Allow): string => `scout.yaml does not allow ${what}: add it to allow.${key}`;
 const deniedAll = (key: 'ports' | 'peers'): string =>
-  `scout.yaml does not allow all ${key}: name some in the fault, or set allow.${key} to all`;
+  `scout.yaml does not allow all ${key}: list specific ones in the fault, or set allow.${key} to all`;
 
-/** With what to do; null when it is allowed. */
+/** Returns why the fault is denied, with a hint, or null if it is allowed. */
 export function refusalOf(file: ScoutFile, fault: Fault, type: FaultType): string | null {
   const { allow } = file;
-  if (type.actor !== 'scout') return `${type.type} is not carried out by scouts`;
-  if (allow.faults.length === 0) return `this scout only watches: start it with --allow scout.yaml, with ${type.type} in allow.faults`;
+  if (type.actor !== 'scout') return `${type.type} is not a fault that scouts apply`;
+  if (allow.faults.length === 0) return `this scout only monitors: start it with --allow scout.yaml, and add ${type.type} to allow.faults`;
   if (allow.faults !== 'all' && !allow.faults.includes(type.type)) return denied(`the fault ${type.type}`, 'faults');
   if (!(fault.forMs <= allow.longest))
     return `scout.yaml allows ${formatDuration(allow.longest)} at most, not ${formatDuration(fault.forMs)}: shorten it, or raise allow.longest`;
   const options = type.options.safeParse(fault.options);
-  if (!options.success) return `this scout does not understand the options of ${type.type}: give it the swarm's version of quilt-swarm`;
+  if (!options.success)
+    return `this scout does not support the options of ${type.type}: install the same version of quilt-swarm as on the swarm`;
   const reach = type.reach(options.data);
   const refusals = [
     ...ofProcesses(file, reach),
@@ -43,7 +44,7 @@ export const isBelowAny = (path: string, folders: readonly string[]): boolean =>
 
 function ofProcesses({ processes: known, allow }: ScoutFile, { processes = [] }: Reach): string[] {
   return processes.flatMap((name) => {
-    if (!Object.hasOwn(known, name)) return [`scout.yaml names no process ${name}: add it to processes and to allow.processes`];
+    if (!Object.hasOwn(known, name)) return [`scout.yaml does not define the process ${name}: add it to processes and to allow.processes`];
     return allow.processes === 'all' || allow.processes.includes(name) ? [] : [denied(`the process ${name}`, 'processes')];
   });
 }

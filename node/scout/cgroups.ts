@@ -1,6 +1,6 @@
-// Where the cgroup of a process is in the file system, for one controller (cgroups(7)). A controller is in a hierarchy of
-// version 1 or else in the one of version 2, and a host may have both; inside a container only a part of a hierarchy is
-// mounted. We make no cgroups and move no foreign process: a hog joins the one that is there.
+// Finds the folder of a process's cgroup for one controller (cgroups(7)). A controller belongs to either a v1 hierarchy
+// or the v2 hierarchy; a host may have both, and a container mounts only part of one. The scout never creates cgroups
+// or moves other processes: a hog joins an existing cgroup.
 
 import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -11,12 +11,12 @@ import { refuse, victimOf } from './victims.ts';
 
 export interface Cgroup {
   readonly version: 1 | 2;
-  /** Within its hierarchy. */
+  /** Path within the hierarchy. */
   readonly path: string;
   readonly folder: string;
 }
 
-/** From the texts of /proc/PID/cgroup and /proc/self/mountinfo. `controller`: as version 1 calls it. */
+/** Parses the contents of /proc/PID/cgroup and /proc/self/mountinfo. `controller` is the v1 name. */
 export function cgroupIn(memberships: string, mountinfo: string, controller: string): Cgroup | null {
   const lines = [...memberships.matchAll(/^\d+:([^:]*):(.*)$/gm)].map(([, names = '', path = '']) => ({ names: names.split(','), path }));
   const old = lines.find(({ names }) => names.includes(controller));
@@ -42,12 +42,12 @@ export function isWritable(path: string): boolean {
   }
 }
 
-/** `within`: the name of a process, whose limits it then shares. */
+/** `within` names a process whose cgroup limits the hog shares. */
 export function hogChanges(hog: Appetite, within: string | undefined, context: HostContext): Result<Change[]> {
   const { tag } = context;
   const cgroups = within === undefined ? ok([]) : foldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
   if (!cgroups.ok) return cgroups;
-  const what = ['a process of ours', ...cgroups.value.slice(0, 1)].join(' in ');
+  const what = ['a hog process', ...cgroups.value.slice(0, 1)].join(' in ');
   return ok([{ what, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
 }
 
@@ -58,9 +58,9 @@ function foldersOf(name: string, controllers: readonly string[], context: HostCo
     const cgroup = cgroupOf(victim.value.oldest.pid, controller);
     return cgroup === null || cgroup.path === '/' || cgroup.path === cgroupOf(process.pid, controller)?.path ? [] : [cgroup.folder];
   });
-  if (folders.length === 0) return refuse(`${name} has no ${controllers[0]} cgroup of its own`, 'leave out within');
+  if (folders.length === 0) return refuse(`${name} has no dedicated ${controllers[0]} cgroup`, 'remove within');
   const closed = folders.find((folder) => !isWritable(join(folder, 'cgroup.procs')));
   return closed === undefined
     ? ok([...new Set(folders)])
-    : refuse(`the scout may not write to ${closed}`, 'start it as root, on the host itself');
+    : refuse(`the scout has no permission to write to ${closed}`, 'start it as root, on the host itself');
 }

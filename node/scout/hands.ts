@@ -1,6 +1,7 @@
-// A scout's hands. In the seconds before a fault is due they ask `scout.yaml`, start a watchdog, have the type work out its
-// changes, and write these into the journal; only then does the watchdog hear of them. They change nothing on the host
-// themselves, except to heal after a watchdog that has died. Within this file a refusal is thrown.
+// The fault executor of a scout. Shortly before a fault is due, it checks `scout.yaml`, starts a watchdog, has the
+// fault type compute the changes, and writes them to the journal. Only then are the changes sent to the watchdog, which
+// applies them. The executor changes the host only to heal it after a watchdog has died. Within this file, rejections
+// are thrown.
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../base/assert.ts';
@@ -33,9 +34,9 @@ interface Allowed {
 interface Job {
   readonly task: Task;
   readonly tag: string;
-  /** The faults that are to be over when this one begins, with their ends. */
+  /** Faults that are scheduled to end before this one starts, with promises of their completion. */
   readonly earlier: ReadonlyMap<Job, Promise<void>>;
-  /** Once it is in the journal, or never will be. */
+  /** Resolves once the fault is in the journal, or never will be. */
   readonly written: PromiseWithResolvers<void>;
   leash: Leash | null;
   isApplied: boolean;
@@ -44,9 +45,9 @@ interface Job {
 
 type Tell = (outcome: Outcome, atMs: number) => void;
 
-/** Each has a process, also while it only waits for its turn. */
+/** Each job has a process, even while it is only waiting to start. */
 const JOBS_MAX = 32;
-/** Two cues for one swarm time come to moments that differ by the error of the clock's offset. */
+/** Two dispatches for the same swarm time can differ locally by the error of the clock offset. */
 const SAME_MOMENT_MS = 100;
 
 const newTag = (kind: 'quilt' | 'run'): string => `${kind}_${randomBytes(6).toString('hex')}`;
@@ -59,7 +60,7 @@ export const openHands = (init: HandsInit): Hands => new ScoutHands(init);
 
 class ScoutHands implements Hands {
   readonly #init: HandsInit;
-  /** With the end of each. */
+  /** Each job with the promise of its completion. */
   readonly #jobs = new Map<Job, Promise<void>>();
   readonly #claimTag = newTag('run');
   #hasClaim = false;
@@ -84,7 +85,7 @@ class ScoutHands implements Hands {
   carryOut(task: Task, tell: Tell): void {
     const isEarlier = ({ atMs, fault }: Task): boolean => atMs + fault.forMs <= task.atMs + SAME_MOMENT_MS;
     const earlier = new Map([...this.#jobs].filter(([other]) => isEarlier(other.task)));
-    const calledOff = this.#jobs.size < JOBS_MAX ? this.#closed : `this scout has ${JOBS_MAX} faults in hand already`;
+    const calledOff = this.#jobs.size < JOBS_MAX ? this.#closed : `this scout is already handling ${JOBS_MAX} faults`;
     const job: Job = { task, tag: newTag('quilt'), earlier, written: Promise.withResolvers(), leash: null, isApplied: false, calledOff };
     const end = this.#follow(job, tell)
       .catch(async (error) => ({ ending: await this.#salvage(job, messageOf(error)), atMs: this.#init.machine.clock.nowMs() }))
@@ -106,28 +107,29 @@ class ScoutHands implements Hands {
 
   renew(untilMs: number): void {
     if (untilMs === this.#leaseUntilMs) return;
-    // JSON has no infinities.
+    // JSON cannot represent Infinity.
     this.#leaseUntilMs = Math.max(0, Math.min(untilMs, Number.MAX_SAFE_INTEGER));
     for (const { leash } of this.#jobs.keys()) leash?.send({ leaseUntilMs: this.#leaseUntilMs });
   }
 
   async close(): Promise<void> {
-    this.#closed = 'the scout ends';
+    this.#closed = 'the scout is shutting down';
     for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closed);
     await Promise.all(this.#jobs.values());
     try {
       if (this.#hasClaim) this.#init.journal.remove(this.#claimTag);
     } catch {
-      // A claim is void when its process has ended.
+      // A claim expires anyway when its process exits.
     }
   }
 
   async #allowed(fault: Fault, { runId }: Surroundings): Promise<Allowed> {
     const { file, journal, loadTypes } = this.#init;
     const type = (await loadTypes()).get(fault.type);
-    if (type === undefined) throw new Error(`this scout knows no fault ${fault.type}: give it the swarm's version of quilt-swarm`);
+    if (type === undefined)
+      throw new Error(`this scout does not support the fault ${fault.type}: install the same version of quilt-swarm as on the swarm`);
     refuseFor(refusalOf(file, fault, type));
-    assert(type.actor === 'scout', 'others are refused');
+    assert(type.actor === 'scout', 'faults of other actors were rejected above');
     refuseFor(process.platform === 'linux' ? otherRunIn(journal.pages(), runId) : 'faults on a host need Linux');
     return { type, options: type.options.parse(fault.options) };
   }
@@ -143,7 +145,7 @@ class ScoutHands implements Hands {
     throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
   }
 
-  /** When it throws, there is no watchdog any more. */
+  /** If this throws, the watchdog is no longer running. */
   async #follow(job: Job, tell: Tell): Promise<{ ending: Ending; atMs: number }> {
     const { journal, machine } = this.#init;
     const { fault, atMs, surroundings } = job.task;
@@ -158,7 +160,7 @@ class ScoutHands implements Hands {
     let changes: readonly Change[] = [];
     for await (const word of leash.words) {
       if (word.is === 'over') {
-        // A turn may have been written down just when the watchdog ended.
+        // A cycle may have been journaled just as the watchdog exited.
         if (word.ending.is !== 'stuck') await healTag(journal, job.tag, machine);
         return word;
       }
@@ -177,7 +179,7 @@ class ScoutHands implements Hands {
     throw new Error('its watchdog died');
   }
 
-  /** Writes and then looks, so that of two scouts at one moment at least one sees the other. */
+  /** Writes the claim before checking for others, so that of two concurrent scouts at least one sees the other. */
   #claim(runId: string): void {
     const { journal } = this.#init;
     if (this.#hasClaim) return;
@@ -188,7 +190,7 @@ class ScoutHands implements Hands {
     this.#hasClaim = true;
   }
 
-  /** What an earlier fault stands in the way of is tried again when that is healed, and so comes a little late. */
+  /** If an earlier fault conflicts, retries after that fault has been healed, so this one starts slightly late. */
   async #writeInOrder(job: Job, allowed: Allowed, leash: Leash): Promise<readonly Change[]> {
     await Promise.all([...job.earlier.keys()].map(({ written }) => written.promise));
     try {
@@ -204,13 +206,13 @@ class ScoutHands implements Hands {
 
   async #writeDown({ task, tag }: Job, allowed: Allowed, { watchdog }: Leash): Promise<readonly Change[]> {
     const { file, journal } = this.#init;
-    // A fault that is healed while the type looks at the host has still shown it its damage.
+    // Read the journal first: a fault that is healed while the type inspects the host has still affected what the type saw.
     const before = journal.pages();
     const changes = await this.#changes(allowed, task, tag);
     const clash = (pages = journal.pages()): string | null => clashIn(pages, tag, changes, file.allow.atOnce);
     refuseFor(clash(before) ?? clash());
     journal.write(tag, watchdog, { runId: task.surroundings.runId, name: task.fault.name, changes });
-    // Another scout of this run may have written at the same moment.
+    // Another scout of this run may have written concurrently.
     refuseFor(clash());
     return changes;
   }
@@ -227,7 +229,7 @@ class ScoutHands implements Hands {
   }
 }
 
-/** Turns keep to their grid, so that hosts flap together; those that a slow host has missed are left out. */
+/** Cycles stay on a fixed schedule so that hosts flap in sync. A slow host skips the cycles that it missed. */
 function* turnsOf(
   { atMs, fault }: Task,
   { onMs, offMs }: { onMs: number; offMs: number },

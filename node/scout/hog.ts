@@ -1,6 +1,6 @@
-// A process that uses up processor time or memory, and how the watchdog starts it. It starts ahead of its time and waits,
-// so that it bites at once and its own start is not charged to the cgroup that it then joins. It ends when its input does:
-// it cannot outlive the watchdog.
+// A process that consumes CPU time or memory, and the code with which the watchdog starts it. It starts in advance and
+// waits, so that the load begins immediately and its startup is not charged to the cgroup that it joins. It exits when
+// its stdin closes, so it cannot outlive the watchdog.
 
 import { spawn } from 'node:child_process';
 import { pbkdf2 } from 'node:crypto';
@@ -11,11 +11,11 @@ import type { Action, Appetite } from '../faults/fault.ts';
 import { overwrite } from './actions.ts';
 import type { HostClock, Machine } from './machine.ts';
 
-/** Some hundredths of a second of work: the grain of a load below 100 %. */
+/** A few tens of milliseconds of work, which is the granularity of a load below 100%. */
 const ROUNDS = 50_000;
 const PIECE_BYTES = 1024 * 1024;
 
-/** Returns what lets it loose. */
+/** Returns a function that starts the load. */
 export async function prepareHog(
   { hog, cgroups }: Extract<Action, { hog: unknown }>,
   machine: Machine,
@@ -32,7 +32,7 @@ export async function prepareHog(
   child.on('error', onEnd).on('exit', onEnd);
   child.stdin.on('error', onEnd);
   await once(child.stdout, 'data', { signal: machine.signal });
-  // When memory runs out, the kernel is to kill this and nothing foreign.
+  // Make the OOM killer pick this process rather than any other.
   overwrite(`/proc/${child.pid}/oom_score_adj`, '1000');
   return () => {
     for (const folder of cgroups) overwrite(join(folder, 'cgroup.procs'), String(child.pid));
@@ -50,11 +50,11 @@ export async function beHog(appetite: Appetite, clock: HostClock): Promise<void>
     'cores' in appetite
       ? Array.from({ length: appetite.cores }, () => burn(appetite.load, clock, signal))
       : [leak(appetite.bytes, appetite.overMs, clock, signal)];
-  // Holds on to what has leaked.
+  // Keeps the leaked buffers referenced.
   await Promise.all([...eating, ended]);
 }
 
-/** In Node's pool of threads, where a core costs a stack and not a JavaScript engine. */
+/** Runs in Node's thread pool, where each core costs a thread stack rather than a JavaScript engine. */
 async function burn(load: number, clock: HostClock, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const fromMs = clock.nowMs();
@@ -68,7 +68,7 @@ async function leak(bytes: number, overMs: number, clock: HostClock, signal: Abo
   const pieces: Buffer[] = [];
   for (let taken = 0; taken < bytes && !signal.aborted; taken += PIECE_BYTES) {
     await clock.until(fromMs + (overMs * taken) / bytes, signal);
-    // Pages that were never written to take no memory.
+    // Fill the buffer, because pages that were never written use no memory.
     pieces.push(Buffer.alloc(Math.min(PIECE_BYTES, bytes - taken), 'leak'));
   }
   return pieces;

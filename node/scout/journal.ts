@@ -1,7 +1,7 @@
-// The faults of a host on its disk: a file each, whole and synced before anything is made, and removed when all is seen to
-// be gone. A file's name says which process answers for it, so taking it over is a rename that only one can win, and
-// healing needs no room on the disk. What stands here is run, often by root: only a folder and files that nobody else can
-// write are believed.
+// The on-disk journal of a host's faults, with one file per fault. A file is written and synced before any change is
+// made, and removed once healing has been verified. Its name identifies the owning process, so a takeover is an atomic
+// rename and healing needs no free disk space. The contents are executed, often as root, so only a folder and files
+// that no other user can write are trusted.
 
 import {
   closeSync,
@@ -24,14 +24,14 @@ import type { Change } from '../faults/fault.ts';
 import { type FoundProcess, isRunning, processOf, textOf } from './processes.ts';
 
 const VERSION = 1;
-/** tag.boot.pid.start.json, or .draft while it is written. */
+/** tag.boot.pid.start.json, or .draft while it is being written. */
 const FILE_NAME = /^((?:quilt|run)_[0-9a-f]+)\.([0-9a-f-]*)\.(\d+)\.(\d*)\.(json|draft)$/;
 const NOBODY: FoundProcess = { pid: 0, startTicks: '' };
 
 export interface Entry {
   readonly version: number;
   readonly bootId: string;
-  /** `net:[4026531840]`. Each network namespace counts as a host. */
+  /** Network namespace, such as `net:[4026531840]`. Each namespace counts as a separate host. */
   readonly network: string;
   readonly runId: string;
   readonly name: string;
@@ -41,11 +41,11 @@ export interface Entry {
 export interface Page {
   readonly path: string;
   readonly tag: string;
-  /** claim: a scout's word that its run has the host, also between faults. */
+  /** `claim`: a scout reserves the host for its run, including the time between faults. */
   readonly kind: 'fault' | 'claim' | 'draft';
-  /** Null when it has ended. */
+  /** The owning process, or null if it has exited. */
   readonly keeper: FoundProcess | null;
-  /** Null when it is damaged, of another version, or not to be believed. */
+  /** Null if the file is corrupt, from another version, or not trusted. */
   readonly entry: Entry | null;
 }
 
@@ -69,7 +69,7 @@ function entryIn(file: number): Entry | null {
   return entry?.version === VERSION && Array.isArray(entry.changes) ? entry : null;
 }
 
-/** Throws what the file system throws. */
+/** Methods throw file system errors. */
 export class Journal {
   readonly folder: string;
 
@@ -107,7 +107,7 @@ export class Journal {
     withOpen(this.folder, fsyncSync);
   }
 
-  /** Not synced, to be on time: it counts until the next boot, after which every fault is taken to have begun. */
+  /** Not synced, to avoid delaying the fault. The marker matters only until a reboot, after which every fault is assumed to have begun. */
   setBegun(tag: string, hasBegun: boolean): void {
     if (hasBegun) writeFileSync(this.#begunPath(tag), '', { mode: 0o600 });
     else rmSync(this.#begunPath(tag), { force: true });
@@ -117,23 +117,23 @@ export class Journal {
     return existsSync(this.#begunPath(tag));
   }
 
-  /** False when another was faster. */
+  /** Takes ownership of a record. Returns false if another process took it first. */
   maybeTake({ path, tag }: Page): boolean {
     try {
       renameSync(path, this.#pathOf(tag));
       return true;
     } catch (error) {
-      // A disk that has become read-only is no reason to leave the host broken.
+      // A read-only disk must not prevent healing.
       return !isMissing(error);
     }
   }
 
-  /** Of what this process keeps: for the next who tries. */
+  /** Releases a record that this process owns, so that another can retry it. */
   leave(tag: string): void {
     renameSync(this.#pathOf(tag), this.#pathOf(tag, NOBODY));
   }
 
-  /** Of what this process keeps. */
+  /** Removes a record that this process owns. */
   remove(tag: string): void {
     this.setBegun(tag, false);
     for (const ending of ['draft', 'json']) rmSync(this.#pathOf(tag, undefined, ending), { force: true });
@@ -151,7 +151,7 @@ export class Journal {
     const state = statSync(this.folder, { throwIfNoEntry: false });
     if (state === undefined || (state.isDirectory() && isOnlyOurs(state))) return state !== undefined;
     throw new Error(
-      `the journal ${this.folder} must be a folder that only this user can write: chown and chmod 700 it, or set QUILT_JOURNAL`,
+      `the journal ${this.folder} must be a folder that only this user can write to: fix it with chown and chmod 700, or set QUILT_JOURNAL`,
     );
   }
 

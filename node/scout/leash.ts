@@ -1,5 +1,6 @@
-// The scout's end of a watchdog: starts it, passes orders and words as lines of JSON, and sees to it that it ends. One that
-// was stopped is woken, and one that hangs is killed. What it then leaves is the caller's to heal.
+// The scout's handle on a watchdog process. It starts the watchdog, exchanges JSON lines with it, and ensures that it
+// exits: a stopped watchdog is resumed, and a hung one is killed. The caller must heal whatever a killed watchdog
+// leaves behind.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +13,7 @@ import type { Order, Word } from './watchdog.ts';
 export interface Leash {
   readonly watchdog: FoundProcess;
   send(order: Order): void;
-  /** They end when the process has. */
+  /** Messages from the watchdog. The iterator ends when the process has exited. */
   readonly words: AsyncIterable<Word>;
 }
 
@@ -20,7 +21,7 @@ const LOOK_EVERY_MS = 500;
 
 export async function startWatchdog(tag: string, folder: string, liveUntilMs: number, machine: Machine): Promise<Leash> {
   const { clock, environment, watchdogPath } = marked(machine, tag);
-  // No terminal or pipe of the scout's: they may be gone or blocked when it matters.
+  // The watchdog does not inherit the scout's terminal or pipes, which may be closed or blocked when it must heal.
   const child = spawn(process.execPath, [watchdogPath, tag, folder, String(liveUntilMs)], {
     env: environment,
     cwd: '/',
@@ -37,7 +38,7 @@ export async function startWatchdog(tag: string, folder: string, liveUntilMs: nu
   };
   let cancel = clock.at(clock.nowMs() + LOOK_EVERY_MS, look);
   const ended = new Promise((resolve) => child.on('exit', resolve)).then(() => cancel());
-  // That it has ended is told by the end of its words.
+  // The end of the message stream already signals that the process has exited.
   child.stdin.on('error', () => undefined);
   async function* words(): AsyncIterable<Word> {
     try {

@@ -1,6 +1,6 @@
-// Healing from the journal alone, without a swarm, a scenario or the fault's type: after a reboot, after scout and watchdog
-// were killed together, or because a person says so. A fault whose watchdog lives is never undone behind its back: the
-// watchdog is asked to end, and killed when it does not.
+// Heals faults from the journal alone, without a swarm, a scenario or the fault type: after a reboot, after the scout
+// and its watchdog were both killed, or on an operator's request. A fault is never undone while its watchdog is
+// running. The watchdog is first asked to exit, and killed if it does not.
 
 import { rmSync } from 'node:fs';
 import { fail, ok, type Result } from '../base/errors.ts';
@@ -18,9 +18,9 @@ export interface Leftover {
   readonly outcome: Healing;
 }
 
-/** Longer than three undos that hang. A watchdog that needs more hangs itself. */
+/** Longer than three undo commands that time out. A watchdog that needs more is hung. */
 export const HEALING_MS_MAX = 120_000;
-/** While the kernel loads a program, its mark cannot be read. */
+/** While the kernel is loading a program, its tag cannot be read from its environment. */
 const SECOND_LOOK_MS = 100;
 const TOUCHED_MAX = 16;
 
@@ -29,7 +29,7 @@ export function touchedBy(changes: readonly Change[]): string[] {
   return all.length <= TOUCHED_MAX ? all : [...all.slice(0, TOUCHED_MAX - 1), `and ${all.length - TOUCHED_MAX + 1} more`];
 }
 
-/** `orphans`: only what has lost its watchdog or its scout, and can be reached from here. */
+/** With `orphans`, heals only faults that have lost their watchdog or scout and are reachable from this network namespace. */
 export async function healLeftovers(journal: Journal, machine: Machine, which: 'orphans' | 'all'): Promise<Result<Leftover[]>> {
   try {
     const pages = journal.pages();
@@ -47,7 +47,7 @@ export async function healLeftovers(journal: Journal, machine: Machine, which: '
       });
     return ok(await Promise.all(healing));
   } catch (error) {
-    return fail({ code: 'QUILT_JOURNAL', message: messageOf(error), hint: 'heal as the user that the scout runs as' });
+    return fail({ code: 'QUILT_JOURNAL', message: messageOf(error), hint: 'run heal as the same user as the scout' });
   }
 }
 
@@ -57,7 +57,7 @@ async function dismiss(watchdog: FoundProcess, { clock }: Machine): Promise<void
   if (!(await comesTrue(clock, HEALING_MS_MAX, () => !isRunning(watchdog)))) maybeSignal(watchdog, 'SIGKILL');
 }
 
-/** Of a fault whose watchdog has ended. Waits for whoever else is at it. */
+/** Heals a fault whose watchdog has exited. Waits if another process is already healing it. */
 export async function healTag(journal: Journal, tag: string, machine: Machine): Promise<Healing> {
   let outcome: Healing | null = null;
   await comesTrue(machine.clock, HEALING_MS_MAX, async () => {
@@ -65,7 +65,7 @@ export async function healTag(journal: Journal, tag: string, machine: Machine): 
     outcome = page === undefined ? { is: 'healed' } : await maybeHeal(journal, page, machine);
     return outcome !== null;
   });
-  return outcome ?? { is: 'stuck', why: 'another process is healing it, and does not come to an end', commands: [healCommand(journal)] };
+  return outcome ?? { is: 'stuck', why: 'another process is healing it and has not finished', commands: [healCommand(journal)] };
 }
 
 export const healCommand = ({ folder }: Journal): string => words('env', `QUILT_JOURNAL=${folder}`, 'quilt-swarm', 'heal');
@@ -74,7 +74,7 @@ async function maybeHeal(journal: Journal, page: Page, machine: Machine): Promis
   const { tag, path, entry, keeper } = page;
   if (keeper !== null) return null;
   if (entry === null) {
-    const why = `${path} is damaged, of another version, or open to other users: undo by hand what it lists, then remove it`;
+    const why = `${path} is corrupt, from another version, or writable by other users: undo the listed changes manually, then delete it`;
     return { is: 'stuck', why, commands: [words('cat', path)] };
   }
   const network = otherNetworkOf(entry);
@@ -94,15 +94,18 @@ async function maybeHeal(journal: Journal, page: Page, machine: Machine): Promis
 async function undoWhatIsLeft(journal: Journal, tag: string, entry: Entry, machine: Machine): Promise<Healing> {
   const lasting = entry.changes.filter(({ outlivesBoot }) => outlivesBoot);
   if (entry.bootId !== bootId()) return undoAll(lasting, machine);
-  // A program that has outlived the watchdog would make its change after the undo.
-  const inFlight: Change = { what: 'programs of the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
+  // A program that outlived the watchdog could apply its change after the undo.
+  const inFlight: Change = { what: 'programs started by the fault', make: [], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } };
   const first = await undoAll([inFlight], machine);
   if (!journal.hasBegun(tag)) return first;
   await machine.clock.until(machine.clock.nowMs() + SECOND_LOOK_MS);
   return undoAll([...entry.changes, inFlight], machine);
 }
 
-/** The way into the entry's network namespace, when that is not ours and still there: from here its rules would seem gone. */
+/**
+ * Returns a path to the entry's network namespace if it differs from ours and still exists. From this namespace, its
+ * rules would appear to be gone.
+ */
 function otherNetworkOf(entry: Entry): string | null {
   if (entry.bootId !== bootId() || entry.network === networkOf('self')) return null;
   const mounts = textOf('/proc/self/mountinfo').split('\n');

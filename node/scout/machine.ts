@@ -1,34 +1,34 @@
-// Running programs and waiting on a host under test, each with a bound. A program gets no shell and a process group of its
-// own, which is killed as a whole when it takes too long or is no longer wanted; its answer comes only when it has ended,
-// so that nothing is undone while it is still being made.
+// Runs programs and polls conditions on a host under test, each with a time limit. A program runs without a shell in
+// its own process group, and the whole group is killed on timeout or abort. The result is returned only after the
+// program has exited, so that a change is never undone while it is still being applied.
 
 import { spawn } from 'node:child_process';
 import type { Host, Run } from '../faults/fault.ts';
 import { MARK } from './processes.ts';
 
-/** Monotonic. A wait that is called off does not keep the process from ending. */
+/** A monotonic clock. A canceled timer does not keep the process alive. */
 export interface HostClock {
   readonly nowMs: () => number;
-  /** Returns what calls it off. */
+  /** Returns a function that cancels the timer. */
   readonly at: (atMs: number, callback: () => void) => () => void;
   readonly until: (atMs: number, signal?: AbortSignal) => Promise<void>;
 }
 
 export interface Machine {
   readonly clock: HostClock;
-  /** For all that is started; without the swarm's secrets. */
+  /** Environment for all started programs, without the swarm's secrets. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The script of watchdogs and hogs. */
+  /** Path of the script that runs watchdogs and hogs. */
   readonly watchdogPath: string;
-  /** Ends what is under way. */
+  /** Aborts the operations in progress. */
   readonly signal?: AbortSignal;
 }
 
 export const PROGRAM_MS_MAX = 30_000;
 const OUTPUT_LENGTH_MAX = 16 * 1024 * 1024;
-/** What a program has left running may hold its output open for good. */
+/** A background child of the program could keep its output pipes open forever. */
 const LAST_OUTPUT_MS = 500;
-/** As a shell tells a program that was killed. */
+/** The exit code with which a shell reports SIGKILL. */
 const CODE_KILLED = 137;
 const LOOK_MS_FIRST = 5;
 const LOOK_MS_MAX = 250;
@@ -58,11 +58,11 @@ export function runProgram({ run: [program = '', ...args], input }: Run, { clock
     const hear = (key: keyof typeof said) => (text: string) => {
       if (said[key].length < OUTPUT_LENGTH_MAX) said[key] += text;
     };
-    let cancel = clock.at(clock.nowMs() + PROGRAM_MS_MAX, () => kill(`it did not end within ${PROGRAM_MS_MAX / 1000} s`));
+    let cancel = clock.at(clock.nowMs() + PROGRAM_MS_MAX, () => kill(`it did not finish within ${PROGRAM_MS_MAX / 1000} s`));
     signal?.addEventListener('abort', abort);
     child.stdout.setEncoding('utf8').on('data', hear('out'));
     child.stderr.setEncoding('utf8').on('data', hear('err'));
-    // Who does not read its input says so by its exit code.
+    // If a program does not read its input, its exit code reports the failure.
     child.stdin.on('error', () => undefined).end(input);
     child.on('exit', () => {
       signal?.removeEventListener('abort', abort);

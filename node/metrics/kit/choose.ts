@@ -1,5 +1,5 @@
-// From `--source NAME=FROM` and a file of sources to the sources to ask, or to all that is wrong with them. Nobody is
-// asked here. A complaint never repeats an address or a line of the file, where a password may stand by mistake.
+// Resolves `--source NAME=FROM` flags and a sources file to the list of sources to query, or to all errors in them. No
+// source is contacted. Error messages never repeat an address or a line of the file, which might contain a password.
 
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
@@ -9,7 +9,7 @@ import { suggestion } from '../../base/suggest.ts';
 import type { PulledSource, SourceContext } from '../metric.ts';
 import { type ChosenSource, titleOf } from './pull.ts';
 
-/** Each may add two megabytes to a report. */
+/** Each source can add two megabytes to a report. */
 const SOURCES_MAX = 20;
 const QUERIES_MAX = 30;
 const TIMEOUT_MS = 60_000;
@@ -43,17 +43,19 @@ export function entryOfFlag(text: string): SourceEntry {
 }
 
 export function entriesOfFile(text: string, path: string): Result<SourceEntry[]> {
-  const hint = `it holds a list "sources:", each with ${Object.keys(ENTRY.shape).join(', ')}; secrets come from the environment`;
+  const hint = `the file must contain a list "sources:" whose entries have the keys ${Object.keys(ENTRY.shape).join(', ')}; pass secrets in environment variables`;
   const document = parseDocument(text);
   const [error] = document.errors;
   if (error !== undefined)
-    return fail(problem(`${path} is no YAML at line ${error.linePos?.[0].line}`, 'indent with plain spaces, and put queries in quotes'));
+    return fail(
+      problem(`${path} is not valid YAML at line ${error.linePos?.[0].line}`, 'indent with plain spaces, and put queries in quotes'),
+    );
   try {
     const file = FILE.safeParse(document.toJS());
     if (file.success) return ok(file.data.sources);
-    return fail(...file.error.issues.map((issue) => problem(`${path}: ${issue.path.join('.') || 'its top'}: ${issue.message}`, hint)));
+    return fail(...file.error.issues.map((issue) => problem(`${path}: ${issue.path.join('.') || 'top level'}: ${issue.message}`, hint)));
   } catch {
-    return fail(problem(`${path} has aliases that cannot be resolved`, 'put texts that begin with * in quotes'));
+    return fail(problem(`${path} has aliases that cannot be resolved`, 'quote strings that begin with *'));
   }
 }
 
@@ -62,17 +64,18 @@ function chooseOne(entry: SourceEntry, known: readonly PulledSource[], variable:
   if (source === undefined) {
     const word = entry.source.replace(/[^\w-].*/s, '');
     const names = known.map(({ name }) => name);
-    return fail(problem(`there is no metric source "${word}"`, `write NAME=FROM; ${suggestion(word, names)}`));
+    return fail(problem(`unknown metric source "${word}"`, `use NAME=FROM; ${suggestion(word, names)}`));
   }
   const { name, fromVariable, example, takes, secrets } = source;
   const from = entry.from || (fromVariable === undefined ? '' : (variable(fromVariable) ?? ''));
   const settings = { from, queries: entry.queries ?? [], defaults: entry.defaults ?? true, where: entry.where };
-  const complaints = from === '' ? ['it is not said where to ask'] : source.complaints({ settings, variable });
+  const complaints = from === '' ? ['no address is given'] : source.complaints({ settings, variable });
   for (const key of ['queries', 'where'] as const)
-    if (entry[key] !== undefined && !takes.includes(key)) complaints.push(`it takes no ${key}`);
-  if (!settings.defaults && settings.queries.length === 0) complaints.push('without defaults and queries there is nothing to ask');
-  if (new Set(settings.queries.map((query) => query.name)).size < settings.queries.length) complaints.push('two queries have one name');
-  const hint = `for example --source ${name}=${example}${secrets.length === 0 ? '' : `; credentials go into ${secrets.join(' or ')}`}`;
+    if (entry[key] !== undefined && !takes.includes(key)) complaints.push(`this source does not support ${key}`);
+  if (!settings.defaults && settings.queries.length === 0) complaints.push('nothing to query: defaults is false and there are no queries');
+  if (new Set(settings.queries.map((query) => query.name)).size < settings.queries.length)
+    complaints.push('two queries have the same name');
+  const hint = `for example --source ${name}=${example}${secrets.length === 0 ? '' : `; set the credentials in ${secrets.join(' or ')}`}`;
   if (complaints.length > 0) return fail(...complaints.map((text) => problem(`source ${name}: ${text}`, hint)));
   return ok({ source, settings, timeoutMs: entry.timeout ?? TIMEOUT_MS, clockAheadMs: entry.clockAhead ?? null });
 }
@@ -82,11 +85,12 @@ export function chooseSources(
   known: readonly PulledSource[],
   variable: SourceContext['variable'],
 ): Result<ChosenSource[]> {
-  if (entries.length > SOURCES_MAX) return fail(problem(`${entries.length} metric sources are named`, `name at most ${SOURCES_MAX}`));
+  if (entries.length > SOURCES_MAX)
+    return fail(problem(`${entries.length} metric sources are specified`, `specify at most ${SOURCES_MAX}`));
   const results = entries.map((entry) => chooseOne(entry, known, variable));
   const chosen = results.flatMap((result) => (result.ok ? result.value : []));
   const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
   const twice = chosen.map(titleOf).filter((title, index, all) => all.indexOf(title) < index);
-  problems.push(...twice.map((title) => problem(`source ${title} is named twice`, 'name it once, with all its queries')));
+  problems.push(...twice.map((title) => problem(`source ${title} is specified twice`, 'specify it once, with all its queries')));
   return problems.length > 0 ? fail(...problems) : ok(chosen);
 }

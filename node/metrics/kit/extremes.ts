@@ -1,8 +1,9 @@
-// A line of any length in bounded room: of each step of time the least and the greatest sample stay, at their own
-// times (min/max downsampling). The step doubles when there are too many. The order of samples does not show. Steps
-// are rows of one typed array, by time: as objects, those of a large swarm take hundreds of megabytes.
+// Min/max downsampling of a time series in fixed memory. Each time step keeps its minimum and maximum sample with their
+// original times, and the step doubles when there are too many. The result does not depend on the order of the samples.
+// Steps are rows of one typed array, sorted by time, because objects would take hundreds of megabytes for a large
+// swarm.
 
-/** Two points each. */
+/** Each step yields up to two points. */
 const STEPS_MAX = 200;
 
 /** The cells of a row. */
@@ -26,7 +27,7 @@ export const createExtremes = (stepsMax = STEPS_MAX): Extremes => ({
   cells: new Float64Array((stepsMax + 1) * ROW),
 });
 
-/** Makes it where there is none. Searches from the end, where nearly all samples belong. */
+/** Returns the row for this time, creating it if needed. Searches from the end, where nearly all samples belong. */
 function rowOf(extremes: Extremes, atMs: number): number {
   const { cells, cellsUsed, stepMs } = extremes;
   const fromMs = Math.floor(atMs / stepMs) * stepMs;
@@ -40,7 +41,7 @@ function rowOf(extremes: Extremes, atMs: number): number {
   return row;
 }
 
-/** Among equals the first is the least and the last the greatest, so that a flat line keeps its ends. */
+/** Among equal values, the first is the minimum and the last is the maximum, so that a flat line keeps both ends. */
 function put(extremes: Extremes, atMs: number, value: number): void {
   const { cells } = extremes;
   const row = rowOf(extremes, atMs);
@@ -54,7 +55,7 @@ function put(extremes: Extremes, atMs: number, value: number): void {
   }
 }
 
-/** Both numbers are finite. */
+/** Both numbers must be finite. */
 export function addSample(extremes: Extremes, atMs: number, value: number): void {
   put(extremes, atMs, value);
   while (extremes.cellsUsed === extremes.cells.length) {
@@ -65,7 +66,7 @@ export function addSample(extremes: Extremes, atMs: number, value: number): void
   }
 }
 
-/** By time. */
+/** Returns the points in time order. */
 export function pointsOf({ cells, cellsUsed }: Extremes): Point[] {
   const points: Point[] = [];
   for (let row = 0; row < cellsUsed; row += ROW) {
@@ -78,7 +79,7 @@ export function pointsOf({ cells, cellsUsed }: Extremes): Point[] {
   return points;
 }
 
-/** As if it had been made with these fewer steps. */
+/** Returns a copy that is downsampled to fewer steps. */
 export function narrowed(extremes: Extremes, stepsMax: number): Extremes {
   const narrow = { ...createExtremes(stepsMax), stepMs: extremes.stepMs };
   for (const [atMs, value] of pointsOf(extremes)) addSample(narrow, atMs, value);

@@ -1,5 +1,6 @@
-// What was pulled stays in the run folder, because sources forget: Sensu within minutes, Prometheus within weeks. A
-// later report has it unasked. Pulling again replaces it, except by nothing, or by less for the same question.
+// Saves pulled metrics in the run folder, because sources expire their data: Sensu within minutes, Prometheus within
+// weeks. Later reports use the saved data automatically. A new pull replaces it, unless the new result is empty or has
+// less data for the same query.
 
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { gapOf } from './reading.ts';
 export const KEPT_FILE = 'sources.json';
 
 export interface Pulled {
-  /** Tells whether two readings answer the same. */
+  /** Hash of the query settings, which shows whether two readings are comparable. */
   readonly question: string;
   readonly reading: SourceReading;
 }
@@ -44,7 +45,7 @@ export const questionOf = ({ settings, clockAheadMs }: ChosenSource): string => 
 const sizeOf = ({ reading }: Pulled): number =>
   reading.series.reduce((sum, { values }) => sum + values.filter((value) => value !== null).length, reading.markers.length);
 
-/** Null = it is damaged, or of another run or version. */
+/** Returns null if the file is corrupt, or belongs to another run or version. */
 function readKept(path: string, runId: string): Pulled[] | null {
   if (!existsSync(path)) return [];
   try {
@@ -55,18 +56,18 @@ function readKept(path: string, runId: string): Pulled[] | null {
   }
 }
 
-/** The readings to show, of those in the folder and the fresh ones; the better of each is kept. */
+/** Merges the saved readings with the fresh ones, saves the better of each, and returns the readings to show. */
 export function withKept(folder: string, runId: string, fresh: readonly Pulled[]): SourceReading[] {
   const path = join(folder, KEPT_FILE);
   const before = readKept(path, runId);
-  const troubles = before === null ? ['it is damaged or of another run, and was left out'] : [];
+  const troubles = before === null ? ['the file is corrupt or belongs to another run, and was ignored'] : [];
   const kept = new Map(before?.map((each) => [each.reading.source, each]));
   const shown = new Map(before?.map(({ reading }) => [reading.source, reading]));
   for (const now of fresh) {
     const { source, missing } = now.reading;
     const old = kept.get(source);
     if (old !== undefined && sizeOf(now) < (old.question === now.question ? sizeOf(old) : 1)) {
-      const note = gapOf(`shown as it was pulled earlier; now: ${missing[0]?.text ?? 'it has less'}`);
+      const note = gapOf(`showing data from an earlier pull; latest pull: ${missing[0]?.text ?? 'less data'}`);
       shown.set(source, { ...old.reading, missing: [note, ...old.reading.missing] });
       continue;
     }
@@ -79,7 +80,7 @@ export function withKept(folder: string, runId: string, fresh: readonly Pulled[]
       writeFileSync(draft, JSON.stringify({ sourcesVersion: 1, runId, pulled: [...kept.values()] }));
       renameSync(draft, path);
     } catch (error) {
-      troubles.push(`what was pulled could not be kept: ${(error as NodeJS.ErrnoException).code}`);
+      troubles.push(`the pulled data could not be saved: ${(error as NodeJS.ErrnoException).code}`);
     }
   }
   if (troubles.length > 0) shown.set(KEPT_FILE, { source: KEPT_FILE, series: [], markers: [], missing: troubles.map(gapOf) });

@@ -1,6 +1,6 @@
-// Asks one source for the time of one run, within its deadline, and never fails: what goes wrong is a gap beside what
-// had come until then. Swarm time meets the time of day at T0, by the coordinator's clock. How far the source's clock
-// is from that one is what the user says, or else how far it is from this machine's now.
+// Queries one source for the time range of one run, within its timeout. It never fails: errors become gaps next to the
+// data received so far. Swarm time is mapped to wall-clock time at T0, using the coordinator's clock. The source's
+// clock offset is either configured or measured now against this machine.
 
 import { ZodError } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
@@ -10,21 +10,21 @@ import type { PulledSource, SourceContext, SourceSettings, Span } from '../metri
 import { ask } from './ask.ts';
 import { beginReading, gapOf, NOTHING, safeText } from './reading.ts';
 
-/** A Date header counts whole seconds, and servers keep it for one more. */
+/** Uncertainty of a Date header: it has whole seconds, and servers cache it for one more. */
 const CLOCK_DOUBT_MS = 1500;
 
 export interface ChosenSource {
   readonly source: PulledSource;
   readonly settings: SourceSettings;
   readonly timeoutMs: number;
-  /** Null = find out. */
+  /** Null to measure the offset. */
   readonly clockAheadMs: number | null;
 }
 
 export interface PullComponents {
   readonly variable: (name: string) => string | undefined;
   readonly wallNowMs: () => number;
-  /** Returns what cancels it. */
+  /** Starts a timer and returns a function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
 }
 
@@ -49,8 +49,10 @@ async function inSession<T>(chosen: ChosenSource, { variable, after }: PullCompo
     .flatMap((name) => variable(name) ?? [])
     .flatMap((text) => [text, Buffer.from(text).toString('base64')]);
   const reasonOf = (error: unknown): string => {
-    if (signal.aborted) return `too slow: not done within ${formatDuration(chosen.timeoutMs)} (timeout)`;
-    return error instanceof ZodError ? `the answer is not one of ${chosen.source.name}` : safeText((error as Error).message, secrets);
+    if (signal.aborted) return `too slow: did not finish within ${formatDuration(chosen.timeoutMs)} (timeout)`;
+    return error instanceof ZodError
+      ? `the response is not a valid ${chosen.source.name} response`
+      : safeText((error as Error).message, secrets);
   };
   try {
     return await work({
@@ -75,11 +77,11 @@ async function greet(source: PulledSource, { context, reasonOf }: Session, wallN
   }
 }
 
-/** How far its clock is ahead, 0 when that cannot be told from nothing; or why it does not work. */
+/** Returns how far the source's clock is ahead (0 if within the measurement error), or why the source does not work. */
 export const checkSource = (chosen: ChosenSource, components: PullComponents): Promise<Result<number>> =>
   inSession(chosen, components, (session) => greet(chosen.source, session, components.wallNowMs));
 
-/** `run`: in Unix time, by the coordinator's clock. */
+/** `run` is in Unix time, by the coordinator's clock. */
 export function pullSource(chosen: ChosenSource, run: Span, components: PullComponents): Promise<SourceReading> {
   return inSession(chosen, components, async (session) => {
     const { context, secrets, reasonOf } = session;
@@ -89,17 +91,18 @@ export function pullSource(chosen: ChosenSource, run: Span, components: PullComp
     const aheadMs = chosen.clockAheadMs ?? greeted.value;
     const span = { fromMs: Math.round(run.fromMs + aheadMs), toMs: Math.round(run.toMs + aheadMs) };
     const findings = beginReading(titleOf(chosen), span, secrets);
-    if (chosen.clockAheadMs === null && aheadMs !== 0) findings.lack(`${clockWords(aheadMs)}: its times were moved by that (clockAhead)`);
+    if (chosen.clockAheadMs === null && aheadMs !== 0)
+      findings.lack(`${clockWords(aheadMs)}: its timestamps were corrected by that offset (clockAhead)`);
     const failures = new Map<string, string[]>();
     const part = (name: string, work: () => Promise<void>): Promise<void> =>
       work().catch((error) => {
         const reason = reasonOf(error);
         failures.set(reason, [...(failures.get(reason) ?? []), name]);
       });
-    await part('the rest', () => chosen.source.pull({ ...context, span, findings, part }));
+    await part('the remaining data', () => chosen.source.pull({ ...context, span, findings, part }));
     for (const [reason, names] of failures) {
       const all = names.join(', ');
-      findings.lack(reason === NOTHING ? `no samples of ${all} in the time of the run` : `${reason}; missing: ${all}`);
+      findings.lack(reason === NOTHING ? `no samples of ${all} during the run` : `${reason}; missing: ${all}`);
     }
     const reading = findings.end();
     if (failures.size > 0 || reading.series.length + reading.markers.length > 0) return reading;

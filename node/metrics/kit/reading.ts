@@ -1,5 +1,6 @@
-// Makes a reading of what a source finds: times count from T0, texts are cleaned of secrets and cut, and everything is
-// bounded. A line that falls silent gets a hole, so that no chart draws across it. What a bound cost is said.
+// Builds a reading from the data of a source. Times become relative to T0, texts are stripped of secrets and truncated,
+// and all sizes are limited. A series without samples for a while gets a break, so that charts do not draw across it.
+// Anything dropped by a limit is reported as a gap.
 
 import { clean } from '../../base/clean-text.ts';
 import type { Marker, Missing, OutsideSeries, SourceReading } from '../../report/analysis/types.ts';
@@ -8,7 +9,7 @@ import type { Findings, Line, Span } from '../metric.ts';
 import { addSample, createExtremes, type Extremes, type Point, peakOf, pointsOf } from './extremes.ts';
 
 export const READING_BOUNDS = { linesHeld: 5000, charts: 40, linesInChart: 12, markers: 200, gaps: 30, tags: 12, textLength: 300 } as const;
-/** A silence of more than so many usual distances between samples is a hole. */
+/** An interval longer than this multiple of the median sample interval is a gap. */
 const HOLE_DISTANCES = 3;
 
 interface Held extends Line {
@@ -18,8 +19,8 @@ interface Held extends Line {
 export const safeText = (text: string, secrets: readonly string[]): string =>
   clean(secrets.reduce((rest, secret) => rest.replaceAll(secret, '[secret]'), text).slice(0, READING_BOUNDS.textLength));
 
-/** Of a source, and what a query without samples throws. */
-export const NOTHING = 'it has nothing for the time of the run';
+/** The message for a source without data, and the error that a query without samples throws. */
+export const NOTHING = 'no data for the time range of the run';
 
 export const gapOf = (text: string): Missing => ({ text, fromMs: null, toMs: null });
 
@@ -41,7 +42,7 @@ function draw({ extremes, ...line }: Held, durationMs: number): { series: Outsid
   return { series: { ...line, atMs: all.map(([atMs]) => atMs), values }, holes };
 }
 
-/** The lines with the highest peaks: among hundreds of hosts those are what people look for. */
+/** Selects the series with the highest peaks, which are the ones of interest among hundreds of hosts. */
 function choose(held: ReadonlyMap<string, Held>, gaps: Missing[]): Held[] {
   const { charts: chartsMax, linesInChart } = READING_BOUNDS;
   const charts = new Map<string, { line: Held; peak: number }[]>();
@@ -53,14 +54,14 @@ function choose(held: ReadonlyMap<string, Held>, gaps: Missing[]): Held[] {
   if (charts.size > chartsMax) gaps.push(gapOf(`only the first ${chartsMax} of ${charts.size} metrics are shown`));
   return [...charts].slice(0, chartsMax).flatMap(([name, lines]) => {
     if (lines.length > linesInChart) {
-      gaps.push(gapOf(`${name}: the ${linesInChart} of ${lines.length} lines with the highest peaks are shown`));
+      gaps.push(gapOf(`${name}: showing the ${linesInChart} of ${lines.length} series with the highest peaks`));
       lines.sort((left, right) => right.peak - left.peak);
     }
     return lines.slice(0, linesInChart).map(({ line }) => line);
   });
 }
 
-/** A host that was silent is one gap, and not one for each of its lines. */
+/** Merges identical gaps, so that a silent host is reported once rather than for each of its series. */
 function silences(drawn: readonly ReturnType<typeof draw>[]): Missing[] {
   const bySpan = new Map<string, { hole: Span; first: string; count: number }>();
   for (const { series, holes } of drawn) {
@@ -76,7 +77,7 @@ function silences(drawn: readonly ReturnType<typeof draw>[]): Missing[] {
   }));
 }
 
-/** `span`: the run by the source's clock. */
+/** `span` is the time range of the run on the source's clock. */
 export function beginReading(source: string, span: Span, secrets: readonly string[] = []): Findings & { end(): SourceReading } {
   const durationMs = Math.round(span.toMs - span.fromMs);
   const held = new Map<string, Held>();
@@ -114,8 +115,8 @@ export function beginReading(source: string, span: Span, secrets: readonly strin
       gaps.push(when === undefined ? gapOf(safe(text)) : { text: safe(text), fromMs: runMs(when.fromMs), toMs: runMs(when.toMs) });
     },
     end() {
-      if (beyond.samples > 0) gaps.push(gapOf(`${beyond.samples} samples beyond ${READING_BOUNDS.linesHeld} lines were left out`));
-      if (beyond.markers > 0) gaps.push(gapOf(`${beyond.markers} events beyond ${READING_BOUNDS.markers} were left out`));
+      if (beyond.samples > 0) gaps.push(gapOf(`${beyond.samples} samples were dropped at the limit of ${READING_BOUNDS.linesHeld} series`));
+      if (beyond.markers > 0) gaps.push(gapOf(`${beyond.markers} events were dropped at the limit of ${READING_BOUNDS.markers}`));
       const drawn = choose(held, gaps).map((line) => draw(line, durationMs));
       const all = [...gaps, ...silences(drawn)];
       const missing = all.slice(0, READING_BOUNDS.gaps);

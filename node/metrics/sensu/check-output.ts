@@ -1,9 +1,10 @@
-// The metrics in what a Sensu check printed, in the five formats of `output_metric_format`. Sensu hands the points that
-// it extracts to its handlers, and stores only the text. Lines that are no metric, or that escape blanks, are passed over.
+// Parses the metrics in the output of a Sensu check, in the five formats of `output_metric_format`. Sensu passes the
+// extracted points to its handlers and stores only the text. Lines that are not metrics, or that contain escaped
+// spaces, are skipped.
 
 import type { Tags } from '../../report/stats-types.ts';
 
-/** Beyond it the search for pairs, which is quadratic at worst, would be felt. */
+/** Longer lines are skipped, because the search for pairs is quadratic in the worst case. */
 const LINE_LENGTH_MAX = 2000;
 
 export interface Printed {
@@ -18,7 +19,7 @@ const pairsIn = (text: string): [string, string][] =>
     quoted ?? value ?? '',
   ]);
 
-/** Units behind a number (`12ms`, `3i`) are left out. */
+/** A unit suffix (`12ms`, `3i`) is ignored. */
 const printed = (name = '', value = '', tags = ''): Printed => ({
   name,
   value: Number.parseFloat(value),

@@ -1,5 +1,6 @@
-// Sensu Go, by `core/v2/events`. Sensu holds one event for each entity and check: the statuses of its last 21
-// executions, and the metrics of the last one. Statuses become lines, and their changes markers.
+// Metric source `sensu`: reads Sensu Go's `core/v2/events`. Sensu keeps one event per entity and check, with the
+// statuses of the last 21 executions and the metrics of the latest one. Statuses become series, and status changes
+// become chart markers.
 
 import { z } from 'zod';
 import { addressComplaints, below, timeOf } from '../kit/ask.ts';
@@ -42,7 +43,7 @@ function askPage({ settings: { from, where }, variable, ask }: SourceContext, li
   return ask({ url, headers: { authorization: `Key ${variable('SENSU_API_KEY')}` } });
 }
 
-/** Points are stamped in whatever their check printed, from seconds to nanoseconds. */
+/** Timestamps use whichever unit the check printed, from seconds to nanoseconds. */
 function stampMs(stamp: number): number {
   if (stamp < 1e11) return stamp * 1000;
   if (stamp < 1e14) return stamp;
@@ -61,7 +62,7 @@ function readHistory({ entity, check }: SensuEvent, { findings, span }: PullCont
   }
   const oldestMs = (history[0]?.executed ?? 0) * 1000;
   if (history.length >= HISTORY_LENGTH && oldestMs > span.fromMs)
-    findings.lack(`${tags.check} on ${tags.host}: only the last ${HISTORY_LENGTH} results are remembered`, {
+    findings.lack(`${tags.check} on ${tags.host}: Sensu keeps only the last ${HISTORY_LENGTH} results`, {
       fromMs: span.fromMs,
       toMs: oldestMs,
     });
@@ -79,7 +80,7 @@ function pointsOf({ check, metrics }: SensuEvent): (Printed & { atMs: number })[
   }));
 }
 
-/** Tells whether there were points from after the run. */
+/** Returns whether any points are from after the run. */
 function readPoints(event: SensuEvent, { findings, span }: PullContext): boolean {
   const points = pointsOf(event);
   for (const { name, value, atMs, tags } of points)
@@ -116,7 +117,7 @@ export const metricSource: PulledSource = {
       token = headers.get('sensu-continue') ?? '';
     } while (token !== '' && ++pages < PAGES_MAX);
     if (hasLaterPoints)
-      context.findings.lack('later metric points have replaced those of the run: ask the database that Sensu hands them to');
-    if (token !== '') throw new Error(`it has more than ${PAGES_MAX * PAGE_EVENTS} events: narrow them with "where"`);
+      context.findings.lack('newer metric points have replaced those of the run: query the database to which Sensu forwards them');
+    if (token !== '') throw new Error(`there are more than ${PAGES_MAX * PAGE_EVENTS} events: narrow them with "where"`);
   },
 };

@@ -1,6 +1,6 @@
-// How near the scout's container is to its limits, with cgroups of version 1, 2 or both (cgroups(7)). For each resource
-// that is the nearest cgroup around the scout that has a limit when it starts; without one there is no series. The limit
-// itself is read each time, because a container can be given another while it runs.
+// Measures how close the scout's container is to its limits, with cgroup v1, v2 or both (cgroups(7)). For each resource
+// it uses the nearest enclosing cgroup that has a limit when the scout starts; without one there is no series. The
+// limit is read at every sample, because it can change while the container runs.
 
 import { dirname, join, relative } from 'node:path';
 import { type Kernel, type Meter, shareOf } from './meter.ts';
@@ -11,12 +11,12 @@ interface Cgroup {
   readonly read: (file: string) => string;
 }
 
-/** Version 1 says "no limit" by the largest number that it has. */
+/** cgroup v1 represents "no limit" as its largest number. */
 const LIMIT_MAX = 2 ** 62;
 
 const numberIn = (cgroup: Cgroup, file: string): number => Number.parseFloat(cgroup.read(file));
 
-/** The scout's own and those above it, as far as they can be seen from here. */
+/** Returns the scout's cgroup and its visible ancestors. */
 function cgroupsAround(kernel: Kernel, controller: string): Cgroup[] {
   const mounts = mountsIn(kernel.read('/proc/self/mountinfo'));
   const old = mounts.findLast(({ type, options }) => type === 'cgroup' && options.includes(controller));
@@ -44,7 +44,7 @@ function processorLimit(kernel: Kernel): Meter | null {
   const index = around.findIndex((each) => isLimit(coresMax(each)));
   const cgroup = around[index];
   if (cgroup === undefined) return null;
-  // Version 1 counts in another controller than it limits.
+  // In cgroup v1, usage and limits are in different controllers.
   const account = cgroupsAround(kernel, 'cpuacct')[index] ?? cgroup;
   return ({ level, grown, elapsedMs }) => {
     const counts = cgroup.read('cpu.stat');
@@ -59,7 +59,7 @@ function memoryLimit(kernel: Kernel): Meter | null {
   const bytesMax = (each: Cgroup): number => numberIn(each, each.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
   const cgroup = cgroupsAround(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
   if (cgroup === undefined) return null;
-  // The working set, as Docker and Kubernetes show it.
+  // The working set, as reported by Docker and Kubernetes.
   const used = cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes';
   const idle = cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ';
   return ({ level }) =>

@@ -1,13 +1,13 @@
-// The work of disks as iostat counts it, and how full file systems are. Only whole disks: partitions, and devices that
-// stand on others, would count the same bytes again. Only local file systems: asking one whose server is gone would
-// stop the scout just when it is needed.
+// Measures disk activity as iostat does, and file system usage. Only whole disks are counted, because partitions and
+// stacked devices would count the same bytes again. Only local file systems are queried, because a network file system
+// whose server is down would block the scout.
 
 import { type Complain, createPlaces, type Kernel, type Meter, shareOf } from './meter.ts';
 import { disksIn, type Mount, mountsIn } from './proc-text.ts';
 
 const DISKS_MAX = 8;
 const MOUNTS_MAX = 12;
-/** In /proc/diskstats, whatever the device has. */
+/** The sector size in /proc/diskstats, regardless of the device. */
 const SECTOR_BYTES = 512;
 const NO_WHOLE_DISK = /^((loop|z?ram|dm-|md|sr)\d+|(h|s|v|xv)d[a-z]+\d+|.*\dp\d+)$/;
 const LOCAL_TYPE = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|tmpfs)$/;
@@ -30,7 +30,7 @@ export function diskMeter(kernel: Kernel, complain: Complain): Meter {
 const canFill = ({ path, type, isReadOnly }: Mount): boolean =>
   !isReadOnly && (type === 'overlay' ? path === '/' : LOCAL_TYPE.test(type) && !OF_THE_SYSTEM.test(path));
 
-/** Of what is mounted when the scout starts, each file system once. */
+/** Measures each file system that is mounted when the scout starts, once per device. */
 export function fullnessMeter(kernel: Kernel, complain: Complain): Meter {
   const uppermost = new Map(mountsIn(kernel.read('/proc/self/mountinfo')).map((mount) => [mount.path, mount]));
   const byDevice = Map.groupBy([...uppermost.values()].filter(canFill), ({ device }) => device);

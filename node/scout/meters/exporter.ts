@@ -1,6 +1,7 @@
-// One Prometheus exporter of `scout.yaml`. Each selector becomes one series, the sum of what it selects, so an exporter
-// cannot make series by itself. A look starts the next scrape and tells of the last one: a window never waits, and the
-// figures are a second late. An exporter that does not answer is data, since it may be just what a fault broke.
+// Scrapes one Prometheus exporter listed in `scout.yaml`. Each selector becomes one series, the sum of its matches, so
+// an exporter cannot create additional series. Each sample starts the next scrape and reports the previous one, so a
+// window never waits and the values are one second late. An unresponsive exporter is recorded as down, because that may
+// be the effect of a fault.
 
 import type { IncomingMessage } from 'node:http';
 import { increaseOf, type Selection, type Selector, select } from './exposition.ts';
@@ -8,16 +9,19 @@ import { type Complain, type Meter, sumOf } from './meter.ts';
 
 export interface WatchedExporter {
   readonly url: string;
-  /** By the value of the tag `metric`. */
+  /** Keyed by the value of the tag `metric`. */
   readonly series: Readonly<Record<string, Selector>>;
-  /** In ms. */
+  /** Scrape interval in milliseconds. */
   readonly every: number;
 }
 
 const ANSWER_MS_MAX = 3_000;
 const PAGE_MB_MAX = 8;
 
-/** `fetch`, or an import, would bring a second client into a process that has to stay small. Redirects are not followed. */
+/**
+ * Avoids `fetch` and a static import, which would load a second HTTP client into a process that must stay small.
+ * Redirects are not followed.
+ */
 async function pageAt(url: URL): Promise<string> {
   const { get } = url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
@@ -27,12 +31,12 @@ async function pageAt(url: URL): Promise<string> {
     let page = '';
     for await (const part of answer.setEncoding('utf8')) {
       page += part;
-      if (page.length > PAGE_MB_MAX * 1e6) throw new Error(`its page is larger than ${PAGE_MB_MAX} MB`);
+      if (page.length > PAGE_MB_MAX * 1e6) throw new Error(`the response is larger than ${PAGE_MB_MAX} MB`);
     }
-    if (answer.statusCode !== 200) throw new Error(`it answers with status ${answer.statusCode}`);
+    if (answer.statusCode !== 200) throw new Error(`returned status ${answer.statusCode}`);
     return page;
   } catch (error) {
-    throw signal.aborted ? new Error(`no answer within ${ANSWER_MS_MAX / 1000} s`) : error;
+    throw signal.aborted ? new Error(`no response within ${ANSWER_MS_MAX / 1000} s`) : error;
   }
 }
 
@@ -48,8 +52,8 @@ export function exporterMeter(exporter: string, { url, series, every }: WatchedE
     for (const [metric, selector] of Object.entries(series)) {
       const before = selections.get(metric);
       const now = select(page, selector);
-      if (now.samples.size === 0) complain(`exporter ${exporter}: its page has nothing for ${metric}`);
-      // A counter that is missing from one page has not begun again.
+      if (now.samples.size === 0) complain(`exporter ${exporter}: no samples match ${metric}`);
+      // A counter that is missing from one scrape has not been reset.
       if (now.samples.size === 0 && before?.isCounter === true) continue;
       if (now.isCounter && before !== undefined) increases.set(metric, increaseOf(before, now));
       selections.set(metric, now);
@@ -74,7 +78,7 @@ export function exporterMeter(exporter: string, { url, series, every }: WatchedE
     for (const [metric, { isCounter, samples }] of up === 1 ? selections : []) {
       const value = sumOf([...samples.values()]);
       if (isCounter) count('host_exporter_count', increases.get(metric) ?? 0, { exporter, metric });
-      else if (value < 0) complain(`exporter ${exporter}: values of ${metric} below zero are left out`);
+      else if (value < 0) complain(`exporter ${exporter}: negative values of ${metric} are ignored`);
       else if (samples.size > 0) level('host_exporter_value', value, { exporter, metric });
     }
     increases.clear();
