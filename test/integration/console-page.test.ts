@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
-import type { DemoServer, DemoServerInit } from '../../tools/console/page/demo-server.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
+import type { DemoServer, DemoServerInit } from '../support/console-demo/server.ts';
 import { DESKTOP, overflow, type PageKit, usePageKit } from '../support/page-kit.ts';
 import { needs } from '../support/parts.ts';
 

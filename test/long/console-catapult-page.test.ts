@@ -1,7 +1,7 @@
 import type { Page, Request } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
-import type { DemoServer, DemoServerInit } from '../../tools/console/page/demo-server.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
+import type { DemoServer, DemoServerInit } from '../support/console-demo/server.ts';
 import { DESKTOP, overflow, type PageKit, usePageKit } from '../support/page-kit.ts';
 import { needs } from '../support/parts.ts';
 

@@ -1,15 +1,15 @@
 // The console's page in Chromium for tests: as it is built for all of them, served with the made-up swarm of
-// tools/console/page/demo-server.ts, and everything that the browser complains about, its policy above all, is kept.
+// test/support/console-demo/server.ts, and everything that the browser complains about, its policy above all, is kept.
 // What a test opens is closed after it. The list of views stands here, so that a test of all views is one of new ones
 // too.
 
 import { join } from 'node:path';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { type DemoServer, type DemoServerInit, startDemo } from '../../tools/console/page/demo-server.ts';
 import type { StartedView } from '../../tools/console/protocol.ts';
 import { LOGIN_SCRIPT, LOGIN_STYLE, loginPage } from '../../tools/console/server/login-page.ts';
 import { launchChromium } from './chromium.ts';
+import { type DemoServer, type DemoServerInit, startDemo } from './console-demo/server.ts';
 import { letOthersGoFirst } from './courtesy.ts';
 import { BUILD_MS_MAX, sharedBuild } from './shared-build.ts';
 

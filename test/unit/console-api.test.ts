@@ -7,13 +7,13 @@ import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { named, schemaOf } from '../../node/report/schemas/builders.ts';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
-import { startDemo } from '../../tools/console/page/demo-server.ts';
 import { liveMessage } from '../../tools/console/schemas/live.ts';
 import { REFUSED } from '../../tools/console/schemas/problems.ts';
 import { describeApi } from '../../tools/console/server/openapi.ts';
 import { API } from '../../tools/console/server/routes.ts';
 import { expectAsDescribed } from '../support/api-answers.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
+import { startDemo } from '../support/console-demo/server.ts';
 import { closeConsoles, consoleLab } from '../support/console-lab.ts';
 import { markedTables } from '../support/docs.ts';
 

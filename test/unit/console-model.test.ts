@@ -1,11 +1,11 @@
 // What the console's page makes of the live socket's messages: of one run at a time, whatever comes in which order.
 
 import { beforeEach, describe, expect, it } from 'vitest';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
 import { currentMarks, history } from '../../tools/console/page/src/charted-run.ts';
 import { beginLine, change, currentModel, leaveRun, take } from '../../tools/console/page/src/model.ts';
 import { landingOf, standOf, subjectOf, titleOf } from '../../tools/console/page/src/stand.ts';
 import type { LiveMessage, LiveState, SessionView } from '../../tools/console/protocol.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
 
 const feed = createDemoFeed({ seed: 1, nodes: 3, totalS: 60 });
 const ended = feed.report(60, 1000);

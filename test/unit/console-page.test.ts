@@ -3,7 +3,6 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
 import { waitBefore } from '../../tools/console/page/src/backoff.ts';
 import { commonCauses, latencyChart } from '../../tools/console/page/src/chart-list.ts';
 import { compare, compareRequests, olderFirst } from '../../tools/console/page/src/comparison.ts';
@@ -26,6 +25,7 @@ import {
 import { sumOf, thin } from '../../tools/console/page/src/thin.ts';
 import { ChartWindow } from '../../tools/console/page/src/window.ts';
 import type { EventRow, TimelineMessage } from '../../tools/console/protocol.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
 
 const message = (isWhole: boolean, seconds: readonly number[], value = (second: number): number => second): TimelineMessage => ({
   type: 'timeline',

@@ -8,10 +8,10 @@ import { REQUEST_SERIES } from '../../node/report/request-series.ts';
 import type { BoardView, MetricSummary, RequestSummary, Summary, TimelineMetric } from '../../node/report/summary-types.ts';
 import { targetAddresses, targetsText } from '../../node/report/target-addresses.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
 import { valueScale } from '../../tools/console/page/src/chart-init.ts';
 import { ALL, History } from '../../tools/console/page/src/history.ts';
 import { throughputCharts } from '../../tools/console/page/src/throughput-chart.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
 
 const { requests: _, ...stored }: Summary = JSON.parse(readFileSync(new URL('../golden/summary/summary.json', import.meta.url), 'utf8'));
 

@@ -3,12 +3,12 @@
 import { expect, it } from 'vitest';
 import type { NodeSummary } from '../../node/report/summary-types.ts';
 import { type StatusNode, withSilenceWarning } from '../../node/runtime/node-status.ts';
-import { createDemoFeed } from '../../tools/console/page/demo-feed.ts';
 import { findNodes, roleText, sortNodes } from '../../tools/console/page/src/node-rows.ts';
 import { renderBoard, renderPlain } from '../../tools/scoreboard/board.ts';
 import { statusNodeLines } from '../../tools/scoreboard/status-nodes.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
+import { createDemoFeed } from '../support/console-demo/feed.ts';
 
 const style = createStyle(false);
 const feed = createDemoFeed({ seed: 1, nodes: 1000, groups: 3, totalS: 600 });

@@ -10,9 +10,9 @@ import { chromium, type Page } from 'playwright-core';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
+import { startDemo } from '../../test/support/console-demo/server.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { buildPage } from '../build-page.ts';
-import { startDemo } from '../console/page/demo-server.ts';
 
 export const about =
   'frames a second of the page while panning, 700 nodes, 10 groups and 3 hours, against an empty page; weight, first paint, first data, memory';

@@ -3,7 +3,7 @@
 
 import { hashInts } from '../../../node/base/rng.ts';
 import type { NoteKind, SpanMark } from '../../../node/report/notes.ts';
-import type { EventRow } from '../protocol.ts';
+import type { EventRow } from '../../../tools/console/protocol.ts';
 
 export interface DemoInit {
   readonly seed: number;

@@ -1,6 +1,6 @@
 // Regenerates scoreboard.png, the README's screenshot of the console shortly before the end of the demo scenario, which
 // kills one node. Run it on an idle machine, in a checkout that was built (`npm run build`):
-// node tools/console/take-picture.ts [FILE]
+// node tools/take-screenshot.ts [FILE]
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
-import { out } from '../../node/adapters/terminal.ts';
-import { chromiumProgram, findExecutable } from '../../node/commands/parts/doctor-parts.ts';
-import { startTarget } from '../target/target.ts';
+import { out } from '../node/adapters/terminal.ts';
+import { chromiumProgram, findExecutable } from '../node/commands/parts/doctor-parts.ts';
+import { startTarget } from './target/target.ts';
 
-const program = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.meta.url));
-const scenario = fileURLToPath(new URL('../../scenarios/demo.yaml', import.meta.url));
-const usual = fileURLToPath(new URL('scoreboard.png', import.meta.url));
+const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url));
+const scenario = fileURLToPath(new URL('../scenarios/demo.yaml', import.meta.url));
+const usual = fileURLToPath(new URL('console/scoreboard.png', import.meta.url));
 const DESK = { width: 1280, height: 2400 };
 /** Below the first charts. */
 const MARGIN_PX = 12;

@@ -3,11 +3,11 @@
 // so that a part of the history is the same as in the whole.
 
 import type { Summary } from '../../../node/report/summary-types.ts';
-import type { EventRow, GroupFactor, LiveState, NodeRow, TimelineMessage } from '../protocol.ts';
-import { type DemoInit, demoEvents, demoGroups, noise } from './demo-events.ts';
-import { demoFaults } from './demo-faults.ts';
-import { demoReport } from './demo-report.ts';
-import { heatOf, latencyOf, metricsOf, slowness } from './demo-series.ts';
+import type { EventRow, GroupFactor, LiveState, NodeRow, TimelineMessage } from '../../../tools/console/protocol.ts';
+import { type DemoInit, demoEvents, demoGroups, noise } from './events.ts';
+import { demoFaults } from './faults.ts';
+import { demoReport } from './report.ts';
+import { heatOf, latencyOf, metricsOf, slowness } from './series.ts';
 
 export interface DemoFeed {
   /** `factors`: of single groups, by name; left out: `factor` for all. */

@@ -1,7 +1,7 @@
 // The report of the demo's run, as summary.json would have it. Pure.
 
 import type { GroupSummary, MetricValues, Summary } from '../../../node/report/summary-types.ts';
-import { type DemoInit, demoEvents, demoGroups, noise } from './demo-events.ts';
+import { type DemoInit, demoEvents, demoGroups, noise } from './events.ts';
 
 const trend = (count: number, baseMs: number): MetricValues => ({
   kind: 'trend',

@@ -2,8 +2,8 @@
 // over all. Pure, like the feed that they are part of.
 
 import { HEAT_BOUNDS_MS } from '../../../node/report/timeline-report.ts';
-import type { HeatMap, TimelineMessage } from '../protocol.ts';
-import { type DemoGroup, type DemoInit, demoGroups, noise } from './demo-events.ts';
+import type { HeatMap, TimelineMessage } from '../../../tools/console/protocol.ts';
+import { type DemoGroup, type DemoInit, demoGroups, noise } from './events.ts';
 
 /** Twice in the run the target is slow for a while. */
 export const slowness = (second: number, totalS: number): number =>

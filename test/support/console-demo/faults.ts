@@ -1,6 +1,6 @@
 // Faults of the made-up swarm, one of each look that the page has for them, and types to choose from. Pure.
 
-import type { FaultRow, FaultTypeRow } from '../protocol.ts';
+import type { FaultRow, FaultTypeRow } from '../../../tools/console/protocol.ts';
 
 export const demoFaultTypes: readonly FaultTypeRow[] = [
   { type: 'cut', summary: 'endpoints lose their connections', example: '30%', isMoment: true, isPlaced: false, needsScout: false },

@@ -1,7 +1,15 @@
 // The demo's part of Catapult that has to do with rented machines: clouds with and without credentials, what a launch
 // would cost, how a past run was started, a launch at work or one that failed.
 
-import type { AgainView, CloudRow, CostView, LiveMessage, MachinesPlan, MachinesRequest, ShareView } from '../protocol.ts';
+import type {
+  AgainView,
+  CloudRow,
+  CostView,
+  LiveMessage,
+  MachinesPlan,
+  MachinesRequest,
+  ShareView,
+} from '../../../tools/console/protocol.ts';
 
 const DEMO_LAUNCH =
   'quilt-swarm launch spike.yaml --on aws:eu-central-1:c7i.large=6 --on gce:europe-west3:e2-standard-4=3 --host 203.0.113.7';

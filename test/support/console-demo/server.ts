@@ -1,6 +1,6 @@
-// Serves the built page with a feed that is made up (demo-feed.ts), on loopback, so that the page can be looked at,
+// Serves the built page with a feed that is made up (feed.ts), on loopback, so that the page can be looked at,
 // measured and tested without a swarm. It answers what the console's server answers, with the same policy for browsers.
-// From a terminal: node tools/console/page/demo-server.ts --port 4170 --nodes 700 --hours 3
+// From a terminal: node test/support/console-demo/server.ts --port 4170 --nodes 700 --hours 3
 
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -13,6 +13,7 @@ import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { words } from '../../../node/base/shell-words.ts';
 import { breakWords } from '../../../node/plan/fault-words.ts';
+import { afterOrder } from '../../../tools/console/page/src/scaling.ts';
 import type {
   AddedView,
   GroupFactor,
@@ -24,11 +25,10 @@ import type {
   ScenarioRow,
   SessionView,
   TotalRequest,
-} from '../protocol.ts';
-import { demoMachines, demoRented, demoStarted } from './demo-catapult.ts';
-import { demoFaultTypes } from './demo-faults.ts';
-import { createDemoFeed } from './demo-feed.ts';
-import { afterOrder } from './src/scaling.ts';
+} from '../../../tools/console/protocol.ts';
+import { demoMachines, demoRented, demoStarted } from './catapult.ts';
+import { demoFaultTypes } from './faults.ts';
+import { createDemoFeed } from './feed.ts';
 
 export interface DemoServerInit {
   readonly port?: number;
