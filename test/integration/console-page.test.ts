@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
+import { versionOf } from '../../tools/console/server/scenario-folder.ts';
+import { demoScenarioText } from '../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../support/console-demo/server.ts';
 import { DESKTOP, overflow, type PageKit, usePageKit } from '../support/page-kit.ts';
@@ -220,7 +222,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       .poll(() => demo.orders)
       .toEqual([
         { runId: '7f3a7', order: 'break', fault: 'dependency' },
-        { runId: '7f3a7', order: 'break', fault: 'dependency', options: 'redis', for: '30s', where: { role: 'media', zone: 'b' } },
+        { runId: '7f3a7', order: 'break', fault: 'dependency', options: 'zookeeper', for: '30s', where: { role: 'media', zone: 'b' } },
         { runId: '7f3a7', order: 'heal' },
       ]);
   });
@@ -301,8 +303,13 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       page.waitForRequest((request) => request.method() === 'POST' && request.url() === `${demo.url}/api/v1/runs`),
       page.getByRole('button', { name: 'Start the run' }).click(),
     ]);
-    expect(save.postDataJSON()).toMatchObject({ path: 'spike.yaml', version: '"demo"' });
-    expect(start.postDataJSON()).toEqual({ path: 'spike.yaml', variables: { callers: '7' }, nodes: 3 });
+    expect(save.postDataJSON()).toMatchObject({ path: 'spike.yaml', version: versionOf(demoScenarioText('spike.yaml')) });
+    expect(start.postDataJSON()).toEqual({
+      path: 'spike.yaml',
+      version: versionOf(save.postDataJSON().text),
+      variables: { callers: '7' },
+      nodes: 3,
+    });
     await page.getByRole('timer').waitFor();
   });
 

@@ -1,5 +1,7 @@
 import type { Page, Request } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
+import { versionOf } from '../../tools/console/server/scenario-folder.ts';
+import { demoScenarioText } from '../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../support/console-demo/server.ts';
 import { DESKTOP, overflow, type PageKit, usePageKit } from '../support/page-kit.ts';
@@ -154,7 +156,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await launch.click();
     expect(await posted(page, 'runs', () => dialog.getByRole('button', { name: 'Launch', exact: true }).click())).toEqual({
       path: 'spike.yaml',
-      version: '"demo"',
+      version: versionOf(demoScenarioText('spike.yaml')),
       variables: {},
       nodes: 4,
       agreedUsd: expect.closeTo(0.1853, 3),
@@ -247,11 +249,11 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
   });
 
   it('makes a link that only reads for who may, with the command that does', async () => {
-    const { page } = await open({}, '#/runs');
+    const { page, demo } = await open({}, '#/runs');
     const button = page.getByRole('button', { name: 'Share, read only' });
     await button.click();
     await page.getByRole('dialog').getByText('quilt-swarm console --share').waitFor();
-    expect(await page.getByLabel('The link').inputValue()).toMatch(/^https:\/\/console\.example:7717\/login#/);
+    expect(await page.getByLabel('The link').inputValue()).toMatch(new RegExp(`^${demo.url}/login#[\\w-]+$`));
     await page.keyboard.press('Escape');
     expect(await page.evaluate('document.activeElement.getAttribute("aria-label")')).toBe('Share, read only');
     const { page: reader } = await open({ mode: 'watch', canSteer: false }, '#/live');

@@ -18,18 +18,11 @@ export const now = { ms: 1_000_000 };
 
 async function openConsole(catapult: Catapult | null): Promise<{ console_: ConsoleServer; sessions: Sessions }> {
   const sessions = createSessions({ wallNowMs: () => now.ms });
-  const feed = {
-    watch: () => () => {},
-    restart() {},
-    close() {},
-    finish: async () => {},
-    known: { swarmId: null, timeline: null, report: null },
-  };
   const console_ = await createConsole({
     version: '0.0.1',
     pageFolder: join('no', 'page'),
     sessions,
-    feed,
+    feed: { watch: () => () => {} },
     canSteer: true,
     hosts: [],
     tls: null,

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import type { StartedView } from '../../tools/console/protocol.ts';
-import { LOGIN_SCRIPT, LOGIN_STYLE, loginPage } from '../../tools/console/server/login-page.ts';
 import { launchChromium } from './chromium.ts';
 import { type DemoServer, type DemoServerInit, startDemo } from './console-demo/server.ts';
 import { letOthersGoFirst } from './courtesy.ts';
@@ -183,7 +182,6 @@ async function createPageKit(): Promise<PageKit> {
         if (message.type() === 'error' && !message.text().includes('WebSocket')) complained.push(message.text());
       });
       page.on('pageerror', (error) => complained.push(error.message));
-      await answerLogs(page);
       return { demo, page };
     },
     complaints() {
@@ -199,26 +197,12 @@ async function createPageKit(): Promise<PageKit> {
   };
 }
 
-/** A log in the demo's stead: the same lines whatever node is asked. */
+/** Replaces the log of every node with these lines. */
 export async function answerLogs(page: Page, ...lines: readonly string[]): Promise<void> {
-  const usual = [
-    '{"time":"2026-11-28T08:00:01.250Z","level":"info","msg":"joined the swarm"}',
-    '{"level":"warn","msg":"late by 30 ms","shard":4}',
-  ];
-  await page.route('**/api/v1/nodes/**', (route) => route.fulfill({ json: { lines: lines.length === 0 ? usual : lines } }));
+  await page.route('**/api/v1/nodes/**', (route) => route.fulfill({ json: { lines } }));
 }
 
-/** The login page, which the console's server has and the demo has not. */
 export async function openLogin(page: Page, demo: DemoServer): Promise<void> {
-  const parts = {
-    '/login': ['text/html', loginPage('For another one, press Enter in the terminal in which the console runs.')],
-    '/login.js': ['text/javascript', LOGIN_SCRIPT],
-    '/login.css': ['text/css', LOGIN_STYLE],
-  };
-  for (const [path, [contentType, body]] of Object.entries(parts))
-    await page.route(`${demo.url}${path}`, (route) =>
-      route.fulfill({ contentType: `${contentType}; charset=utf-8`, body: body as string }),
-    );
   await page.goto(`${demo.url}/login`);
   await page.getByLabel('Code').waitFor();
 }

@@ -120,7 +120,7 @@ describe('the description', () => {
 });
 
 describe('the page for people who write scripts', () => {
-  const tables = markedTables(readFileSync(fileURLToPath(new URL('../../tools/console/API.md', import.meta.url)), 'utf8'));
+  const tables = markedTables(readFileSync(fileURLToPath(new URL('../../docs/console-api.md', import.meta.url)), 'utf8'));
 
   it('lists every route', () => {
     const rows = tables.find(({ marker }) => marker === 'routes')?.rows;

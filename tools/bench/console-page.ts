@@ -2,15 +2,17 @@
 // is frames a second while the charts are dragged to and fro, against an empty page whose frames are counted in the
 // same way; weight, first paint, first data and memory are printed beside it, with what they are to reach.
 
+import { spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { chromium, type Page } from 'playwright-core';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
-import { startDemo } from '../../test/support/console-demo/server.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { buildPage } from '../build-page.ts';
 
@@ -101,12 +103,24 @@ function weigh(folder: string): { all: number; first: number } {
   return { all: sum(weights), first: sum(weights.filter(({ name }) => !name.startsWith('editor-'))) };
 }
 
+/** Starts the demo console in a child process, because tools do not import test support. */
+async function startDemo(pageFolder: string): Promise<{ url: string; close(): void }> {
+  const script = fileURLToPath(new URL('../../test/support/console-demo/server.ts', import.meta.url));
+  const flags = ['--port=0', `--nodes=${NODES}`, `--groups=${GROUPS}`, `--hours=${HOURS}`, `--page-folder=${pageFolder}`];
+  const child = spawn(process.execPath, [script, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
+  for await (const line of createInterface({ input: child.stdout })) {
+    const url = /http:\S+/.exec(line)?.[0];
+    if (url !== undefined) return { url, close: () => child.kill() };
+  }
+  throw new Error('the demo console exited without printing its URL');
+}
+
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 4 : 15;
   const pageFolder = mkdtempSync(join(tmpdir(), 'quilt-bench-page-'));
   const profile = mkdtempSync(join(tmpdir(), 'quilt-bench-browser-'));
   await buildPage(pageFolder);
-  const demo = await startDemo({ nodes: NODES, groups: GROUPS, hours: HOURS, pageFolder });
+  const demo = await startDemo(pageFolder);
   const options = {
     executablePath: findExecutable('chromium') ?? 'chromium',
     args: ['--no-sandbox', '--disable-dev-shm-usage'],
@@ -132,7 +146,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     return { figure: perS, unit: 'frames/s', baseline, reach: REACH_FPS, better: 'higher' };
   } finally {
     await context.close();
-    await demo.close();
+    demo.close();
     rmSync(pageFolder, { recursive: true, force: true });
     rmSync(profile, { recursive: true, force: true });
   }

@@ -1,16 +1,26 @@
-// The demo's part of Catapult that has to do with rented machines: clouds with and without credentials, what a launch
-// would cost, how a past run was started, a launch at work or one that failed.
+// A mock of the console's Catapult backend: scenarios, plans, stored runs, cloud providers and cost estimates. It writes
+// no files, starts no processes and contacts no provider.
 
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { wallNowMs } from '../../../node/adapters/clock.ts';
+import { fail, ok } from '../../../node/base/errors.ts';
 import type {
+  AddedView,
   AgainView,
   CloudRow,
   CostView,
   LiveMessage,
   MachinesPlan,
   MachinesRequest,
-  ShareView,
+  PlanView,
+  RunRow,
+  ScenarioRow,
 } from '../../../tools/console/protocol.ts';
+import type { Catapult, PlanQuestion } from '../../../tools/console/server/catapult.ts';
+import { createDemoFeed } from './feed.ts';
 
+const DAY_MS = 86_400_000;
 const DEMO_LAUNCH =
   'quilt-swarm launch spike.yaml --on aws:eu-central-1:c7i.large=6 --on gce:europe-west3:e2-standard-4=3 --host 203.0.113.7';
 
@@ -64,7 +74,7 @@ function costOf(on: readonly string[]): CostView {
   };
 }
 
-export function demoMachines({ on, mix, host }: MachinesRequest): MachinesPlan {
+function demoMachines({ on, mix, host }: MachinesRequest): MachinesPlan {
   const words = mix.length > 0 ? mix.map((place) => `${place}:c7i.large=4`) : on;
   const isFar = words.some((word) => !word.startsWith('local:'));
   const problems =
@@ -74,23 +84,15 @@ export function demoMachines({ on, mix, host }: MachinesRequest): MachinesPlan {
   return { on: words, cost: costOf(words), problems };
 }
 
-/** What the routes of launch-routes.ts and of sharing answer; null = it is another route. */
-export function demoRented(path: string, method: string, hostile: string): unknown {
-  if (path === 'clouds') return clouds(hostile);
-  if (path === 'share')
-    return {
-      link: 'https://console.example:7717/login#XmPqTzW2c0aYbN4rQ1sV8dKe',
-      command: 'quilt-swarm console --share',
-    } satisfies ShareView;
-  if (!path.endsWith('/again')) return null;
-  const isLaunch = path.includes('-27T');
+/** Returns how a stored run was started. The run of the 27th was a cloud launch. */
+function rerunView(id: string, hostile: string): AgainView {
+  const isLaunch = id.includes('-27T');
   const on = ['aws:eu-central-1:c7i.large=6', 'gce:europe-west3:e2-standard-4=3'];
   const command = isLaunch ? DEMO_LAUNCH : 'quilt-swarm run rush-hour.yaml -n 3 -e callers=900';
-  if (method === 'POST') return { command };
   const machines = { on, mix: [], spotSharePercent: 0, host: '203.0.113.7', maxCostUsd: null };
   const variables: Record<string, string> = isLaunch ? {} : { callers: '900' };
   const request = { path: 'spike.yaml', variables, nodes: 3 };
-  const again: AgainView = {
+  return {
     command,
     request: isLaunch ? { ...request, machines } : request,
     more: isLaunch ? ['--tag', `team=${hostile}`] : [],
@@ -98,7 +100,120 @@ export function demoRented(path: string, method: string, hostile: string): unkno
     isChanged: !isLaunch,
     cost: isLaunch ? costOf(on) : null,
   };
-  return again;
+}
+
+const scenarios: readonly ScenarioRow[] = [
+  { path: 'bridge.yaml', name: 'bridge', description: 'Phones that call a bridge, key in a PIN and stay for a while', isValid: true },
+  { path: 'spike.yaml', name: 'spike', description: 'A calm base load and two attack-like bursts', isValid: true },
+  { path: 'rush-hour.yaml', name: 'rush-hour', description: 'Everybody joins within a quarter of an hour', isValid: false },
+];
+
+const runs = (nowWallMs: number, hostile: string): RunRow[] =>
+  (['running', 'pass', 'fail', 'tainted', 'pass', 'unknown'] as const).map((verdict, index) => ({
+    id: `2026-11-${28 - index}T08-00-00-rush-hour`,
+    scenario: `rush-hour${hostile}`,
+    verdict,
+    startedWallMs: nowWallMs - index * DAY_MS,
+    durationMs: 600_000,
+    exitCode: verdict === 'fail' ? 99 : verdict === 'pass' ? 0 : null,
+    isKept: verdict !== 'unknown',
+    reason: verdict === 'fail' ? 'sip_call_failed: rate<0.005 was not met: 0.81 %' : '',
+  }));
+
+/** What is dropped or made here is always the same scenario, which is there. */
+const added = (hostile: string): AddedView => ({
+  path: 'spike.yaml',
+  files: ['spike.yaml'],
+  notes: [
+    `The password was left out: give it with -e password=...${hostile}`,
+    'left out: requests to ads.example; --keep HOST for one that is yours',
+  ],
+  command: 'quilt-swarm new spike.yaml --from visit.har',
+});
+
+/** A plan that follows the text as far as the demo needs: `broken` in it is a problem at its place. */
+function plan({ text, nodes, variables, machines: rented, total = {} }: PlanQuestion): PlanView {
+  const machines = rented === undefined ? null : demoMachines(rented);
+  const where = rented === undefined ? `-n ${nodes}` : rented.on.map((word) => `--on ${word}`).join(' ');
+  const command = `quilt-swarm plan scenario.yaml ${where}`;
+  const lines = text.split('\n');
+  const line = lines.findIndex((one) => one.includes('broken'));
+  if (line >= 0) {
+    const column = (lines[line]?.indexOf('broken') ?? 0) + 1;
+    const message = "groups.callers: unknown key 'broken'";
+    return {
+      ok: false,
+      command,
+      problems: [{ code: 'QUILT_KEY', message, hint: "did you mean 'behavior'?", line: line + 1, column, key: 'groups.callers.broken' }],
+    };
+  }
+  const perNode = 1200 / nodes;
+  return {
+    ok: true,
+    command,
+    start: `quilt-swarm ${rented === undefined ? 'run' : 'launch'} scenario.yaml ${where}`,
+    machines,
+    descriptions: { bridge: 'Address of the bridge', callers: 'Phones at once' },
+    variables: { bridge: '127.0.0.1', port: '5060', callers: '1200', ...variables },
+    durationMs: 390_000,
+    endpointCount: 4200,
+    activeMax: 1200,
+    meetingCount: 40,
+    shardCount: 24,
+    total: { endpoints: total.endpoints ?? 1200, rate: total.rate ?? 25, forMs: total.forMs ?? 390_000 },
+    groups: [{ name: 'callers', type: 'sip', peak: 1200, cores: 2.4 }],
+    curve: {
+      stepMs: 3250,
+      total: Array.from({ length: 121 }, (_, index) => Math.round(1200 * Math.min(1, index / 18, (120 - index) / 9))),
+    },
+    nodesDefault: 4,
+    nodes: Array.from({ length: nodes }, (_, index) => ({
+      name: `node-${index + 1}`,
+      shards: Math.ceil(24 / nodes),
+      peak: Math.round(perNode),
+      cores: 2.4 / nodes,
+      capacityCores: 2,
+    })),
+    thresholds: ['sip_call_setup p(95)<2000', 'sip_mos p(5)>4.0'],
+    targets: ['sip:127.0.0.1:5060'],
+    unplaceable: nodes === 1 && rented === undefined ? ['group callers: 0.4 cores have no place: node-1 has 2 cores'] : [],
+  };
+}
+
+/** Reads the example scenario with the same file name from scenarios/. */
+export const demoScenarioText = (path: string): string =>
+  readFileSync(new URL(`../../../scenarios/${basename(path)}`, import.meta.url), 'utf8');
+
+export function createDemoCatapult(nodes: number, hostile: string): Catapult {
+  const storedRun = (id: string) => createDemoFeed({ seed: id.charCodeAt(9), nodes, totalS: 600, hostile });
+  const noFolder = () => fail({ code: 'QUILT_NO_RUN', message: 'the demo has no folder' });
+  return {
+    scenarios: () => scenarios,
+    read: (path) => ok(demoScenarioText(path)),
+    save: () => ok({ command: '' }),
+    make: async () => ok(added(hostile)),
+    take: () => ok(added(hostile)),
+    plan: async (request) => plan(request),
+    clouds: async () => clouds(hostile),
+    start: async (request) => ok({ command: `quilt-swarm run ${request.path} -n ${request.nodes}` }),
+    runs: () => runs(wallNowMs(), hostile),
+    summary: async (id) => ok(storedRun(id).report(600, wallNowMs() - DAY_MS)),
+    async timeline(id) {
+      const { timeline, heat } = storedRun(id).timeline(0, 600, true);
+      return ok({ timeline, heat });
+    },
+    again: async (id) => ok(rerunView(id, hostile)),
+    startAgain: async (id) => ok({ command: rerunView(id, hostile).command }),
+    watch: () => ok({ ok: true }),
+    source: noFolder,
+    folder: noFolder,
+    inside: () => null,
+    started: () => null,
+    startedHere: () => null,
+    runFolder: () => null,
+    isRunning: () => false,
+    interrupt: () => null,
+  };
 }
 
 export function demoStarted(state: 'launching' | 'failed', hostile: string): LiveMessage {

@@ -1,11 +1,6 @@
-// Faults of the made-up swarm, one of each look that the page has for them, and types to choose from. Pure.
+// Faults of the simulated swarm: one for each state that the page displays differently.
 
-import type { FaultRow, FaultTypeRow } from '../../../tools/console/protocol.ts';
-
-export const demoFaultTypes: readonly FaultTypeRow[] = [
-  { type: 'cut', summary: 'endpoints lose their connections', example: '30%', isMoment: true, isPlaced: false, needsScout: false },
-  { type: 'dependency', summary: 'a store does not answer', example: 'redis', isMoment: false, isPlaced: false, needsScout: true },
-];
+import type { FaultRow } from '../../../tools/console/protocol.ts';
 
 export function demoFaults(hostile: string): FaultRow[] {
   const row = (type: string, text: string, state: FaultRow['state'], more: Partial<FaultRow>): FaultRow => ({

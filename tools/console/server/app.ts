@@ -22,7 +22,7 @@ import { createGuards, type Guards } from './visitor.ts';
 export interface ConsoleInit extends Omit<ApiContext, 'description' | 'isSecure'> {
   /** Where `npm run build` put the page. */
   readonly pageFolder: string;
-  readonly feed: LiveFeed;
+  readonly feed: Pick<LiveFeed, 'watch'>;
   /** Hosts, beside the one listened on, under which browsers may come. */
   readonly hosts: readonly string[];
   readonly tls: { readonly cert: string; readonly key: string } | null;
@@ -161,7 +161,7 @@ function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isOwn, v
   return sockets;
 }
 
-function serveLive(socket: WebSocket, feed: LiveFeed, isOperator: boolean): void {
+function serveLive(socket: WebSocket, feed: ConsoleInit['feed'], isOperator: boolean): void {
   const stop = feed.watch({
     isOperator,
     send(message) {

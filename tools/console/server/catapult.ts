@@ -15,6 +15,7 @@ import { writeTotal } from '../../../scenarios/total.ts';
 import { NODES_MAX } from '../bounds.ts';
 import type {
   AgainView,
+  CloudRow,
   Done,
   IsDone,
   MachinesPlan,
@@ -26,7 +27,7 @@ import type {
   TotalRequest,
   WatchRequest,
 } from '../protocol.ts';
-import { type BeyondForm, disagreement, launchWords, planOnMachines, planWords } from './launches.ts';
+import { type BeyondForm, cloudRows, disagreement, launchWords, planOnMachines, planWords } from './launches.ts';
 import { createNewFiles, type NewFiles } from './new-files.ts';
 import { planOf } from './plan-of.ts';
 import { problemView } from './problem-view.ts';
@@ -49,6 +50,7 @@ export interface PlanQuestion {
 
 export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
   plan(question: PlanQuestion): Promise<PlanView>;
+  clouds(): Promise<readonly CloudRow[]>;
   start(request: StartRequest): Promise<Result<Done>>;
   /** How a run of the list was started. */
   again(id: string): Promise<Result<AgainView>>;
@@ -145,6 +147,7 @@ export function createCatapult(folder: string): Catapult {
     ...files,
     ...createNewFiles(root, files),
     ...storedRuns,
+    clouds: cloudRows,
     started: run.watched,
     startedHere: run.view,
     runFolder: run.runFolder,

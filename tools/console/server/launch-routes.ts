@@ -7,7 +7,6 @@ import { againView, runId } from '../schemas/folder.ts';
 import { againRequest, cloudList } from '../schemas/machines.ts';
 import { done } from '../schemas/session.ts';
 import { inFolder } from './folder-routes.ts';
-import { cloudRows } from './launches.ts';
 import { type RouteRow, route } from './route.ts';
 
 export const launchRoutes: readonly RouteRow[] = [
@@ -18,7 +17,7 @@ export const launchRoutes: readonly RouteRow[] = [
     refused: [409],
     summary: 'where machines can be rented, and what stands in the way',
     answers: cloudList,
-    handle: (_asked, context) => inFolder(context, async () => ok([...(await cloudRows())])),
+    handle: (_asked, context) => inFolder(context, async (catapult) => ok(await catapult.clouds())),
   }),
   route({
     method: 'get',

@@ -17,7 +17,7 @@ import { requestSchemas } from '../schemas/request.ts';
 import type { RouteRow } from './route.ts';
 import { COOKIE } from './visitor.ts';
 
-const DESCRIPTION = `What the console's page uses, for scripts. tools/console/API.md has examples.
+const DESCRIPTION = `What the console's page uses, for scripts. docs/console-api.md has examples.
 
 Scripts send a token (quilt-swarm console --token, --operator-token) as Authorization: Bearer. Browsers have a session in a cookie, and what they change must come from the page's own origin.
 
