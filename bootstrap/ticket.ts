@@ -1,9 +1,10 @@
-// The ticket: one pasteable string that makes a machine a member of a swarm. `quilt2-` and the base64url of content,
-// operator's signature and checksum. The checksum tells a bad paste from a forgery: it fails first, and the advice
-// differs. The signature binds what a holder could otherwise alter before passing the ticket on (seeds, expected size,
-// expiry); the operator's public key is in the ticket itself, so a wholly new ticket is a new swarm and not a forgery
-// of this one. The ticket contains the swarm key: whoever reads it can join, so it is never logged. Pure but for
-// node:crypto's hash and verification; secrets, files and the clock are the caller's.
+// Encodes and decodes the ticket, a single string that lets a machine join a swarm: `quilt2-` followed by the base64url
+// of the content, the operator's signature and a checksum. The ticket contains the swarm key, so it must never be
+// logged.
+//
+// The checksum is verified first, to distinguish a bad paste from tampering. The signature protects the seeds, expected
+// size and expiry. The operator's public key is part of the ticket, so a ticket with another key is simply another
+// swarm. Secrets, files and the clock are supplied by the caller.
 
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
@@ -13,7 +14,7 @@ import { isSignedWith, PUBLIC_KEY_BYTES, publicKeyObject, SIGNATURE_BYTES } from
 import { bytesOf, fields, flagShape, integerOf, listOf, optional, type Shape, textOf, tupleOf } from '../node/wire/shape-check.ts';
 
 export interface Ticket {
-  /** Names the swarm in topics, protocols and hashes: 1 to 40 of a-z, 0-9 and '-'. */
+  /** Identifies the swarm in topics, protocols and hashes: 1 to 40 characters from a-z, 0-9 and '-'. */
   readonly swarmId: string;
   /** 32 bytes: libp2p's pre-shared key. */
   readonly swarmKey: Uint8Array;
@@ -21,32 +22,26 @@ export interface Ticket {
   readonly operatorKey: Uint8Array;
   /** Multiaddrs with /p2p/ID, 1 to 8. */
   readonly seeds: readonly string[];
-  /** Load nodes that the roster waits for. */
+  /** Number of load nodes that the roster waits for. */
   readonly expectNodes: number;
-  /** Voting witnesses beside them: seeds that carry no load. */
+  /** Number of additional voting witnesses: seeds that generate no load. */
   readonly witnesses: number;
   /**
-   * The swarm must have formed this long after a node's start, or the node leaves: the same for all, whoever
-   * coordinates.
+   * A node leaves if the swarm has not formed within this time after the node started. It is in the ticket so that it
+   * does not depend on the coordinator.
    */
   readonly joinWithinMs: number;
-  /** Wall clock, ms since 1970. */
+  /** Expiry as Unix time in ms. */
   readonly expiresWallMs: number;
-  /**
-   * The program that the swarm runs, release and build (commands/parts/program-version.ts): nodes of a run must be the
-   * same.
-   */
+  /** Release and build of the program (program-version.ts). All nodes of a run must have the same one. */
   readonly program: string;
-  /**
-   * The seed coordinates without a vote, because the others cannot live without its process: nodes of `run`. Tickets of
-   * before have no such value.
-   */
+  /** The seed coordinates without an election, because the other nodes depend on its process, as with `run`. Absent in older tickets. */
   readonly isLedBySeed?: boolean;
   /** The run may start with this many load nodes if its plan fits on them. Default: all expected nodes. */
   readonly minNodes?: number;
-  /** How long the coordinator may be unreachable before it counts as lost. Default: 10 s. */
+  /** Time for which the coordinator may be unreachable before it counts as lost. Default: 10 s. */
   readonly coordinatorTimeoutMs?: number;
-  /** Peer id of the node that leads the first term. Default: the first of `seeds`. */
+  /** Peer ID of the node that leads the first term. Default: the first of `seeds`. */
   readonly founder?: string;
 }
 
@@ -54,7 +49,7 @@ type TicketOptions = Pick<Ticket, 'minNodes' | 'coordinatorTimeoutMs' | 'founder
 
 const VERSION = 2;
 const PREFIX = `quilt${VERSION}-`;
-/** A ticket with options differs only in its prefix, so that an earlier release names the version as the reason for refusing it. */
+/** A ticket with options has a different prefix, so that an earlier release rejects it with a version error. */
 const VERSION_WITH_OPTIONS = 3;
 const CHECKSUM_BYTES = 4;
 const TEXT_LENGTH_MAX = 2048;
@@ -67,7 +62,7 @@ const contentShapes: readonly Shape[] = [
   integerOf(1, 4096),
   integerOf(0, 64),
   integerOf(1000, 7 * 86_400_000),
-  // The last moment that Date can write.
+  // The latest time that Date can represent.
   integerOf(0, 8.64e15),
   (value) => typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value),
   optional(flagShape),
@@ -82,8 +77,8 @@ const contentShapes: readonly Shape[] = [
 const isContent = tupleOf(contentShapes);
 
 /**
- * `sign` is the operator's. Problem: QUILT_TICKET_CONTENT when a value is out of bounds. About 330 characters with one
- * seed.
+ * `sign` uses the operator's key. The result has about 330 characters with one seed. Fails with QUILT_TICKET_CONTENT if
+ * a value is out of range.
  */
 export function encodeTicket(ticket: Ticket, sign: (bytes: Uint8Array) => Uint8Array): Result<string> {
   const content = [
@@ -115,18 +110,18 @@ function optionalContent({ isLedBySeed = false, expectNodes, minNodes, coordinat
   return isLedBySeed ? [true] : [];
 }
 
-/** The peer id of the node that leads the first term. */
+/** Returns the peer ID of the node that leads the first term. */
 export const founderOf = ({ founder, seeds }: Pick<Ticket, 'founder' | 'seeds'>): string => founder ?? seeds[0]?.split('/').at(-1) ?? '';
 
-/** Whether somebody meant a ticket: one may stand anywhere in what was pasted. */
+/** Whether the text appears to contain a ticket, at any position. */
 export const isLikeTicket = (text: string): boolean => /quilt\d+-/.test(text);
 
-/** Breaks within a ticket that mail clients make; what follows it may look like a part of it. */
+/** Maximum number of fragments into which a mail client may have split a ticket. Text after the ticket can look like further fragments. */
 const PARTS_MAX = 60;
 
 /**
- * The ticket in what was pasted: a whole command, quotes, the `> ` of a mail, white space and marks that nobody sees
- * are no part of it. The checksum tells where it ends.
+ * Extracts and verifies the ticket in pasted text, ignoring a surrounding command, quotes, mail quoting (`> `), white
+ * space and invisible characters. The checksum determines where the ticket ends.
  */
 export function decodeTicket(text: string, nowWallMs: number): Result<Ticket> {
   const [, version, rest = ''] = /quilt(\d+)-(.*)/s.exec(text.slice(0, TEXT_LENGTH_MAX * 2)) ?? [];
@@ -150,13 +145,12 @@ export function decodeTicket(text: string, nowWallMs: number): Result<Ticket> {
   return ok(ticket);
 }
 
-/** Signature and content, or null when the checksum says that characters are missing or changed. */
+/** Returns the signature and content, or null if the checksum does not match. */
 function checkedBody(compact: string): Buffer | null {
   if (compact.length > TEXT_LENGTH_MAX) return null;
   const encoded = compact.slice(PREFIX.length);
   const bytes = Buffer.from(encoded, 'base64url');
-  // The last character of base64 has spare bits, and the decoder skips what is not base64: only the exact spelling
-  // counts.
+  // The last base64 character has unused bits and the decoder skips invalid characters, so require the canonical encoding.
   if (bytes.toString('base64url') !== encoded || bytes.length <= SIGNATURE_BYTES + CHECKSUM_BYTES) return null;
   const body = bytes.subarray(0, -CHECKSUM_BYTES);
   return checksum(body).equals(bytes.subarray(-CHECKSUM_BYTES)) ? body : null;
@@ -200,8 +194,8 @@ const NOT_A_TICKET: Problem = {
 };
 const DAMAGED: Problem = {
   code: 'QUILT_TICKET_DAMAGED',
-  message: 'the ticket is incomplete or a character was changed: its checksum does not fit',
-  hint: 'copy it again, to the last character',
+  message: 'the ticket is incomplete or corrupted: its checksum does not match',
+  hint: 'copy the whole ticket again',
 };
 const FORGED: Problem = {
   code: 'QUILT_TICKET_FORGED',
@@ -210,15 +204,15 @@ const FORGED: Problem = {
 };
 const CONTENT: Problem = {
   code: 'QUILT_TICKET_CONTENT',
-  message: 'a ticket cannot carry these values',
-  hint: 'swarm id of a-z, 0-9 and -, one to eight seed addresses, 1 to 4096 expected nodes, at most 64 witnesses',
+  message: 'the values for the ticket are invalid',
+  hint: 'a ticket needs a swarm ID of a-z, 0-9 and -, one to eight seed addresses, 1 to 4096 expected nodes, and at most 64 witnesses',
 };
 
 function otherVersion(version: string): Problem {
   return {
     code: 'QUILT_TICKET_VERSION',
-    message: `the ticket is of version ${version.slice(0, 9)}, this program reads versions ${VERSION} and ${VERSION_WITH_OPTIONS}`,
-    hint: 'use the version of quilt-swarm that made the ticket',
+    message: `the ticket has version ${version.slice(0, 9)}, but this program reads versions ${VERSION} and ${VERSION_WITH_OPTIONS}`,
+    hint: 'use the version of quilt-swarm that created the ticket',
   };
 }
 
@@ -226,6 +220,6 @@ function expired(expiresWallMs: number): Problem {
   return {
     code: 'QUILT_TICKET_EXPIRED',
     message: `the ticket expired at ${new Date(expiresWallMs).toISOString()}`,
-    hint: 'ask the operator for a new one; if you think it is still good, check the clock of this machine',
+    hint: "ask the operator for a new one; if it should still be valid, check this machine's clock",
   };
 }

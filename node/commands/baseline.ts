@@ -1,5 +1,5 @@
-// `quilt-swarm baseline save|list|remove`: runs kept under a name, for `--baseline` of other verbs. What is no whole
-// measurement becomes one only with --force, and only so does it take the name from another scenario's.
+// `quilt-swarm baseline save|list|remove`: manages named runs for the `--baseline` option of other commands. Saving an
+// incomplete run, or replacing the baseline of another scenario, requires --force.
 
 import { Argument, Command } from 'commander';
 import { out } from '../adapters/terminal.ts';
@@ -29,24 +29,26 @@ const ACTIONS = ['save', 'list', 'remove'] as const;
 function described({ summary: { run, verdict }, profile }: ComparedRun): string {
   const day = run.startedWallMs === null ? 'never started' : new Date(run.startedWallMs).toISOString().slice(0, 10);
   const parts = [seriesLabel(run.scenario, run.tags), `run ${run.runId}`, day, formatDuration(run.durationMs), verdict.verdict];
-  return [...parts, ...(profile === null ? ['without its windows'] : [])].join(', ');
+  return [...parts, ...(profile === null ? ['no per-window data'] : [])].join(', ');
 }
 
 async function objectionTo(shelf: Shelf, name: string, { label, summary }: ComparedRun): Promise<string | null> {
   const flaw = flawOf(summary) ?? (summary.run.end === 'completed' ? null : `it ended early (${summary.run.end})`);
-  if (flaw !== null) return `${label} is no whole measurement: ${flaw}`;
+  if (flaw !== null) return `${label} is not a complete measurement: ${flaw}`;
   if (!shelf.names.includes(name)) return null;
   const old = await readBaseline(shelf, name);
-  if (!old.ok) return `what is called ${name} in ${shelf.place} cannot be read as a baseline`;
+  if (!old.ok) return `the existing ${name} in ${shelf.place} cannot be read as a baseline`;
   const { scenario } = old.value.summary.run;
-  return scenario === summary.run.scenario ? null : `baseline ${name} is of another scenario: ${scenario}, not ${summary.run.scenario}`;
+  return scenario === summary.run.scenario
+    ? null
+    : `baseline ${name} belongs to another scenario: ${scenario}, not ${summary.run.scenario}`;
 }
 
 async function save(shelf: Shelf, name: string, where: string, flags: Flags): Promise<Said> {
   const read = await readRun(where, flags);
   if (!read.ok) return read;
   const message = flags.force ? null : await objectionTo(shelf, name, read.value);
-  if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: '--force saves it all the same' });
+  if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: 'use --force to save it anyway' });
   const text = baselineText(runWithoutSecrets(read.value, secretsOf(where)));
   const written = await shelf.write(name, text);
   const done = shelf.names.includes(name) ? 'replaced' : 'saved';
@@ -65,9 +67,9 @@ async function list(shelf: Shelf): Promise<Said> {
 
 async function remove(shelf: Shelf, name: string, { force }: Flags): Promise<Said> {
   if (!shelf.names.includes(name)) return noSuchBaseline(shelf, name);
-  // A folder may hold other JSON.
+  // Check that the file is a baseline, because the folder may hold other JSON files.
   const read = await readBaseline(shelf, name);
-  if (!read.ok && !force) return fail(...read.problems.map((problem) => ({ ...problem, hint: '--force removes it all the same' })));
+  if (!read.ok && !force) return fail(...read.problems.map((problem) => ({ ...problem, hint: 'use --force to remove it anyway' })));
   const removed = await shelf.remove(name);
   return removed.ok ? ok([`removed ${name} from ${shelf.place}`]) : removed;
 }

@@ -1,6 +1,7 @@
-// `quilt-swarm break NAME|TYPE`: a fault now, while the load runs, whatever the steady state is: one of the scenario by
-// its name, or a new one in the words of a scenario. It says what each host did, and ends with 104 when none applied it.
-// The fault heals by itself: leaving this command changes nothing. Without arguments it lists what can be broken.
+// `quilt-swarm break NAME|TYPE`: injects a fault into a running test, regardless of the steady state. The fault is
+// either a named one from the scenario or a new one in scenario syntax. The command reports each host's result and
+// exits with 104 if none applied it. The fault heals automatically, even if the command is interrupted. Without
+// arguments, it lists the available faults.
 
 import { Command } from 'commander';
 import { err, tell } from '../adapters/terminal.ts';
@@ -43,20 +44,20 @@ async function breakAt(target: ControlTarget, wish: BreakWish, { key, wait = fal
   const types = await loadFaultTypes();
   const given = await sendOrder(target, key, (status) => breakOrder(status, id, wish, types));
   if (!given.ok) return finishWithProblems(given.problems);
-  err(`run ${given.value.runId}: told to break ${wish.fault}`);
+  err(`run ${given.value.runId}: requested fault ${wish.fault}`);
   const isOver = ({ dueSwarmMs, hosts }: Play): boolean =>
     dueSwarmMs !== null && !hosts.some(wait ? isOpen : ({ state }) => state === 'cued');
   const { plays, unknown } = await followPlays(target, { ids: [id], isOver, moreMs: ([play]) => (wait ? (play?.forMs ?? 0) : 0) });
   const [play] = plays;
   if (play !== undefined && stateOfPlay(play) === 'stuck') return finish('faultNotReverted');
   if (play === undefined || unknown !== null) {
-    const hint = 'what was applied heals by itself; quilt-swarm status says how it stands';
-    return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown ?? 'the order was not taken', hint }]);
+    const hint = 'any applied fault heals automatically; check its state with quilt-swarm status';
+    return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown ?? 'the command was not accepted', hint }]);
   }
   if (!wasApplied(play))
     return finishWithProblems([{ code: 'QUILT_FAULT_REFUSED', message: `${play.name}: ${play.skipped?.why ?? 'no host has applied it'}` }]);
   if (play.forMs > 0 && play.hosts.some(isOpen))
-    tell(`${play.text}, for ${formatDuration(play.forMs)}; to end it sooner: ${words('quilt-swarm', 'heal', play.name)}`);
+    tell(`${play.text}, for ${formatDuration(play.forMs)}; to end it early: ${words('quilt-swarm', 'heal', play.name)}`);
 }
 
 async function breakIt(fault: string | undefined, options: string | undefined, flags: Flags, verb: Command): Promise<void> {

@@ -1,6 +1,6 @@
-// `quilt-swarm bundle`: packs the program for machines that have nothing yet: the built node, its runtime, and
-// simulator builds that the operator names. Prints the archive's hash, which every machine of a run must hold. `launch`
-// packs by itself; this is for object stores, images and machines set up by hand.
+// `quilt-swarm bundle`: packs the build, the Node runtime and any simulator builds for machines without quilt-swarm,
+// and prints the archive's hash. `launch` packs automatically; this command is for object stores, images and manually
+// prepared machines.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -23,9 +23,8 @@ interface Flags {
 }
 
 /**
- * What machines shall run is what runs here: the bundle that this process was started from, or the sources built anew
- * into `scratchFolder`, since an older build beside edited sources would be another program. Problem:
- * QUILT_BUNDLE_BUILD with what the build said.
+ * Returns a build of the running program: the one that this process was started from, or a fresh build of the sources
+ * in `scratchFolder`, because an existing build may be stale. Fails with QUILT_BUNDLE_BUILD and the build's output.
  */
 export function builtProgram(scratchFolder: string): Result<string> {
   const beside = dirname(entryPaths().node);
@@ -37,7 +36,7 @@ export function builtProgram(scratchFolder: string): Result<string> {
   });
   if (built.status === 0) return ok(distFolder);
   const message = `the program could not be built: ${built.stderr.trim() || built.error?.message}`;
-  return fail({ code: 'QUILT_BUNDLE_BUILD', message, hint: 'npm ci installs what the build needs' });
+  return fail({ code: 'QUILT_BUNDLE_BUILD', message, hint: 'install the build dependencies with npm ci' });
 }
 
 async function bundle(flags: Flags): Promise<void> {

@@ -1,6 +1,6 @@
-// `quilt-swarm completion SHELL`: a script for bash, zsh or fish that completes verbs, their flags, and files where
-// files are meant. All of it is read off the verbs' own definitions (parts/completion-scripts.ts writes it down), so the
-// script is whole by itself and starts no program at a press of Tab. After an upgrade it is made anew.
+// `quilt-swarm completion SHELL`: prints a bash, zsh or fish script that completes commands, flags and file arguments.
+// It is generated from the command definitions (completion-scripts.ts), so it is self-contained and starts no process
+// on Tab. It must be regenerated after an upgrade.
 
 import { Argument, Command } from 'commander';
 import { write } from '../adapters/terminal.ts';

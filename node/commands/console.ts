@@ -1,7 +1,6 @@
-// `quilt-swarm console`: the web page. With a ticket or a run folder it watches that swarm, and steers it with the
-// operator's key; without, it is Catapult: pick or edit a scenario, see what it would do, run it here and watch. It
-// opens no browser and listens on loopback, unless it is told to listen elsewhere with TLS (or, for those who know,
-// without).
+// `quilt-swarm console`: serves the web console. With a ticket or a run folder, it watches that swarm, and controls it
+// if it has the operator's key. Without one, it is Catapult, which edits, previews and runs scenarios on this machine.
+// It opens no browser, and listens on loopback unless another address is given with TLS or --insecure.
 
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
@@ -32,9 +31,9 @@ interface Flags {
 const PORT = 7717;
 const SESSIONS_PATH = join('.quilt', 'console-sessions.json');
 
-/** Who has the terminal got the first link there too. */
-const ENTER = 'For another one, press Enter in the terminal in which the console runs.';
-const RESTART = 'For another one, start the console again: pages that are open go on.';
+/** Anyone with access to the terminal also saw the first link, so a new one reveals nothing more. */
+const ENTER = 'For a new link, press Enter in the terminal in which the console runs.';
+const RESTART = 'For a new link, restart the console; open pages keep working.';
 
 async function openConsole(where: string | undefined, flags: Flags): Promise<void> {
   const tls = tlsOf(flags);
@@ -42,7 +41,7 @@ async function openConsole(where: string | undefined, flags: Flags): Promise<voi
   const problems: Problem[] = [tls, watched].flatMap((result) => (result.ok ? [] : result.problems));
   if (!tls.ok || !watched.ok) return finishWithProblems(problems);
   const catapult = where === undefined ? createCatapult('.') : null;
-  // What ended without a run has a folder of which nobody answers.
+  // A start that failed leaves a folder without a node to query.
   const started = (): string | null => (catapult === null || catapult.started()?.hasFailed === true ? null : catapult.runFolder());
   const current = (): ControlTarget | null => {
     const folder = started();
@@ -61,18 +60,18 @@ async function openConsole(where: string | undefined, flags: Flags): Promise<voi
     sessionsPath: SESSIONS_PATH,
     forget: flags.forget === true,
     nextLink: isAsked ? ENTER : RESTART,
-    // A run folder has the key beside it; a ticket has none.
+    // A run folder contains the operator's key; a ticket does not.
     canSteer: flags.key !== undefined || watched.value === null || watched.value.folder !== null,
   });
   if (!running.ok) return finishWithProblems(running.problems);
   tellLinks(running.value, flags);
-  if (isAsked) err('Enter prints another link');
+  if (isAsked) err('press Enter for another link');
   const stopListening = isAsked ? listenToLines(() => out(running.value.link())) : () => {};
   await new Promise<void>((resolve) => {
     for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => resolve());
   });
   stopListening();
-  err('the console closes; what runs goes on');
+  err('closing the console; any active run continues');
   await running.value.close();
   await watched.value?.close();
   finish('pass');
@@ -83,15 +82,15 @@ function tellLinks(page: RunningConsole, { share, token, operatorToken }: Flags)
   err('open this link in a browser; it works once and expires in ten minutes');
   if (share === true) {
     out(page.shareLink());
-    err('the second link only reads, as often as it is used');
+    err('the second link is read-only and can be reused');
   }
   if (token === true) {
     out(page.token('reader'));
-    err('a token for scripts, which only reads; for a week: Authorization: Bearer TOKEN');
+    err('read-only API token, valid for a week: Authorization: Bearer TOKEN');
   }
   if (operatorToken === true) {
     out(page.token('operator'));
-    err('a token for scripts, which may start and steer; for a week: Authorization: Bearer TOKEN');
+    err('API token that can start and control runs, valid for a week: Authorization: Bearer TOKEN');
   }
 }
 

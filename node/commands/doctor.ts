@@ -1,8 +1,9 @@
-// `quilt-swarm doctor`: what this machine has, what it lacks, and what that costs. `--install` installs the Debian
-// packages of missing parts where it may (root, apt-get present) and says what to type where it may not; `--json`
-// prints the findings for programs. `--cloud` looks at a vendor instead (doctor-clouds.ts), `--scout` at a host under
-// test (doctor-scout.ts), `--source` at metric sources (sources.ts), and `--artifacts` tries an artifact store as well.
-// Exit code 0 when at most optional parts are missing, 1 when a required part is broken, 104 when the store does not work.
+// `quilt-swarm doctor`: checks this machine's prerequisites and shows the impact of each missing one. `--install`
+// installs missing Debian packages if it can (as root, with apt-get) and otherwise lists them. `--cloud` checks a
+// provider instead (doctor-clouds.ts), `--scout` a host under test (doctor-scout.ts) and `--source` metric sources
+// (sources.ts); `--artifacts` also checks an artifact store.
+//
+// Exit codes: 0 if only optional components are missing, 1 if a required one is broken, 104 if the store does not work.
 
 import { spawnSync } from 'node:child_process';
 import { Command, Option } from 'commander';
@@ -17,7 +18,7 @@ import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
 const installMinutesMax = 5;
 
 function aptGet(...args: string[]): boolean {
-  // Another package manager may hold the lock for minutes on a fresh machine; waiting beats failing.
+  // On a fresh machine, another package manager may hold the lock for minutes, so wait for it.
   const all = ['-o', 'DPkg::Lock::Timeout=600', '-y', '-q', ...args];
   err(`doctor: apt-get ${all.join(' ')}`);
   const { status } = spawnSync('apt-get', all, {
@@ -28,16 +29,16 @@ function aptGet(...args: string[]): boolean {
   return status === 0;
 }
 
-/** Whether the package lists know a version of each to install; a fresh container has no lists at all. */
+/** Whether apt has an installation candidate for every package. A fresh container has no package lists. */
 function areKnownToApt(names: readonly string[]): boolean {
   const { stdout } = spawnSync('apt-cache', ['policy', ...names], { encoding: 'utf8', env: childEnvironment({ LC_ALL: 'C' }) });
   return (stdout ?? '').match(/Candidate: (?!\(none\))/g)?.length === names.length;
 }
 
-/** A machine that is there for one test run has no reader for them, and their index takes longer than most packages. */
+/** Skips man pages on a single-use test machine, because indexing them takes longer than installing most packages. */
 const withoutManuals = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*'];
 
-/** Installs what is missing and has a package. A failure leaves the part missing, which the findings then show. */
+/** Installs the packages of missing components. After a failure, the findings still show the component as missing. */
 function install(missing: readonly Finding[], isForOneRun: boolean): void {
   const packages = [...new Set(missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []))];
   if (packages.length === 0) return;
@@ -63,14 +64,14 @@ function show(findings: readonly Finding[]): void {
   for (const finding of findings) {
     tell(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(12)}${finding.detail}`);
     if (finding.isOk) continue;
-    tell(`${''.padEnd(20)}cost:   ${finding.cost}`);
-    tell(`${''.padEnd(20)}remedy: ${remedyOf(finding)}`);
+    tell(`${''.padEnd(20)}impact: ${finding.cost}`);
+    tell(`${''.padEnd(20)}fix:    ${remedyOf(finding)}`);
   }
   const broken = findings.filter(({ isOk, isRequired }) => !isOk && isRequired);
   const missing = findings.filter(({ isOk, isRequired }) => !isOk && !isRequired);
   tell('');
-  if (broken.length > 0) tell(`broken: ${broken.map(({ name }) => name).join(', ')}; quilt-swarm cannot run here until that is mended`);
-  else if (missing.length > 0) tell(`ready; without the optional: ${missing.map(({ name }) => name).join(', ')}`);
+  if (broken.length > 0) tell(`broken: ${broken.map(({ name }) => name).join(', ')}; quilt-swarm cannot run here until that is fixed`);
+  else if (missing.length > 0) tell(`ready; optional components are missing: ${missing.map(({ name }) => name).join(', ')}`);
   else tell('ready; nothing is missing');
 }
 

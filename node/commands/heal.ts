@@ -1,6 +1,6 @@
-// `quilt-swarm heal [NAME]`: puts back what faults have changed. In a running swarm it is an order, and the hosts' answers
-// are waited for; the timetable goes on. Without a swarm, or with --here, it works from this host's journal, and needs
-// no key. Exit 114 when anything is not known to be healed, with the commands that a person needs.
+// `quilt-swarm heal [NAME]`: reverts active faults. With a running swarm, it sends an operator command and waits for
+// the hosts' results; the fault schedule continues. Without a swarm, or with --here, it uses this host's journal and
+// needs no key. If anything may be unhealed, it prints the manual recovery commands and exits with 114.
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -23,16 +23,16 @@ interface Flags {
   readonly key?: string;
 }
 
-const ON_THE_HOST = 'on a host itself, quilt-swarm heal --here heals everything, without swarm or key';
+const ON_THE_HOST = 'to heal a host without a swarm or key, run quilt-swarm heal --here on it';
 
 async function healHere(journal?: string): Promise<void> {
   if (journal !== undefined && !existsSync(journal))
     return finishWithProblems([
-      { code: 'QUILT_FILE', message: `there is no folder ${journal}`, hint: "name that of the scout's --journal" },
+      { code: 'QUILT_FILE', message: `the folder ${journal} does not exist`, hint: "use the folder from the scout's --journal" },
     ]);
   const leftovers = await healHost(journal);
   if (!leftovers.ok) return finishWithProblems(leftovers.problems, 'faultNotReverted');
-  if (leftovers.value.length === 0) tell(`no fault has left anything on this host, says the journal ${journal ?? journalFolder()}`);
+  if (leftovers.value.length === 0) tell(`no faults remain on this host, according to the journal ${journal ?? journalFolder()}`);
   for (const { name, runId, touched, outcome } of leftovers.value) {
     const deed = { state: outcome.is, touched, why: outcome.why ?? '', commands: outcome.is === 'stuck' ? outcome.commands : [] };
     for (const line of deedLines(`${name} of run ${runId}`, deed)) tell(line);
@@ -41,7 +41,7 @@ async function healHere(journal?: string): Promise<void> {
 }
 
 const isInDoubt = ({ state }: PlayHost): boolean => state !== 'healed' && state !== 'refused';
-/** What happens once leaves nothing, whoever is lost. */
+/** An instantaneous fault leaves nothing to revert, even on a host that never confirmed it. */
 const mayBeBroken = ({ forMs, hosts }: Play): boolean =>
   hosts.some((host) => isInDoubt(host) && (forMs > 0 || host.state !== 'unconfirmed'));
 
@@ -50,15 +50,15 @@ async function healSwarm(target: ControlTarget, name: string | null, key: string
   if (!given.ok) return finishWithProblems(given.problems);
   const { runId, plays: before = [] } = given.value;
   const ids = before.filter((play) => (name === null || play.name === name) && mayBeBroken(play)).map(({ id }) => id);
-  if (ids.length === 0) return tell(`run ${runId}: ${name === null ? 'nothing is broken' : `${name} is not applied`} now`);
-  err(`run ${runId}: told to heal ${name ?? 'everything'}`);
+  if (ids.length === 0) return tell(`run ${runId}: ${name === null ? 'no fault is active' : `${name} is not active`}`);
+  err(`run ${runId}: requested to heal ${name ?? 'everything'}`);
   const { plays, unknown } = await followPlays(target, { ids, isOver: ({ hosts }) => !hosts.some(isOpen), isHealing: true });
   if (unknown !== null) finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown, hint: ON_THE_HOST }], 'faultNotReverted');
   else if (plays.some(mayBeBroken)) finish('faultNotReverted');
 }
 
 async function heal(name: string | undefined, flags: Flags, verb: Command): Promise<void> {
-  if (flags.here && name !== undefined) verb.error('error: --here heals everything on this host, and takes no name');
+  if (flags.here && name !== undefined) verb.error('error: --here heals all faults on this host and takes no name');
   if (flags.here) return healHere(flags.journal);
   const target = await findTarget(flags.run);
   const status = target.ok ? await askFor(target.value, { ask: 'status' }) : target;
@@ -69,7 +69,7 @@ async function heal(name: string | undefined, flags: Flags, verb: Command): Prom
   if (status.ok) return;
   if ((name ?? flags.run) !== undefined)
     return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint: ON_THE_HOST })));
-  err('no swarm runs in this folder (another is named with --run): healing this host');
+  err('no swarm is running in this folder (select another with --run): healing this host');
   return healHere();
 }
 

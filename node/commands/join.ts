@@ -1,6 +1,6 @@
-// `quilt-swarm join TICKET`: this machine becomes a node of a swarm, also while its load runs, and leaves with the
-// swarm's exit code. The ticket may come in QUILT_TICKET or from a file (@FILE), because it carries the swarm's key and
-// arguments can be read by everybody on a machine.
+// `quilt-swarm join TICKET`: adds this machine to a swarm as a node, before or during a run, and exits with the swarm's
+// exit code. The ticket can also come from QUILT_TICKET or a file (@FILE), because it contains the swarm key and every
+// local user can read process arguments.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   withParent?: true;
 }
 
-/** Of the time that a notice leaves, for handing over what the endpoints leave behind: last windows, evidence. */
+/** Part of the interruption notice period that is reserved for uploading the last windows and artifacts. */
 const NOTICE_REST_MS = 15_000;
 
 function leaveOnNotice(node: NodeProcess, vendor: NoticeVendor): () => void {
@@ -60,9 +60,9 @@ function leaveOnNotice(node: NodeProcess, vendor: NoticeVendor): () => void {
   });
 }
 
-/** Load does not wait for evidence: without credentials the node works, says so, and the report has the gap. */
+/** Artifact problems do not stop the load. The node prints a warning, and the report shows the gap. */
 function sayUnstored(problems: readonly Problem[]): void {
-  for (const { message, hint } of problems) err(`artifacts stay on this machine: ${message} (${hint ?? 'it is tried again'})`);
+  for (const { message, hint } of problems) err(`artifacts remain on this machine: ${message} (${hint ?? 'the upload will be retried'})`);
 }
 
 async function joinSwarm(argument: string | undefined, options: JoinOptions): Promise<void> {
@@ -71,8 +71,8 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   const ticket = readTicket(await ticketArgument(argument, options.withParent === true), 'join');
   if (!ticket.ok) return finishWithProblems(ticket.problems);
   const { swarmId } = ticket.value;
-  // A folder for each process: a machine may run several nodes of one swarm. --data makes a restarted node come back as
-  // itself.
+  // One folder per process, because a machine may run several nodes of a swarm. With --data, a restarted node keeps its
+  // identity.
   const dataFolder = options.data ?? join('.quilt', `${swarmId}-${process.pid}`);
   const cores = options.cores ?? machineCores();
   const artifacts = await openChosenStore(options);
@@ -92,7 +92,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
     cores,
     workers: options.workers ?? workersFor(cores),
     isRelayed: options.behindNat === true,
-    // Spot instances of one pool can all be reclaimed at once, which could cost the committee its majority.
+    // Spot instances of one pool can all be reclaimed together, which could cost the committee its majority.
     isVoter: options.spare !== true && options.watchNotice === undefined,
     isPatient: options.asSeed === true || options.withParent === true,
     version: programVersion(),
@@ -119,7 +119,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   finish(exit);
 }
 
-/** Prices travel with the machine: whatever node coordinates can then add them up. */
+/** Each node reports its own price, so that any coordinator can compute the total. */
 function priceOf({ usdPerHour, usdPerGb, paidSince }: JoinOptions): MachinePrice | null {
   if (usdPerHour === undefined && usdPerGb === undefined) return null;
   return { usdPerHour: usdPerHour ?? 0, usdPerGB: usdPerGb ?? 0, paidSinceWallMs: paidSince ?? wallNowMs() };

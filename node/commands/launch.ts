@@ -1,8 +1,9 @@
-// `quilt-swarm launch SCENARIO --on CLOUD:REGION:TYPE=N`: runs a scenario on instances that are created for the run, at
-// several providers at once. This machine is the operator. Without a committee it is also the seed, and instances connect
-// to it; with one it is an observer and only connects outward. Everything is validated before anything is ordered, and
-// every order is in the launch journal first. A launcher that dies leaves the record to `reap`, and the instances to their
-// own kill timers.
+// `quilt-swarm launch SCENARIO --on CLOUD:REGION:TYPE=N`: runs a scenario on instances that it provisions at one or
+// more providers. This machine is the operator. Without a committee it is also the seed, and instances connect to it;
+// with one it is an observer and only makes outbound connections.
+//
+// Everything is validated and recorded in the launch journal before any instance is requested. If the launcher dies,
+// `reap` uses the record, and the instances have their kill timers.
 
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -51,7 +52,7 @@ import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
 import { coordinatorTimeoutOption } from './parts/swarm-options.ts';
 
-/** `version`: of the program in the bundle. This node is of the same sources, and says so. */
+/** `version` is that of the bundled program. This node is built from the same sources and reports the same version. */
 type Program = ProgramBundle & { readonly version: string };
 
 export async function launch(
@@ -155,25 +156,26 @@ const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: Flags): boolean => 
 
 const FAR_FOLDER: Problem = {
   code: 'QUILT_LAUNCH_ARTIFACTS',
-  message: 'rented machines cannot write into a folder of this one: --artifacts dir: is for the local cloud',
-  hint: '--artifacts s3://BUCKET/PREFIX; the machines use their own role there, for no secret goes into user data',
+  message: 'cloud instances cannot write to a folder on this machine: --artifacts dir: only works with the local provider',
+  hint: 'use --artifacts s3://BUCKET/PREFIX; instances access it with their IAM role, because user data holds no secrets',
 };
 
 const SHARED_PORT: Problem = {
   code: 'QUILT_METRICS_LISTEN',
-  message: '--metrics-listen: machines of the local cloud share this computer, and one port is not enough for them',
-  hint: '--metrics-listen 0 takes any that are free; each node says which in its output',
+  message: '--metrics-listen: local instances share this computer, so they cannot all use the same port',
+  hint: 'use --metrics-listen 0 to pick free ports; each node prints its port',
 };
 
 const sharesPort = (requests: readonly MachineRequest[], { metricsListen }: Flags): boolean =>
   metricsListen !== undefined && metricsListen.port !== 0 && requests.some(({ cloud }) => cloud === 'local');
 
-/** No secret goes into user data. */
+/** Headers may hold secrets, which never go into user data. */
 function sayUnsentHeaders(): void {
-  for (const name of headersSet()) err(`${name} stays on this machine: rented ones send without it (node/outputs/README.md)`);
+  for (const name of headersSet())
+    err(`${name} is not passed to cloud instances, so they send metrics without it (node/outputs/README.md)`);
 }
 
-/** `isInterrupted`: since the run folder is there. Nothing is rented before the seed runs. */
+/** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */
 async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<void> {
   const outPath = join(plan.runFolder, 'program.tar.gz');
   const built = builtProgram(plan.runFolder);
@@ -187,7 +189,7 @@ async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<v
   }
   const isInterruptedSince = holdSignals();
   const version = built.ok ? programVersion(built.value) : '';
-  // It is in the archive now.
+  // The archive contains the build.
   rmSync(join(plan.runFolder, 'dist'), { recursive: true, force: true });
   const start = committeeOf(plan.requests).length > 0 ? withCommittee : withOwnSeed;
   try {
@@ -197,10 +199,10 @@ async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<v
   }
 }
 
-/** The path under which the program is served, which nobody can guess. */
+/** Returns the unguessable path under which the program is served. */
 const makeToken = (): string => randomBytes(16).toString('hex');
 
-/** Instances download the program from this machine and join at it. */
+/** Instances download the program from this machine and join through it. */
 async function withOwnSeed(asked: Launch, program: Program, isInterrupted: () => boolean): Promise<void> {
   const { requests, written, runFolder } = asked;
   const { host } = written;
@@ -232,7 +234,10 @@ async function withOwnSeed(asked: Launch, program: Program, isInterrupted: () =>
   }
 }
 
-/** The committee starts first and gets the program from this machine. Load instances download it there and join there. */
+/**
+ * The committee starts first and receives the program from this machine. Load instances download it from the committee
+ * and join through it.
+ */
 async function withCommittee(plan: Launch, program: Program, isInterrupted: () => boolean): Promise<void> {
   const { requests, flags, clouds, lifeMs, committeeExtraMs } = plan;
   const context = orderContext(plan, program);
@@ -250,7 +255,7 @@ async function withCommittee(plan: Launch, program: Program, isInterrupted: () =
   }
   const launching = holdLaunch(clouds.fleet.sleep);
   const size = members.value.length;
-  err(`launching the committee of ${size}; if this program dies: quilt-swarm reap ${plan.runId}`);
+  err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${plan.runId}`);
   const launched = await orderCommittee(clouds.fleet, members.value, launching);
   if (!launched.ok) return abandon(null, launched.problems);
   const { record, instances } = launched.value;
@@ -320,7 +325,7 @@ const orderContext = ({ clouds, runId, flags, lifeMs, extras }: Launch, { sha256
   moreFlags: [...(extras.folder === null ? [] : ['--extras', 'extras']), ...artifactWords(flags), ...outputWords(flags)],
 });
 
-/** Without user data yet: what a vendor can tell of an order before the program is packed and a seed runs. */
+/** Validates the requests with the providers before the program is packed and the seed starts, and therefore without user data. */
 async function refusedByVendors(clouds: OpenClouds, requests: readonly MachineRequest[], flags: Flags): Promise<readonly Problem[]> {
   const parts = requests.map((request, index) => {
     const order = orderOf(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
@@ -329,7 +334,7 @@ async function refusedByVendors(clouds: OpenClouds, requests: readonly MachineRe
   return validateParts((name) => clouds.cloudOf(name), parts);
 }
 
-/** `words`: what was typed after the verb, for the run folder. */
+/** `argv` holds the arguments after the command name, which are recorded in the run folder. */
 export function command(words: readonly string[] = []): Command {
   const verb = new Command('launch')
     .description('provision instances at one or more cloud providers, run a scenario on them and terminate them')

@@ -1,5 +1,5 @@
-// `quilt-swarm logs NODE`: the last lines of a node's log, from wherever that node runs, through any node of its swarm;
-// --follow keeps asking. A node that no longer answers has its log on its own machine, and the message says where.
+// `quilt-swarm logs NODE`: prints the last lines of a node's log, fetched through any node of its swarm. --follow polls
+// for more. If the node no longer responds, the error message says where the log is on its machine.
 
 import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
@@ -18,7 +18,7 @@ interface Flags {
 
 const FOLLOW_MS = 1000;
 
-/** By its name as boards show it, or its id or the end of that. */
+/** Finds a node by its dashboard name, its ID or a suffix of its ID. */
 export async function nodeNamed(target: ControlTarget, text: string): Promise<Result<string>> {
   const status = await askFor<StatusView>(target, { ask: 'status' });
   if (!status.ok) return status;
@@ -28,19 +28,19 @@ export async function nodeNamed(target: ControlTarget, text: string): Promise<Re
   if (found.length === 1 && only !== undefined) return ok(only.node);
   return fail({
     code: 'QUILT_NO_SUCH_NODE',
-    message: `${found.length === 0 ? 'no node of this swarm answers' : `${found.length} nodes of this swarm answer`} to ${JSON.stringify(text)}`,
+    message: `${found.length === 0 ? 'no node of this swarm matches' : `${found.length} nodes of this swarm match`} ${JSON.stringify(text)}`,
     hint: `nodes: ${nodes.map(({ name }) => name).join(', ')}`,
   });
 }
 
-/** What of `lines` comes after those that were shown: the tail moves on under the reader. */
+/** Returns the lines after the last one shown. Each poll returns a sliding tail of the log. */
 export function newLines(shown: readonly string[], lines: readonly string[]): readonly string[] {
   const last = shown.at(-1);
   const at = last === undefined ? -1 : lines.lastIndexOf(last);
   return lines.slice(at + 1);
 }
 
-/** On a terminal nothing that a log holds moves the cursor; a pipe gets the lines as they are. */
+/** Strips control characters on a terminal. A pipe gets the lines unchanged. */
 const asShown = (line: string): string => (isTty() ? clean(line) : line);
 
 async function logs(name: string, where: string | undefined, flags: Flags): Promise<void> {

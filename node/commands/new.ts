@@ -1,6 +1,6 @@
-// `quilt-swarm new`: a scenario to start from, which validates as it is. Without more it is a commented one for the
-// embedded target (`quilt-swarm target`); with an address one for that service; with --from what a browser, a curl
-// command or another tool's file says already. An existing file is never overwritten without --force.
+// `quilt-swarm new`: creates a valid starter scenario. By default it is a commented template for the built-in target
+// (`quilt-swarm target`). With an address it targets that service, and with --from it imports a browser recording, curl
+// commands or another tool's file. An existing file is overwritten only with --force.
 
 import { writeFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
@@ -45,24 +45,25 @@ async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }
 async function write(first: string | undefined, second: string | undefined, flags: Flags, command: Command): Promise<void> {
   const isFirstAddress = first !== undefined && isAddress(first);
   const url = isFirstAddress ? first : flags.url;
-  if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is no address, and two files cannot be written`);
-  if (url !== undefined && !isAddress(url)) command.error(`error: ${url} is no address: write it with http://, ws://, sip: or h323:`);
+  if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is not a target URL, and only one file can be written`);
+  if (url !== undefined && !isAddress(url))
+    command.error(`error: ${url} is not a target URL: it must start with http://, ws://, sip: or h323:`);
   if (url !== undefined && (flags.from ?? flags.type ?? (isFirstAddress ? flags.url : undefined)) !== undefined)
-    command.error('error: an address says everything: leave out --url, --type and --from');
+    command.error('error: an address cannot be combined with --url, --type or --from');
   const file = (isFirstAddress ? second : first) ?? fileFor(flags);
-  if (/\.har$/i.test(file)) command.error(`error: a scenario is no HAR file; to make one of it: quilt-swarm new --from ${file}`);
+  if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
   const made = await scenarioFor(file, { ...flags, ...(url === undefined ? {} : { url }) });
   if (!made.ok) return finishWithProblems(made.problems);
   try {
-    // 'wx' fails when the file is there: no moment between looking and writing.
+    // 'wx' fails if the file exists, which avoids a race between checking and writing.
     writeFileSync(file, made.value.text, { flag: flags.force ? 'w' : 'wx' });
   } catch (error) {
     const isThere = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    const message = isThere ? 'is already there' : `cannot be written: ${(error as Error).message}`;
+    const message = isThere ? 'already exists' : `cannot be written: ${(error as Error).message}`;
     const source = isThere ? await readImportSource(file, file) : null;
-    // Who names a script or a recording wants a scenario of it, and not in its place.
+    // If the file is a script or a recording, the user probably meant to import it.
     const other = source?.ok ? noScenario({ ...source.value, name: file }) : null;
-    const hint = other?.hint ?? (isThere ? '--force overwrites it' : 'choose another place');
+    const hint = other?.hint ?? (isThere ? 'use --force to overwrite it' : 'choose another path');
     return finishWithProblems([{ code: 'QUILT_FILE', file, message, hint }]);
   }
   out(`wrote ${file}`);

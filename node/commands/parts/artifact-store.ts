@@ -1,8 +1,6 @@
-// Opens the artifact store that an address names (artifacts/address.ts), and is the one place that knows which adapter
-// serves which form; with the flags that name it, the same for every verb that runs nodes. The S3 client is read only
-// when a bucket is named: it costs a tenth of a second and tens of megabytes, which most runs do not need. Whether the
-// store works is asked by its `check`. Credentials never come by a flag: they are the environment's, or the machine's
-// own role.
+// Opens the artifact store for an address (artifacts/address.ts), and defines the artifact flags of all commands that
+// run nodes. The S3 client is loaded only for an S3 address, because it costs a tenth of a second and tens of
+// megabytes. Credentials come from the environment or the instance role, never from a flag.
 
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
@@ -19,7 +17,7 @@ import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { durationArgument } from './node-options.ts';
 
-/** What the flags give. All of it may be told to other machines: none is a secret. */
+/** The artifact flags. None is a secret, so all may be passed to other machines. */
 export interface ArtifactFlags {
   readonly artifacts?: string;
   readonly artifactsEvery: number;
@@ -29,7 +27,7 @@ export interface ArtifactFlags {
 
 const EVERY_MS_DEFAULT = 30_000;
 
-/** A folder's path becomes absolute: other processes on this machine get it too. */
+/** Makes a folder's path absolute, because it is passed to other processes on this machine. */
 function addressArgument(text: string): string {
   const parsed = parseStoreAddress(text);
   if (!parsed.ok) throw new InvalidArgumentError(parsed.problems.map(({ message, hint }) => `${message}; ${hint}`).join(' '));
@@ -58,7 +56,7 @@ export const artifactOptions = (): readonly Option[] => [
   ...s3Options(),
 ];
 
-/** Where Amazon's tools look as well. */
+/** These use the same environment variables as the AWS tools. */
 export const s3Options = (): readonly Option[] => [
   new Option('--artifacts-endpoint <url>', 'URL of an S3-compatible service other than AWS')
     .argParser(endpointArgument)
@@ -66,7 +64,7 @@ export const s3Options = (): readonly Option[] => [
   new Option('--artifacts-region <region>', 'region of the S3 bucket').env('AWS_REGION'),
 ];
 
-/** With what the environment and the profile of this computer say besides: other machines have neither. */
+/** Fills in the endpoint and region from this computer's environment and AWS profile, which other machines lack. */
 export async function asUsedHere(flags: ArtifactFlags): Promise<ArtifactFlags> {
   if (flags.artifacts?.startsWith('s3:') !== true) return flags;
   const { regionHere } = await import('../../adapters/s3-store.ts');
@@ -77,7 +75,7 @@ export async function asUsedHere(flags: ArtifactFlags): Promise<ArtifactFlags> {
   };
 }
 
-/** The same choice in words for another node's command line. */
+/** Returns the same settings as arguments for another node. */
 export function artifactWords(flags: ArtifactFlags): string[] {
   const { artifacts, artifactsEvery, artifactsEndpoint: endpoint, artifactsRegion: region } = flags;
   if (artifacts === undefined) return [];
@@ -88,36 +86,36 @@ export function artifactWords(flags: ArtifactFlags): string[] {
   return ['--artifacts', artifacts, '--artifacts-every', `${artifactsEvery}ms`, ...(artifacts.startsWith('s3:') ? s3 : [])];
 }
 
-/** Made here and not by the store, which trusts Node's own way, that never returns below /proc. */
+/** Creates the folder here, because the store uses Node's recursive mkdir, which hangs below /proc. */
 function folderProblem(path: string): Problem | null {
   try {
     makeFolder(path);
     return null;
   } catch (error) {
-    const message = `the artifact store ${path} cannot be made: ${(error as Error).message}`;
-    return { code: 'QUILT_STORE_DENIED', message, hint: 'let this user write there, or name another folder' };
+    const message = `cannot create the artifact store ${path}: ${(error as Error).message}`;
+    return { code: 'QUILT_STORE_DENIED', message, hint: 'give this user write access, or use another folder' };
   }
 }
 
-/** Undefined when none was named. Nothing is asked of the store yet. */
+/** Returns undefined if no store is configured. Makes no request to the store. */
 export async function openChosenStore(flags: ArtifactFlags): Promise<Result<ArtifactsChoice | undefined>> {
   const { artifacts: address, artifactsEvery, artifactsEndpoint, artifactsRegion } = flags;
   if (address === undefined) return ok(undefined);
   const told: Readonly<Record<string, string | undefined>> = { AWS_ENDPOINT_URL_S3: artifactsEndpoint, AWS_REGION: artifactsRegion };
   const environment = (name: string): string | undefined => told[name] ?? environmentVariable(name);
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  // Their rate is bounded where files are read for them (collector.ts).
+  // The upload rate is limited where the files are read (collector.ts).
   const opened = await openArtifactStore({ address, environment, clock, rateBps: null });
   if (!opened.ok) return opened;
   const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
   return ok({ store: opened.value, everyMs: artifactsEvery, random });
 }
 
-/** What is wrong with the store, by using it. */
+/** Tests the store by using it, and returns any problems. */
 export const storeProblems = async (choice: ArtifactsChoice | undefined): Promise<readonly Problem[]> =>
   choice === undefined ? [] : choice.store.check(new AbortController().signal);
 
-/** For who starts a run: a store that does not work is a mistake to be told before anything starts. */
+/** Opens and tests the store, so that a command that starts a run fails early. */
 export async function openWorkingStore(flags: ArtifactFlags): Promise<Result<ArtifactsChoice | undefined>> {
   const opened = await openChosenStore(flags);
   if (!opened.ok) return opened;
@@ -130,7 +128,7 @@ export interface ArtifactStoreInit {
   readonly address: string;
   readonly environment: (name: string) => string | undefined;
   readonly clock: ArtifactClock;
-  /** Bits a second that all puts together may take; null = no bound. */
+  /** Combined upload limit in bits per second, or null for none. */
   readonly rateBps: number | null;
 }
 

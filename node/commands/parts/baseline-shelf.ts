@@ -1,5 +1,5 @@
-// Where named baselines are kept: as NAME.json in a folder, `baselines` beside the scenario unless another is named, or
-// as baseline.NAME.json at the top of an artifact store, where nobody takes it for a run.
+// Stores named baselines: as NAME.json in a folder (by default `baselines` next to the scenario), or as
+// baseline.NAME.json at the root of an artifact store, where it cannot be mistaken for a run.
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -82,7 +82,7 @@ async function withStoreShelf<T>(store: ArtifactStore, use: (shelf: Shelf) => Pr
   }
 }
 
-/** `scenario`: its file; where that is unknown or not here, the working folder stands for its own. */
+/** `scenario` is the path of the scenario file. If it is unknown or missing, the working folder is used in place of its folder. */
 export async function withShelf<T>(
   flags: ShelfFlags,
   scenario: string | undefined,
@@ -98,7 +98,7 @@ export async function withShelf<T>(
     return fail({
       code: 'QUILT_BASELINE',
       message: `baselines in ${place}: ${error.message}`,
-      hint: 'name another place with --baselines',
+      hint: 'use another location with --baselines',
     });
   }
 }
@@ -107,5 +107,5 @@ export const noSuchBaseline = ({ place, names }: Shelf, name: string): Result<ne
   fail({
     code: 'QUILT_BASELINE',
     message: `there is no baseline ${name} in ${place}`,
-    hint: names.length > 0 ? suggestion(name, names) : `quilt-swarm baseline save ${name} makes one of the latest run`,
+    hint: names.length > 0 ? suggestion(name, names) : `create it from the latest run with quilt-swarm baseline save ${name}`,
   });

@@ -1,6 +1,6 @@
-// The other nodes of a local swarm: processes of `quilt-swarm join` or `scout`, as on any other machine. They get the ticket on
-// their standard input (parent-ticket.ts), which then stays open for as long as this process lives: its closing tells them
-// that `run` is gone, even by kill -9.
+// Runs the other nodes of a local swarm as `quilt-swarm join` or `scout` child processes. They read the ticket from
+// standard input (parent-ticket.ts), which stays open while this process lives. Its closing signals that `run` has
+// exited, even after kill -9.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs';
@@ -14,9 +14,9 @@ import { entryPaths } from './entries.ts';
 
 export interface ChildNodesInit {
   readonly clock: RuntimeClock;
-  /** One folder for each node is made in it. */
+  /** Parent of the nodes' data folders. */
   readonly folder: string;
-  /** `words`: the verb and its flags. */
+  /** `args` holds the command and its flags. */
   readonly children: readonly { readonly name: string; readonly words: readonly string[] }[];
 }
 
@@ -25,25 +25,25 @@ export interface ChildNode {
   readonly pid: number;
   readonly isRunning: () => boolean;
   readonly exitCode: () => number | null;
-  /** Resolves with how the process ended, such as `exit code 104`, or with why it could not be started. */
+  /** Resolves to the exit status, such as `exit code 104`, or to the reason why the process could not start. */
   readonly exited: Promise<string>;
-  /** All that it has printed. */
+  /** Returns everything that the process has printed. */
   readonly output: () => string;
 }
 
 export interface ChildNodes {
   readonly nodes: readonly ChildNode[];
-  /** Gives them the ticket; until then they only load their code. */
+  /** Sends the ticket to the children. Until then they only load their code. */
   invite(ticket: string): void;
-  /** Calls the listener with the node id of each child whose process exits. */
+  /** Calls the listener with the node ID of each child whose process exits. */
   onExit(listener: (node: string) => void): void;
-  /** Puts a blob of the node with that data folder among theirs; where that fails, they ask for it as others do. */
+  /** Hard-links a blob from this data folder into the children's. If that fails, they fetch it like any other node. */
   share(dataFolder: string, hash: string): void;
-  /** All of them are gone when it resolves: by themselves within `graceMs`, else told to leave now, else killed. */
+  /** Resolves when all children have exited. Waits `graceMs`, then requests an immediate exit, and finally kills them. */
   end(graceMs: number): Promise<void>;
 }
 
-/** A node that is told to leave now is gone within 5 s by its own bound; a little more for a machine that is busy. */
+/** A node exits within 5 s of a request to leave immediately. The rest is a margin for a busy machine. */
 const LEAVE_MS_MAX = 7_000;
 const OUTPUT_FILE = 'output.log';
 
@@ -106,7 +106,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
           mkdirSync(own, { recursive: true, mode: 0o700 });
           linkSync(join(blobsFolderOf(dataFolder), hash), join(own, hash));
         } catch {
-          // A file system without links, or it is there.
+          // The file system has no hard links, or the blob already exists.
         }
       }
     },

@@ -1,6 +1,5 @@
-// The clouds that a command names, opened: their files loaded, their credentials found, and the launch journals beside
-// them. What a cloud gets from outside
-// (environment, clock, waiting, randomness) is put together here, for `launch` and `reap` alike.
+// Opens the cloud providers that a command names: loads their modules, finds their credentials and opens the launch
+// journals. It also supplies their dependencies (environment, clock, sleep, randomness) for both `launch` and `reap`.
 
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -20,7 +19,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { createSlowClouds } from './slow-clouds.ts';
 import { stateFolder } from './state-folder.ts';
 
-/** What a launch record says of the surroundings of its launcher. */
+/** The launcher's environment, as stored in a launch record. */
 export type WhereLaunched = Pick<LaunchRecord, 'whereabouts' | 'account'>;
 
 export interface OpenClouds {
@@ -62,13 +61,13 @@ const components: CloudComponents = {
   askLine,
 };
 
-/** Everything that asks a vendor something from this computer comes through here first. */
+/** Sets up proxies. Must be called before any request to a provider. */
 export function reachVendors(): void {
   if (!useProxies(environmentVariable))
-    err('there is a proxy in the environment, and this Node does not use it: calls go straight to the vendors (Node 24.14 does)');
+    err('a proxy is set in the environment, but this Node cannot use it, so providers are called directly (Node 24.14 supports it)');
 }
 
-/** A record may come with somebody's folder: it decides nothing but what the cloud has written there itself. */
+/** A record may come from an untrusted folder, so it overrides only the provider's own inventory variables. */
 function knowing(type: CloudType, { whereabouts = {} }: WhereLaunched): CloudComponents {
   const own = Object.keys(type.whereabouts?.(environmentVariable) ?? {});
   const environment = (name: string): string | undefined =>
@@ -79,7 +78,7 @@ function knowing(type: CloudType, { whereabouts = {} }: WhereLaunched): CloudCom
 const accountOf = ({ accountVariables = [] }: CloudType): Record<string, string> =>
   Object.fromEntries(accountVariables.map((name) => [name, environmentVariable(name) ?? '']));
 
-/** Another account has no machines of the run, which would be taken for their end. */
+/** Another account would list no instances of the run, which would look as if the run had ended. */
 function otherAccount(type: CloudType, { account = {} }: WhereLaunched): readonly Problem[] {
   const different = Object.entries(accountOf(type)).filter(([name, value]) => (account[name] ?? value) !== value);
   if (different.length === 0) return [];
@@ -88,13 +87,13 @@ function otherAccount(type: CloudType, { account = {} }: WhereLaunched): readonl
   return [
     {
       code: 'QUILT_REAP_ACCOUNT',
-      message: `${type.name}: this was launched with ${then}, and here it is ${now}`,
-      hint: `set it as it was; or name run and place (reap RUN --on ${type.name}:REGION) to look with what is set here`,
+      message: `${type.name}: the run was launched with ${then}, but the current setting is ${now}`,
+      hint: `restore the setting, or use the current one by naming the run and region (reap RUN --on ${type.name}:REGION)`,
     },
   ];
 }
 
-/** Every problem of every cloud at once. `where`: of the launch record whose machines are looked for. */
+/** Reports the problems of all providers together. `where` comes from the launch record whose instances are being looked up. */
 export async function openClouds(names: readonly string[], where: WhereLaunched = {}): Promise<Result<OpenClouds>> {
   reachVendors();
   const types = new Map<string, CloudType>();

@@ -1,5 +1,5 @@
-// One side of a comparison, from whatever names it: a run folder, a run in a store, a summary.json, or a baseline's file.
-// A baseline is a summary with one more field, the profile, so whatever reads summaries reads baselines.
+// Loads one side of a comparison from a run folder, a run in an artifact store, a summary.json or a baseline file. A
+// baseline is a summary with one extra field, the profile, so any reader of summaries can read it.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { damageOf } from './summary-shape.ts';
 
 export const LATEST_RUN = join('runs', 'latest');
 
-/** Without these a file that says it is a summary was made, or cut, by hand. */
+/** Required fields. A summary without them was written or truncated by hand. */
 const PARTS = ['run', 'verdict', 'thresholds', 'load', 'categories', 'errors'] as const;
 
 const profileShape = z.record(
@@ -48,17 +48,20 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
   if (summary.summaryVersion !== SUMMARY_VERSION || !isWhole) {
     return fail({
       code: 'QUILT_BAD_SUMMARY',
-      message: `${label} is no summary of version ${SUMMARY_VERSION}`,
-      hint: 'quilt-swarm report --json makes one from a run folder',
+      message: `${label} is not a summary of version ${SUMMARY_VERSION}`,
+      hint: 'create one from a run folder with quilt-swarm report --json',
     });
   }
   const damage = damageOf(summary);
   if (damage !== null)
-    return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is damaged at ${damage}`, hint: 'make it again from its run folder' });
+    return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is corrupt at ${damage}`, hint: 'regenerate it from its run folder' });
   return ok({ label, summary: summary as Summary, profile: profileShape.safeParse(profile).data ?? null });
 }
 
-/** For a repository: a line a part, and without what grows with the swarm or quotes the target. */
+/**
+ * Serializes a baseline for version control: one line per field, without data that grows with the swarm or quotes the
+ * target's responses.
+ */
 export function baselineText({ summary, profile }: ComparedRun): string {
   const { summaryVersion, run, verdict, thresholds, load, categories, requests, integrity, spending } = summary;
   const errors = { ...summary.errors, causes: [] };
@@ -79,7 +82,7 @@ async function fromWindows(where: string, flags: OpenFlags): Promise<Result<Comp
   const opened = await openRun(where, flags, { watchers: [watcher] });
   if (!opened.ok) return opened;
   const { summary: reported, aggregate, t0SwarmMs, watched } = opened.value;
-  // Runs of the first release have no table by request, but their windows have the names to build it from.
+  // Runs of the first release have no per-request table, but it can be rebuilt from their windows.
   const typesOfRun = types.filter(({ type }) => opened.value.types.some((used) => used.type === type));
   const requests = reported.requests ?? requestsOf(aggregate, typesOfRun, reported.run.durationMs);
   const summary = requests === null ? reported : { ...reported, requests };
@@ -95,14 +98,14 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
     return fail({
       code: 'QUILT_NO_SUMMARY',
       message: `${path} does not exist`,
-      hint: 'name a run folder or a summary.json; quilt-swarm report --json makes one',
+      hint: 'specify a run folder or a summary.json; quilt-swarm report --json creates one',
     });
   }
   const read = parseRun(readFileSync(path), path);
   if (!read.ok || !isFolder) return read;
   const { summary } = read.value;
   const rebuilt = await fromWindows(where, flags);
-  // Windows that were cut, or are another run's, would give intervals of other figures than those shown.
+  // Truncated windows, or those of another run, would give confidence intervals that do not match the values shown.
   if (!rebuilt.ok || !hasSameMeasurements(rebuilt.value.summary, summary)) return ok({ label: where, summary, profile: null });
   const { requests } = rebuilt.value.summary;
   return ok({ ...rebuilt.value, summary: requests === undefined ? summary : { requests, ...summary } });

@@ -4,7 +4,7 @@
 import { type Argument, type Command, Help, type Option } from 'commander';
 import { PathArgument } from './path-argument.ts';
 
-/** What a shell offers in a place: nothing, paths, or these words. */
+/** The completions for one position: nothing, paths, or a list of words. */
 type Offer = 'nothing' | 'file' | 'folder' | readonly string[];
 
 function offerOf({ flags, argChoices }: Option): Offer {
@@ -15,10 +15,10 @@ function offerOf({ flags, argChoices }: Option): Offer {
 const offerOfArgument = (argument: Argument): Offer => argument.argChoices ?? (argument instanceof PathArgument ? 'file' : 'nothing');
 
 interface Flag {
-  /** Short one first, with their dashes. */
+  /** Including dashes, with the short name first. */
   readonly names: readonly string[];
   readonly about: string;
-  /** Null: it takes none, or can do without, so that what follows may be an argument. */
+  /** Null if the flag takes no value or an optional one, so the next word may be an argument. */
   readonly value: Offer | null;
 }
 
@@ -37,13 +37,13 @@ const verbOf = (command: Command): Verb => ({
     about: option.description,
     value: option.required ? offerOf(option) : null,
   })),
-  // One answer for all places: the verbs with several arguments mean paths by the later ones, or by all.
+  // One completion for all positions. In commands with several arguments, the later ones or all of them are paths.
   arguments: command.registeredArguments.map(offerOfArgument).find((offer) => offer !== 'nothing') ?? 'nothing',
 });
 
 const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
-/** What to do when the word before the cursor is a flag with a value: one line for all flags that are alike in this. */
+/** Returns the cases for completing a flag's value, with one line for all flags that complete alike. */
 function bashCases(verbs: readonly Verb[]): string[] {
   const places = new Map<string, string[]>();
   const add = (place: string, offer: Offer): void => {
@@ -66,8 +66,8 @@ function bash(verbs: readonly Verb[]): string {
     const argument = typeof offer === 'string' ? (offer === 'nothing' ? ':' : 'return') : `words='${offer.join(' ')}'`;
     return `    ${quoted(`${name} `)}*) case $cur in -*) words='${words}' ;; *) ${argument} ;; esac ;;`;
   });
-  // `return` leaves the place to the shell's own completion of files; all else takes that away. A flag and its value
-  // are three words for bash when there is an equals sign between them.
+  // `return` falls back to the shell's file completion, and every other path disables it. Bash splits `--flag=value`
+  // into three words.
   return `# bash completion of quilt-swarm, made by: quilt-swarm completion bash
 _quilt_swarm() {
   local cur=\${COMP_WORDS[COMP_CWORD]} prev=\${COMP_WORDS[COMP_CWORD - 1]} words=
@@ -98,7 +98,7 @@ function zsh(verbs: readonly Verb[]): string {
     const specs = flags.flatMap(({ names, about, value }) =>
       names.map((each) => {
         const takesValue = value === null ? '' : `:value:${zshAction(value)}`;
-        // Flags with a value may come again, as most of them do.
+        // Flags with a value are treated as repeatable, as most are.
         const start = value === null ? each : `*${each}${each.startsWith('--') ? '=' : '+'}`;
         return quoted(`${start}[${zshText(about)}]${takesValue}`);
       }),
@@ -155,7 +155,7 @@ const from =
   (commands: readonly Command[]): string =>
     write(commands.map(verbOf));
 
-/** From the definitions of all verbs to the script. */
+/** Script generators by shell. */
 export const completionScripts: Readonly<Record<Shell, (commands: readonly Command[]) => string>> = {
   bash: from(bash),
   zsh: from(zsh),

@@ -1,6 +1,6 @@
-// Puts one node together from the real parts: data folder, identity, store, log, mesh, workers, control socket. The
-// same for `seed`, `join` and the node inside `run`. Whatever the surroundings lack (a locked or full folder, a taken
-// port, a key of somebody else's) is a problem with advice before anything runs; after that the node is the runtime's.
+// Assembles a node from its real components: data folder, identity, store, log, mesh, workers and control socket.
+// `seed`, `join` and `run` all use it. Environment errors (a locked or full folder, a port in use, another user's key)
+// are returned as problems before the node starts.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -37,79 +37,76 @@ import { entryPaths } from './entries.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
 import { summaryText } from './run-report.ts';
 
-/** Of a patient node: a laptop out of its network, a machine that is moved. */
+/** Time that a patient node waits without a coordinator, such as a laptop that lost its network or a machine being migrated. */
 const ALONE_MS_MAX = 60_000;
 
-/** A seed that is the only voter holds no lease. For so few nodes it does without the start-up time of a statistics thread. */
+/** Up to this many nodes, a seed that is the only voter (and so holds no lease) skips the statistics thread and its startup time. */
 const UNTHREADED_NODES_MAX = 50;
 
 export interface ComposeInit {
   /**
-   * Waits longer for a coordinator: it carries no load and is where people look, or it ends with the seed's process
-   * anyway.
+   * Waits longer for a coordinator. For a node that carries no load and shows the run to users, or that exits with the
+   * seed's process anyway.
    */
   readonly isPatient?: boolean;
   readonly swarm: { readonly swarmId: string; readonly swarmKey: Uint8Array; readonly operatorKey: Uint8Array };
   readonly expectNodes: number;
   readonly witnesses: number;
-  /** See the ticket. */
+  /** See `Ticket`. */
   readonly isLedBySeed?: boolean | undefined;
   readonly minNodes?: number | undefined;
   readonly coordinatorTimeoutMs?: number | undefined;
-  /** Peer id of the node that leads the first term. Default: this node. */
+  /** Peer ID of the node that leads the first term. Default: this node. */
   readonly founder?: string | undefined;
-  /** Multiaddrs of the nodes to dial first; none for the first seed. */
+  /** Multiaddrs of the nodes to dial first. Empty for the first seed. */
   readonly seeds: readonly string[];
   readonly dataFolder: string;
-  /** Where the report goes when this node coordinates; the log's entries in any case. */
+  /** Receives the log entries, and the report if this node coordinates. */
   readonly runFolder: string;
   readonly listen: readonly string[];
   readonly announce: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
-  /** Of the machine under this node; null = nobody is paid for it, or it is not known. */
+  /** Price of this node's machine, or null if it is free or unknown. */
   readonly price: MachinePrice | null;
   readonly role: NodeRole;
-  /** Cores that a load node may load; a fraction when several share the machine. */
+  /** Cores that a load node may use. Fractional if several nodes share the machine. */
   readonly cores?: number;
   readonly workers?: number;
-  /** Peers cannot dial this node: it asks seeds for a relay slot, and says hello when it has one. */
+  /** Peers cannot dial this node, so it reserves a relay slot at the seeds before it sends its hello. */
   readonly isRelayed?: boolean;
   /** False for a node that must never be a voter, such as a spot instance. Scouts never vote. */
   readonly isVoter?: boolean;
-  /** The swarm must have formed within this time, else everybody leaves with exit 113. */
+  /** If the swarm has not formed within this time, all nodes exit with 113. */
   readonly formMsMax: number;
   readonly version: string;
-  /** Simulator builds beside the program. */
+  /** Folder of the simulator builds. */
   readonly extrasFolder?: string | null | undefined;
   readonly artifacts?: ArtifactsChoice;
   readonly outputs?: OutputsChoice | undefined;
-  /** Of a scout: what measures its host, and what breaks it. */
+  /** For a scout: its host meters and its fault executor. */
   readonly host?: Required<Pick<NodeProcessInit, 'ownSeries' | 'scout'>>;
 }
 
 export interface ComposedNode {
   readonly node: NodeProcess;
   readonly addresses: () => readonly string[];
-  /** Whether the mesh has anybody, and else why not. */
+  /** Whether the mesh has any peer, and if not, why. */
   readonly seedState: Mesh['seedState'];
-  /** With the control socket closed. */
+  /** Resolves after the control socket is closed. */
   readonly exited: Promise<NodeExit>;
 }
 
-/**
- * Share of the machine's memory that nodes and target leave to others is not known here; capabilities tell what is
- * installed.
- */
+/** Capabilities report the installed memory, because the amount that other processes leave free is unknown here. */
 const BYTES_PER_MB = 1024 * 1024;
 
-/** Counts the starts with this folder, so that peers can tell a restarted node's hello from its old one. */
+/** Counts the starts with this folder, so that peers can distinguish a restarted node's hello from its old one. */
 function nextIncarnation(folder: string): number {
   const path = join(folder, 'incarnation');
   let last = 0;
   try {
     last = Number(readFileSync(path, 'utf8')) || 0;
   } catch {
-    // The first start.
+    // First start.
   }
   writeFileSync(path, String(last + 1), { flush: true });
   return last + 1;
@@ -121,7 +118,7 @@ async function capabilitiesOf({ role, cores = 0, labels }: ComposeInit): Promise
   return { types: await endpointTypeNames(), cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
 }
 
-/** Until the node is there the mesh's events wait for it; nothing arrives in that time but connections. */
+/** Buffers mesh events until the node exists. Only connections occur in that time. */
 function lateHandlers(): MeshHandlers & { bind(handlers: MeshHandlers): void } {
   let target: MeshHandlers | null = null;
   const early = new Set<string>();
@@ -152,7 +149,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   const entryCodec = createEntryCodec(swarm.swarmId);
   const store = await openNodeStore(dataFolder, swarm.swarmId, entryCodec);
   if (!store.ok) return store;
-  // Only now is the folder ours: another process may hold it, and people look here for its pid.
+  // Write the PID only after the store is locked, because another process may own the folder.
   const pidProblem = tryInFolder(dataFolder, () => writeFileSync(join(dataFolder, 'pid'), `${process.pid}\n`));
   if (pidProblem !== null) {
     await store.value.close();
@@ -160,7 +157,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   }
   const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
   const spawnWorker = startWorkersEarly(workerSpawnerIn(dataFolder), workerCount);
-  // Imported only now, so that the workers load their code at the same time.
+  // Imported here, so that the workers load their code in parallel.
   const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
   const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
   const handlers = lateHandlers();
@@ -250,8 +247,8 @@ const RELAY_LOOK_MS = 100;
 const RELAY_LOOKS_MAX = 150;
 
 /**
- * Its hello carries the addresses, so it waits for the slot. Without one after 15 s it can still dial, which is enough
- * to be in the swarm.
+ * Waits for a relay slot, because the hello carries the addresses. Without one after 15 s the node can still dial out,
+ * which suffices for membership.
  */
 async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -263,10 +260,10 @@ async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
   return [];
 }
 
-/** The parser is a third of the program, and a node that waits for its run needs none of it. */
+/** Loaded lazily: the parser is a third of the program, and a node that is waiting for its run does not need it. */
 const readScenarioLater: ReadScenario = async (source) => (await import('./read-scenario.ts')).readScenario(source);
 
-/** Without its socket a node is as good as with it, only `status` cannot see it from this machine. */
+/** The socket is optional. Without it, only local `status` cannot see the node. */
 async function openControl(dataFolder: string, node: NodeProcess): Promise<ControlServer | null> {
   try {
     return await serveControl(socketPathOf(dataFolder), (request) => node.control(request));

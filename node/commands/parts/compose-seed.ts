@@ -1,6 +1,6 @@
-// The first node of a swarm, the same for `run`, `seed` and `launch`: it makes the operator's key and the ticket,
-// carries no load, votes, and relays for nodes that cannot be dialled. What the three do differently is where it is
-// reached and where its files are.
+// Starts the first node of a swarm for `run`, `seed` and `launch`. It creates the operator's key and the ticket,
+// generates no load, votes, and relays for nodes that cannot be dialed. The three commands differ only in its addresses
+// and folders.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,15 +15,15 @@ type Extent = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isL
 
 export interface SeedInit extends Places, Extent, Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'isPatient' | 'isVoter'> {
   readonly swarm: SwarmSecrets;
-  /** The operator's key is put there, where `stop`, `scale` and the console look for it. */
+  /** Folder for the operator's key, where `stop`, `scale` and the console look for it. */
   readonly folder: string;
-  /** How long the ticket is good: joining is allowed while the run lasts. */
+  /** Validity of the ticket. Nodes may join for as long as the run lasts. */
   readonly ticketMs: number;
   /** Multiaddrs of a committee. If given, this node dials them, and the ticket names them in place of this node. */
   readonly committee?: readonly string[];
-  /** Beside its name. */
+  /** Labels in addition to the name. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** Of the program that the others run; this one is of the same sources. Left out: they run this build. */
+  /** Version of the program that the other nodes run, built from the same sources as this one. Default: this build. */
   readonly version?: string;
 }
 
@@ -59,11 +59,11 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
   return ok({ ...composed.value, swarm, ticket: ticket.value });
 }
 
-/** For a console or a status from another computer. It holds the swarm's key: only its owner reads it. */
+/** Saves the ticket for a console or `status` on another computer. It contains the swarm key, so only the owner may read it. */
 export const saveTicket = (folder: string, { ticket }: Seed): void =>
   writeFileSync(join(folder, RUN_FILES.ticket), `${ticket}\n`, { mode: 0o600 });
 
-/** The only seed of a new swarm, which lives in a fresh run folder. If it cannot start, that folder goes. */
+/** Starts the only seed of a new swarm in a fresh run folder. Deletes the folder if the seed cannot start. */
 export async function composeSeedIn(
   folder: string,
   init: Omit<SeedInit, 'swarm' | 'folder' | 'dataFolder' | 'runFolder' | 'witnesses'>,

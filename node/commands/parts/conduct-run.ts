@@ -1,6 +1,6 @@
-// A run from its order to its exit code, the same for `run`, `seed` and `launch`: the signed manifest, the live board,
-// the console, keys and signals while it lasts, the end of the nodes that were made for it, and the summary. What comes
-// before, the machines and the swarm on them, is the verbs' own.
+// Drives a run from the manifest to the exit code, for `run`, `seed` and `launch`: signs the manifest, shows the
+// dashboard and console, handles keys and signals, stops the nodes that were started for the run, and prints the
+// summary. Each command sets up its machines and swarm beforehand.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,44 +29,47 @@ import { leaveOnSignals, onSignals } from './signals.ts';
 
 export const STILL_UPLOADING = 'the run is over and its artifacts are being uploaded; press Ctrl-C again to skip the rest';
 
-/** Nodes that this process has made for the run, and ends with it. */
+/** Nodes that this process started for the run and stops with it. */
 export interface MadeNodes {
-  /** How long after "stop now" this node waits for the run's end before it leaves without. */
+  /** Time that this node waits for the run to end after "stop now", before it exits anyway. */
   readonly stopMsMax: number;
   /**
-   * Called when this node has left, with how far the run came and how often it was interrupted; resolves when all are
+   * Called after this node has left, with the run's phase and the number of interrupts. Resolves when all nodes are
    * gone. The summary does not wait for it.
    */
   end(run: { readonly phase: Phase; readonly interrupts: number }): Promise<void>;
-  /** Once the run is waited for: `say` tells something beside the board, `giveUp` ends a wait that is in vain. */
+  /**
+   * Called when the wait for the run begins. `print` shows a message next to the dashboard, and `giveUp` aborts a wait
+   * that cannot succeed.
+   */
   watch?(say: (text: string) => void, giveUp: (why: NodeExit) => void): void;
-  /** Called before `end`, where this node can leave a run that goes on without it: how the run itself ended. */
+  /** Called before `end` if the run can continue without this node. Returns the outcome of the run itself. */
   resolveEnd?(left: NodeExit): Promise<NodeExit & { readonly summary?: Summary }>;
-  /** Before they are told of the run: its bundle need not be sent to who can read it here. */
+  /** Called before the manifest is sent, so that local nodes can get the bundle without a transfer. */
   share?(bundleHash: string): void;
   /**
-   * Told of every interrupt, before anything else is done about it: `end`, also one that goes on already, takes no
-   * longer than somebody waits. `hasLeft`: this node is gone, and `end` is all that is waited for.
+   * Called first on every interrupt, so that `end` can shorten its waits, even if it is already running. `hasLeft`
+   * means that this node has exited and only `end` is pending.
    */
   interrupted(interrupts: number, hasLeft: boolean): void;
-  /** A SIGTERM, which is followed by a kill where jobs are cancelled, drains for this long; left out: as Ctrl-C does. */
+  /** Drain time after a SIGTERM, which CI systems follow with a kill when a job is canceled. If absent, SIGTERM acts like Ctrl-C. */
   readonly drainMsOfTerm?: number;
 }
 
 export interface ConductInit {
   readonly seed: Seed;
-  /** Null: a swarm without a run. */
+  /** Null for a swarm without a run. */
   readonly prepared: PreparedRun | null;
-  /** Where the operator's key is. */
+  /** Folder that holds the operator's key. */
   readonly folder: string;
   readonly flags: RunFlags & { readonly maxCost?: number };
-  /** Of machines that are marked with it already. */
+  /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
-  /** Null: the others are somebody else's machines, and standard output belongs to the ticket. */
+  /** Null if this process did not start the other nodes. Standard output is then reserved for the ticket. */
   readonly made: MadeNodes | null;
 }
 
-/** Resolves when everything is over and told. */
+/** Resolves when the run has ended and the summary is printed. */
 export async function conductRun({ seed, prepared, folder, flags, runId = makeRunId(), made }: ConductInit): Promise<ExitName> {
   const { node, swarm } = seed;
   const give = (order: Order): void => node.order(sign(swarm.swarmId, swarm.operator, order));
@@ -84,7 +87,7 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
       wallMsMax: flags.maxWall ?? scenario.deadlineMs,
       costUsdMax: flags.maxCost,
     });
-    // Before the manifest: who has that has them all.
+    // Send the faults before the manifest, so that any node with the manifest has all of them.
     for (const fault of scenario.timetable?.faults ?? []) give({ order: 'fault', runId, fault: permitOf(fault) });
     give({ order: 'manifest', manifest });
   }
@@ -126,7 +129,7 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
     showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode });
     if (summary !== null) writeOut(summary, flags);
   };
-  // What costs money ends first, and however long that takes, the result is there.
+  // Start terminating billed instances first, and print the result without waiting for that.
   await Promise.all([made?.end({ phase: node.status().phase, interrupts: stopping?.count() ?? 0 }), tell()]);
   return exit;
 }
@@ -141,7 +144,7 @@ function writeOut(summary: Summary, flags: RunFlags): void {
   }
 }
 
-/** Another node coordinated and left before its report was here; what it merged is in the folder all the same. */
+/** Rebuilds the summary from the run folder, for when another node coordinated and left before its report arrived. */
 async function madeAgain(folder: string): Promise<Summary | null> {
   if (!existsSync(join(folder, RUN_FILES.facts))) return null;
   const rebuilt = await rebuildReport(folder);
@@ -151,7 +154,7 @@ async function madeAgain(folder: string): Promise<Summary | null> {
   return summary;
 }
 
-/** Ctrl-C is a person who wants the run to end; other signals are about this machine, and the run can do without it. */
+/** Ctrl-C means that the user wants to stop the run. Other signals concern only this machine, and the run can continue without it. */
 function seedStopper(node: NodeProcess, stopping: Stopper, say: (text: string) => void): (name: string) => void {
   let isLeaving = false;
   return (name) => {
@@ -162,8 +165,8 @@ function seedStopper(node: NodeProcess, stopping: Stopper, say: (text: string) =
 }
 
 /**
- * A seed whose machine goes, or whose terminal was closed, leaves the run to the others, when they are enough to elect
- * a coordinator: false when not.
+ * Leaves the run to the other nodes when the seed's machine shuts down or its terminal closes. Returns false if they
+ * are too few to elect a coordinator.
  */
 function handsOver(node: NodeProcess, say: (text: string) => void): boolean {
   const { nodes, phase, node: self } = node.status();
@@ -171,7 +174,7 @@ function handsOver(node: NodeProcess, say: (text: string) => void): boolean {
   const voters = nodes.filter(({ voter }) => voter);
   const others = voters.filter((each) => each.state === 'live' && each.node !== self);
   if (others.length <= voters.length / 2) return false;
-  say('leaving: the run goes on without this node, and any other can be asked for its status');
+  say('leaving: the run continues without this node; query any other node for its status');
   node.signal('leave');
   return true;
 }
@@ -188,14 +191,14 @@ interface StopperInit {
 interface Stopper {
   again(): void;
   count(): number;
-  /** This node has left; the others may still be sending their evidence. */
+  /** Records that this node has left. The others may still be uploading artifacts. */
   left(): void;
 }
 
-/** How long a seed that was told to stop now waits for the others. */
+/** Time that a seed waits for the other nodes after "stop now". */
 const STOP_MS_MAX = 5_000;
 
-/** Once: drain. Twice: stop now. Three times: this node leaves, and nobody is asked any more. */
+/** The first interrupt drains, the second stops immediately, and the third makes this node leave without waiting for the others. */
 function stopper({ node, runId, give, say, after, made }: StopperInit): Stopper {
   let count = 0;
   let hasLeft = false;
@@ -213,7 +216,7 @@ function stopper({ node, runId, give, say, after, made }: StopperInit): Stopper 
       if (phase === 'sealed') say(STILL_UPLOADING);
       else say('draining: stopping the endpoints gracefully, then the summary follows; press Ctrl-C again to stop now');
       give({ order: 'stop', runId, mode: 'drain', reason: 'interrupted' });
-      // Before the start there is nothing to drain, and nobody to seal the run.
+      // Before the start there is nothing to drain, and no coordinator to seal the run.
       if (phase === 'forming') node.signal('now');
     }
   };
@@ -226,7 +229,7 @@ function stopper({ node, runId, give, say, after, made }: StopperInit): Stopper 
   };
 }
 
-/** The coordinator's picture, through the seed: they are the same as long as nothing happened to it. */
+/** Fetches the coordinator's status through the seed, which is itself the coordinator unless there was a failover. */
 async function askStatus({ node }: Seed): Promise<StatusView | null> {
   const answer = await node.control({ ask: 'status' });
   return answer.ok ? (answer.value as StatusView) : null;

@@ -1,6 +1,5 @@
-// Where a console listens, and by what right: the rules that `console --listen` and `--console` of the verbs that run
-// nodes share. Elsewhere than on loopback others can read along, so it wants a certificate there, or the word that the
-// line is safe already.
+// The listen and TLS rules shared by `console --listen` and the `--console` flag. Traffic on a non-loopback address can
+// be intercepted, so it requires a certificate or an explicit --insecure.
 
 import { readFileSync } from 'node:fs';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -16,7 +15,7 @@ export interface ListenFlags {
   readonly insecure?: boolean | undefined;
 }
 
-/** `prefix`: of the flags that the hints name. Problem: QUILT_CONSOLE_TLS. */
+/** `prefix` is the prefix of the flags that the hints name. Fails with QUILT_CONSOLE_TLS. */
 export function tlsOf({ listen, tlsCert, tlsKey, insecure }: ListenFlags, prefix = '--'): Result<ConsoleOptions['tls']> {
   const refuse = (message: string, hint?: string): Result<never> => {
     const problem: Problem = { code: 'QUILT_CONSOLE_TLS', message };
@@ -26,13 +25,14 @@ export function tlsOf({ listen, tlsCert, tlsKey, insecure }: ListenFlags, prefix
     try {
       return ok({ cert: readFileSync(tlsCert, 'utf8'), key: readFileSync(tlsKey, 'utf8') });
     } catch (error) {
-      return refuse(`certificate or key cannot be read: ${(error as Error).message}`, 'both are PEM files');
+      return refuse(`cannot read the certificate or key: ${(error as Error).message}`, 'both must be PEM files');
     }
   }
-  if ((tlsCert ?? tlsKey) !== undefined) return refuse('certificate and key go together', `${prefix}tls-cert FILE ${prefix}tls-key FILE`);
+  if ((tlsCert ?? tlsKey) !== undefined)
+    return refuse('TLS needs both a certificate and a key', `${prefix}tls-cert FILE ${prefix}tls-key FILE`);
   if (LOOPBACK.test(listen.host) || insecure === true) return ok(null);
   return refuse(
-    `on ${listen.host} others can read along`,
-    `${prefix}tls-cert and ${prefix}tls-key, or ${prefix}insecure when the line is safe already (ssh -L needs none of it)`,
+    `unencrypted traffic on ${listen.host} can be intercepted`,
+    `use ${prefix}tls-cert and ${prefix}tls-key, or ${prefix}insecure if the network is trusted (an ssh -L tunnel needs neither)`,
   );
 }

@@ -1,6 +1,6 @@
-// Puts a console together: what is watched (any node of a swarm, through a run folder or a ticket), who may look, and
-// the server. Used by `quilt-swarm console` and by --console of the verbs that run nodes. Closing it changes nothing in
-// the swarm: it is a client of it, no member.
+// Assembles the web console from its data source (any node of a swarm, through a run folder or a ticket), its sessions
+// and its server. `quilt-swarm console` and the --console flag use it. The console is a client of the swarm, not a
+// member, so closing it does not affect the swarm.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -34,53 +34,50 @@ export interface ConsoleOptions {
   readonly host: string;
   readonly port: number;
   readonly tls: { readonly cert: string; readonly key: string } | null;
-  /** Further names under which browsers come. */
+  /** Additional host names that browsers use. */
   readonly hosts: readonly string[];
-  /** What is watched now. */
+  /** Returns the swarm that is currently watched. */
   readonly target: () => ControlTarget | null;
-  /** As the commands name it: a run folder or a ticket; null = the newest run. */
+  /** Returns the run folder or ticket as commands take it, or null for the latest run. */
   readonly where: () => string | null;
   readonly keyPath: string | undefined;
   readonly canSteer: boolean;
   readonly catapult: Catapult | null;
-  /**
-   * Sessions are kept there (as hashes), so that open pages come back after a restart; null = they end with this
-   * process.
-   */
+  /** File for the hashed sessions, so that open pages survive a restart. If null, sessions end with this process. */
   readonly sessionsPath: string | null;
-  /** How somebody whose link was used up gets the next one, a sentence; left out: by another console beside this one. */
+  /** A sentence that explains how to get a new link after one is used. By default it suggests starting another console. */
   readonly nextLink?: string;
-  /** Ends the sessions, links and tokens that are kept there. */
+  /** Revokes the stored sessions, links and tokens. */
   readonly forget?: boolean;
 }
 
-/** A node that serves its page has its terminal's keys for other things. */
-const ANOTHER_CONSOLE = 'For another one, open a console of its own: quilt-swarm console with the run folder or the ticket.';
+/** A node that serves the console uses its terminal's keys for other functions. */
+const ANOTHER_CONSOLE = 'For a new link, start a separate console: quilt-swarm console with the run folder or the ticket.';
 
 export interface RunningConsole {
-  /** A link that is good once, for whoever may steer. */
+  /** Returns a single-use link with operator access. */
   link(): string;
-  /** A link that only reads, as often as it is used. */
+  /** Returns a reusable, read-only link. */
   shareLink(): string;
-  /** For a script, which sends it as Authorization: Bearer. */
+  /** Returns an API token for the Authorization: Bearer header. */
   token(role: Role): string;
-  /** Another run is watched from now on. */
+  /** Switches to watching another run. */
   restart(): void;
-  /** Tells everybody who watches how it stands, for the last time. */
+  /** Sends the final state to all viewers. */
   finish(): Promise<void>;
   close(): Promise<void>;
 }
 
 /**
- * Beside the program when it is built; in dist/ when it runs from its sources, and built there when it is not there
- * yet.
+ * Returns the folder of the web page: next to the built program, or in dist/ when running from the sources, where it is
+ * built on demand.
  */
 function pageFolder(): string {
   const { node } = entryPaths();
   const isSource = existsSync(join(dirname(node), 'main.ts'));
   const folder = join(dirname(node), ...(isSource ? ['..', 'dist'] : []), 'console');
   if (isSource && !existsSync(join(folder, 'index.html'))) {
-    err('building the page, once');
+    err('building the console page (first use only)');
     const built = spawnSync(process.execPath, [join(dirname(node), '..', 'tools', 'build-page.ts'), folder], {
       encoding: 'utf8',
       env: childEnvironment(),
@@ -90,7 +87,7 @@ function pageFolder(): string {
   return folder;
 }
 
-/** What is asked of the swarm, and of the folder of its run once nobody answers. */
+/** Queries the swarm, and falls back to the run folder when no node responds. */
 const sourceOf = (target: ControlTarget): FeedSource => ({
   id: target.folder ?? 'a ticket',
   folder: target.folder,
@@ -111,7 +108,7 @@ const sourceOf = (target: ControlTarget): FeedSource => ({
   log: (node) => askFor<LogTail>(target, { ask: 'log', node }),
 });
 
-/** Answers of a swarm that is gone: what the console last had. */
+/** Falls back to the last cached data when the swarm is gone. */
 const orKnown = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>): FeedSource => ({
   ...from,
   async timeline(fromMs) {
@@ -124,12 +121,14 @@ const orKnown = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>): FeedSour
   },
 });
 
-/** Problem: QUILT_CONSOLE_PORT. */
+/** Fails with QUILT_CONSOLE_PORT. */
 export async function startConsole(options: ConsoleOptions): Promise<Result<RunningConsole>> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const { sessionsPath } = options;
   const keeper =
-    sessionsPath === null ? {} : { keeper: keptText(sessionsPath, (why) => err(`people log in again after a restart: ${why}`)) };
+    sessionsPath === null
+      ? {}
+      : { keeper: keptText(sessionsPath, (why) => err(`users will have to log in again after a restart: ${why}`)) };
   const sessions = createSessions({ wallNowMs, ...keeper });
   if (options.forget === true) sessions.forget();
   const source = (): FeedSource | null => {
@@ -143,8 +142,8 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
   const started = (): StartedView | null => options.catapult?.started() ?? null;
   const waiting = (): string => {
     const view = started();
-    if (view?.isRunning === true) return view.verb === 'launch' ? 'machines are being made' : 'the swarm is forming';
-    return view?.hasFailed === true ? 'what was started ended without a run' : 'nothing runs here now';
+    if (view?.isRunning === true) return view.verb === 'launch' ? 'instances are being launched' : 'the swarm is forming';
+    return view?.hasFailed === true ? 'the command exited before a run started' : 'no run is active';
   };
   const feed = createLiveFeed({ source, waiting, started, wallNowMs, after: clock.after });
   const { catapult, canSteer, tls, hosts } = options;
@@ -172,7 +171,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
   } catch (error) {
     await close();
     const message = `the console cannot listen on ${options.host} port ${options.port}: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_CONSOLE_PORT', message, hint: 'choose another with --listen, or 0 for any port' });
+    return fail({ code: 'QUILT_CONSOLE_PORT', message, hint: 'choose another address with --listen, or port 0 for any free port' });
   }
   const address = app.server.address();
   const port = typeof address === 'object' && address !== null ? address.port : options.port;
@@ -191,7 +190,7 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
   });
 }
 
-/** Every node must have heard of a scale order before it takes effect. */
+/** Lead time, so that every node receives a scale command before it takes effect. */
 const AHEAD_MS = 1500;
 
 async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: OrderRequest): Promise<Result<Done>> {
@@ -207,13 +206,17 @@ async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: Or
     if (request.order === 'break') return breakOrder(status, faultId, request, types);
     if (request.order === 'heal') return healOrder(status, faultId, request.fault ?? null);
     if (status.sinceT0Ms === null || status.phase !== 'running')
-      return fail({ code: 'QUILT_NOT_RUNNING', message: `the run is ${status.phase}`, hint: 'load can be scaled while it runs' });
+      return fail({
+        code: 'QUILT_NOT_RUNNING',
+        message: `the run is ${status.phase}`,
+        hint: 'load can be scaled only while the run is running',
+      });
     const unknown = unknownGroup(status, request.group);
     if (unknown !== null) return fail(unknown);
     const scale = { group: request.group, factor: request.factor, atMs: Math.max(0, status.sinceT0Ms) + AHEAD_MS };
     return ok({ order: 'scale', runId: runId.value, scale });
   });
-  // While it makes machines there is no run to be told to stop: what makes them is.
+  // While instances are being launched there is no run to stop, so interrupt the launcher.
   const isUnnamed = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
   if (!given.ok) return (isUnnamed ? ended(catapult) : null) ?? given;
   const named = placeOf({ where });
@@ -228,24 +231,24 @@ async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: Or
 
 const NOTHING_STARTED: Problem = {
   code: 'QUILT_NO_RUN',
-  message: 'nothing that this console started is going on',
-  hint: 'a run is ended with the order stop',
+  message: 'nothing that this console started is still running',
+  hint: 'use the stop command to end a run',
 };
 
-/** Somebody started another one since the page was looked at. */
+/** Another run was started after the page was last updated. */
 const anotherRun = (meant: string, watched: string): Problem => ({
   code: 'QUILT_OTHER_RUN',
-  message: `this order is for run ${meant}, and run ${watched} is watched here now: nothing was done`,
-  hint: 'look at which run is shown, and give the order again',
+  message: `the command is for run ${meant}, but this console is now watching run ${watched}: nothing was changed`,
+  hint: 'check which run is shown, and send the command again',
 });
 
-/** What the console started, whatever it was doing; null = nothing of it is going on. */
+/** Interrupts the process that the console started. Returns null if none is running. */
 function ended(catapult: Catapult | null): Result<{ command: string }> | null {
   const done = catapult?.interrupt() ?? null;
   return done === null ? null : ok(done);
 }
 
-/** What is watched, as commands name it. A ticket is a secret: the line has its place only. */
+/** Returns the watched run as a command argument. A ticket is a secret, so a placeholder replaces it. */
 function placeOf({ where }: Pick<ConsoleOptions, 'where'>): readonly string[] {
   const place = where();
   if (place === null) return [];

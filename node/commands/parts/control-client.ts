@@ -1,6 +1,6 @@
-// Finds the node that a command means - a run folder, a node's data folder, a ticket, or nothing for the latest run
-// here - and asks it. A local node is asked over its socket; a ticket makes this process a client of the mesh for as
-// long as the question takes.
+// Finds and queries the node that a command addresses, by run folder, data folder or ticket, or by default the latest
+// local run. A local node is queried over its socket. With a ticket, this process becomes a mesh client for the
+// duration of the request.
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { ticketIn } from './ticket-in.ts';
 
 export interface ControlTarget {
-  /** Folder to look for the operator's key and the summary in; null for a ticket. */
+  /** Folder with the operator's key and the summary, or null for a ticket. */
   readonly folder: string | null;
   ask(request: ControlRequest): Promise<Result<ControlAnswer>>;
   close(): Promise<void>;
@@ -20,7 +20,7 @@ export interface ControlTarget {
 
 export const RUNS_FOLDER = 'runs';
 
-/** Newest run below `runs`, by the link or, where there are no links, by name (names begin with the time). */
+/** Returns the latest run below `runs`: by the `latest` link, or else by name, which begins with the time. */
 export function latestRun(): string | null {
   const latest = join(RUNS_FOLDER, 'latest');
   if (existsSync(latest)) return latest;
@@ -30,7 +30,7 @@ export function latestRun(): string | null {
   return last === undefined ? null : join(RUNS_FOLDER, last);
 }
 
-/** Sockets of nodes in this folder: its own, the seed's, any other's. */
+/** Returns the sockets of the nodes in this folder: its own, then the seed's, then the others'. */
 function socketsIn(folder: string): string[] {
   const nodesFolder = join(folder, RUN_FILES.nodes);
   const nodes = existsSync(nodesFolder) ? readdirSync(nodesFolder).sort((a, b) => Number(b === 'seed') - Number(a === 'seed')) : [];
@@ -41,11 +41,11 @@ const overProblem = (folder: string): Problem => ({
   code: 'QUILT_RUN_OVER',
   message: `no node of ${folder} is running`,
   hint: existsSync(join(folder, RUN_FILES.summary))
-    ? `the run is over: see ${join(folder, RUN_FILES.summaryText)}`
+    ? `the run has ended: see ${join(folder, RUN_FILES.summaryText)}`
     : 'start one with quilt-swarm run or seed',
 });
 
-/** Nodes in a folder of this machine. */
+/** Returns a target for the nodes in a local folder. */
 export function localTarget(folder: string): ControlTarget {
   return {
     folder,
@@ -66,7 +66,7 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
   const ticket = ticketIn(text);
   if (!ticket.ok) return ticket;
   const { swarmId, swarmKey, seeds } = ticket.value;
-  const request = () => Promise.reject(new Error('a client answers nothing'));
+  const request = () => Promise.reject(new Error('a client does not serve requests'));
   // Most commands that import this file never dial a swarm, and libp2p is slow to load.
   const { createMesh } = await import('../../adapters/mesh.ts');
   const mesh = await createMesh({
@@ -99,18 +99,18 @@ export async function findTarget(where: string | undefined): Promise<Result<Cont
   if (where !== undefined && !existsSync(where) && (where.startsWith('@') || isLikeTicket(where))) return meshTarget(where);
   const folder = where ?? latestRun();
   if (folder === null) {
-    return fail({ code: 'QUILT_NO_RUN', message: `there is no run in ${RUNS_FOLDER}/ here`, hint: 'name a run folder or give a ticket' });
+    return fail({ code: 'QUILT_NO_RUN', message: `there is no run in ${RUNS_FOLDER}/ here`, hint: 'specify a run folder or a ticket' });
   }
   if (!existsSync(folder))
     return fail({
       code: 'QUILT_NO_RUN',
-      message: `there is no run folder ${folder}`,
-      hint: 'give a run folder or a whole ticket',
+      message: `the run folder ${folder} does not exist`,
+      hint: 'specify a run folder or a complete ticket',
     });
   return ok(localTarget(folder));
 }
 
-/** The answer's value, or why there is none. */
+/** Sends a request and returns the response's value or the problem. */
 export async function askFor<T>(target: ControlTarget, request: ControlRequest): Promise<Result<T>> {
   const answer = await target.ask(request);
   if (!answer.ok) return answer;

@@ -1,5 +1,6 @@
-// The analysis that a coordinator makes for witnesses, and its use on a witness whose run folder lacks the windows
-// because they were too large to fetch (runtime/fetch-report.ts). It holds everything that the HTML report shows.
+// Builds the analysis that a coordinator provides to witnesses, and reads it on a witness whose run folder lacks the
+// windows because they were too large to fetch (runtime/fetch-report.ts). It holds everything that the HTML report
+// shows.
 
 import { join } from 'node:path';
 import type { Manifest } from '../../core/messages.ts';
@@ -32,11 +33,14 @@ export async function analyzeFold({ fold, facts, summary, secrets, folder }: Fol
 
 export interface FetchedReport {
   readonly summary: Summary;
-  /** With what only this computer knows: the command, its secrets, and the given sources and marks. */
+  /** Adds the local data: the command line, its secrets, and the given sources and annotations. */
   readonly analysis: (sources?: readonly SourceReading[], marks?: readonly Marker[]) => Analysis;
 }
 
-/** Null for a folder that has its windows. `runFolder` records the command, if `folder` is a node's folder inside it. */
+/**
+ * Returns null for a folder that has its windows. If `folder` is a node's folder, `runFolder` is the enclosing one that
+ * records the command.
+ */
 export function readFetchedReport(folder: string, runFolder = folder): FetchedReport | null {
   const fetched = readJson<Analysis>(join(folder, RUN_FILES.fetchedAnalysis));
   const summary = readJson<Summary>(join(folder, RUN_FILES.summary));

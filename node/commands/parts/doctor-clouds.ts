@@ -1,6 +1,6 @@
-// `doctor --cloud NAME[:REGION]`: whether a launch would get through at that vendor - reachability, credentials,
-// rights, quotas - without renting anything, each finding with what to do; and with --rights, the least rights that a
-// launch needs there, made from the table of what the code calls.
+// `doctor --cloud NAME[:REGION]`: checks whether a launch at a provider would succeed (reachability, credentials,
+// permissions, quotas) without provisioning anything. With --rights, it prints the minimum permissions for a launch,
+// generated from the table of API calls.
 
 import type { CloudFinding, CloudType } from '../../../bootstrap/cloud.ts';
 import { knownPrices } from '../../../bootstrap/prices/table.ts';
@@ -17,7 +17,7 @@ export interface CloudReport {
   readonly findings: readonly CloudFinding[];
 }
 
-/** Problems: QUILT_CLOUD_UNKNOWN, QUILT_DOCTOR_PLACE. A vendor without credentials is a finding. */
+/** Fails with QUILT_CLOUD_UNKNOWN or QUILT_DOCTOR_PLACE. Missing credentials are reported as a finding. */
 export async function examineClouds(places: readonly string[]): Promise<Result<readonly CloudReport[]>> {
   const reports: CloudReport[] = [];
   const problems: Problem[] = [];
@@ -26,8 +26,8 @@ export async function examineClouds(places: readonly string[]): Promise<Result<r
     if (cloud === undefined) {
       problems.push({
         code: 'QUILT_DOCTOR_PLACE',
-        message: `--cloud ${place} is no cloud`,
-        hint: 'NAME or NAME:REGION, for example aws:us-east-1',
+        message: `invalid --cloud ${place}`,
+        hint: 'use NAME or NAME:REGION, for example aws:us-east-1',
       });
       continue;
     }
@@ -46,20 +46,20 @@ async function examineCloud(cloud: string, region: string): Promise<CloudReport>
   const opened = await openClouds([cloud]);
   if (opened.ok) {
     const findings = await opened.value.cloudOf(cloud).check(region);
-    // Machines of the local cloud are on this computer.
+    // Local instances run on this computer, so no ports need to be open.
     return { cloud, region, findings: cloud === 'local' ? findings : [...findings, await portsFinding()] };
   }
   const findings = opened.problems.map(({ message, hint = '' }) => ({ name: 'credentials', isOk: false, detail: message, remedy: hint }));
   return { cloud, region, findings };
 }
 
-/** Problem: QUILT_CLOUD_UNKNOWN. */
+/** Fails with QUILT_CLOUD_UNKNOWN. */
 export async function leastRights(places: readonly string[]): Promise<Result<string>> {
   const texts: string[] = [];
   for (const place of places) {
     const type = await loadCloudType(place.split(':')[0] ?? '');
     if (!type.ok) return type;
-    texts.push(type.value.leastRights?.() ?? `${type.value.name} has no rights to give: ${type.value.summary}`);
+    texts.push(type.value.leastRights?.() ?? `${type.value.name} needs no permissions: ${type.value.summary}`);
   }
   return ok(texts.join('\n\n'));
 }
@@ -71,13 +71,13 @@ export function showClouds(reports: readonly CloudReport[]): void {
     for (const { isOk, name, detail, remedy } of findings) {
       tell(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${name.padEnd(width)}${detail}`);
       if (!isOk && remedy !== undefined && remedy !== '')
-        for (const line of `remedy: ${remedy}`.split('\n')) tell(`${''.padEnd(8 + width)}${line}`);
+        for (const line of `fix: ${remedy}`.split('\n')) tell(`${''.padEnd(8 + width)}${line}`);
     }
     tell('');
   }
   const broken = reports.filter(isBroken).map(({ cloud }) => cloud);
-  if (broken.length > 0) err(`a launch would not get through at: ${broken.join(', ')}`);
-  else tell('a launch would get through');
+  if (broken.length > 0) err(`a launch would fail at: ${broken.join(', ')}`);
+  else tell('ready to launch');
 }
 
 export const isBroken = ({ findings }: CloudReport): boolean => findings.some(({ isOk }) => !isOk);

@@ -1,6 +1,6 @@
-// What quilt-swarm wants from a machine, one row a part: how to look for it, what it costs to be without it, and the
-// Debian package that brings it. A required part that is broken means that nothing runs; an optional one costs a
-// feature. The probes look and measure, and change nothing but a file they remove again; doctor.ts shows and installs.
+// The components that `doctor` checks, one row each: the probe, the impact if it is missing, and the Debian package
+// that provides it. Nothing runs without a required component, and a missing optional one disables a feature. Probes
+// change nothing except for a temporary file. doctor.ts prints the findings and installs packages.
 
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -18,23 +18,20 @@ import { portsPerAddress } from '../../websocket/source-addresses.ts';
 
 export interface Probe {
   isOk: boolean;
-  /** What was found, or what is wrong, in a few words. */
+  /** A short description of what was found or what is wrong. */
   detail: string;
 }
 
 export interface Part {
   name: string;
   isRequired: boolean;
-  /** What the user cannot do, or gets less of, without it. */
+  /** The impact on the user if the component is missing. */
   cost: string;
-  /** One or several, with a blank between. */
+  /** One or more package names, separated by spaces. */
   debianPackage?: string;
-  /** What to do when no package brings it. */
+  /** Hint for a component that no package provides. */
   remedy?: string;
-  /**
-   * Looked for and installed with --for-tests only: its package starts a service, which nobody wants who only runs
-   * scenarios.
-   */
+  /** Checked and installed only with --for-tests. Such a package may start a service, which ordinary users do not want. */
   isForTests?: boolean;
   probe: () => Probe | Promise<Probe>;
 }
@@ -48,15 +45,15 @@ export interface Finding extends Probe {
 }
 
 const runtimeMajorMin = 24;
-/** Below this, a worker meets EMFILE before it meets the core's limit of some thousand connections. */
+/** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
 const openFilesMin = 4096;
-/** Some programs take seconds to say who they are on a busy machine, and one that is there must not be called missing. */
+/** On a busy machine, some programs take seconds to print their version, and must not be reported as missing. */
 const answerMsMax = 30_000;
 const gibibyte = 1024 ** 3;
-/** A clock before this release makes every ticket look not yet made. */
+/** With a clock earlier than this release, every ticket would appear not yet valid. */
 const releasedMs = Date.UTC(2026, 0, 1);
 
-/** Full path of a program in PATH, or undefined. */
+/** Returns the full path of a program in PATH, or undefined. */
 export function findExecutable(name: string): string | undefined {
   for (const folder of (environmentVariable('PATH') ?? '').split(delimiter)) {
     const path = join(folder, name);
@@ -64,31 +61,29 @@ export function findExecutable(name: string): string | undefined {
       accessSync(path, constants.X_OK);
       if (folder !== '' && statSync(path).isFile()) return path;
     } catch {
-      // Not here; the next folder may have it.
+      // Not in this folder; try the next.
     }
   }
   return undefined;
 }
 
-/** The one without a window needs half as much of the processor. */
+/** Prefers the headless shell, which uses half the CPU. */
 export const chromiumProgram = (): string =>
   findExecutable('chromium-headless-shell') === undefined ? 'chromium' : 'chromium-headless-shell';
 
-/**
- * A program that is there and answers. SIPp exits with 99 after `-v`, so its words count and its exit code does not.
- */
+/** Checks that a program exists and prints a version. The exit code is ignored, because SIPp exits with 99 after `-v`. */
 function probeProgram(name: string, versionFlag: string): Probe {
   const path = findExecutable(name);
   if (path === undefined) return { isOk: false, detail: 'not found in PATH' };
   const answer = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: answerMsMax, stdio: ['ignore', 'pipe', 'pipe'] });
   const line = `${answer.stdout}\n${answer.stderr}`.split('\n').find((each) => /\d+\.\d+/.test(each));
   if (answer.error !== undefined || line === undefined)
-    return { isOk: false, detail: `${path} is there, but does not answer ${versionFlag}` };
+    return { isOk: false, detail: `${path} exists, but prints no version for ${versionFlag}` };
   return { isOk: true, detail: line.trim() };
 }
 
 function probeFile(path: string): Probe {
-  return existsSync(path) ? { isOk: true, detail: path } : { isOk: false, detail: `${path} is not there` };
+  return existsSync(path) ? { isOk: true, detail: path } : { isOk: false, detail: `${path} does not exist` };
 }
 
 /** Not cached, because `doctor --install` probes again after installing. */
@@ -103,15 +98,12 @@ function probeRuntime(): Probe {
   return { isOk, detail: `Node ${process.version} on ${process.platform} ${process.arch}` };
 }
 
-/**
- * The store's native addon comes prebuilt in its package; a platform without a prebuilt one fails here, not at the
- * first run.
- */
+/** The store's native addon is prebuilt. An unsupported platform fails here instead of at the first run. */
 async function probeStoreAddon(): Promise<Probe> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-doctor-'));
   try {
     const complaint = await storeComplaint(folder);
-    return { isOk: complaint === undefined, detail: complaint ?? 'a database opens, keeps a value and closes' };
+    return { isOk: complaint === undefined, detail: complaint ?? 'a test database can be opened, written and closed' };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -119,10 +111,10 @@ async function probeStoreAddon(): Promise<Probe> {
 
 function probeOpenFiles(): Probe {
   const limit = openFilesMax();
-  if (limit === Number.POSITIVE_INFINITY) return { isOk: true, detail: 'no limit, or none that is known' };
+  if (limit === Number.POSITIVE_INFINITY) return { isOk: true, detail: 'no known limit' };
   const held = connectionsPerWorker(limit).toLocaleString('en');
-  const ports = `an address has ${portsPerAddress().toLocaleString('en')} ports towards one target`;
-  return { isOk: limit >= openFilesMin, detail: `${limit} open files a process: a worker holds ${held} connections; ${ports}` };
+  const ports = `each address has ${portsPerAddress().toLocaleString('en')} ports per target`;
+  return { isOk: limit >= openFilesMin, detail: `${limit} open files per process: a worker can hold ${held} connections; ${ports}` };
 }
 
 function probeMachine(): Probe {
@@ -135,7 +127,7 @@ function probeLoopback(): Promise<Probe> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error) => resolve({ isOk: false, detail: error.message }));
-    server.listen(0, '127.0.0.1', () => server.close(() => resolve({ isOk: true, detail: 'a port on 127.0.0.1 opens' })));
+    server.listen(0, '127.0.0.1', () => server.close(() => resolve({ isOk: true, detail: 'can listen on 127.0.0.1' })));
   });
 }
 
@@ -147,7 +139,7 @@ function probeRunFolder(): Probe {
     } finally {
       rmSync(folder, { recursive: true });
     }
-    return { isOk: true, detail: 'this folder takes run folders' };
+    return { isOk: true, detail: 'the current folder is writable' };
   } catch (error) {
     return { isOk: false, detail: error instanceof Error ? error.message : String(error) };
   }
@@ -163,7 +155,7 @@ export const parts: readonly Part[] = [
   {
     name: 'store',
     isRequired: true,
-    cost: 'no node can keep its log',
+    cost: 'nodes cannot store their log',
     remedy: 'npm ci, with install scripts allowed',
     probe: probeStoreAddon,
   },
@@ -171,7 +163,7 @@ export const parts: readonly Part[] = [
   {
     name: 'folder',
     isRequired: true,
-    cost: 'no run folder, and so no report, can be written',
+    cost: 'run folders and reports cannot be written',
     remedy: 'change to a writable folder',
     probe: probeRunFolder,
   },
@@ -179,37 +171,37 @@ export const parts: readonly Part[] = [
     name: 'clock',
     isRequired: false,
     cost: 'tickets look expired or not yet valid',
-    remedy: 'set the clock, run an NTP client',
+    remedy: 'set the clock and run an NTP client',
     probe: probeClock,
   },
   {
     name: 'open files',
     isRequired: false,
-    cost: 'a worker runs out of connections before it runs out of core',
+    cost: 'a worker runs out of connections before it saturates its core',
     remedy: `ulimit -n ${openFilesMin * 16}`,
     probe: probeOpenFiles,
   },
   {
     name: 'machine',
     isRequired: false,
-    cost: 'the generator shares a core with its load and taints its own results',
-    remedy: 'two cores and 512 MiB of free memory at least',
+    cost: 'the generator is short of CPU or memory, which taints its results',
+    remedy: 'use at least two cores and 512 MiB of free memory',
     probe: probeMachine,
   },
   {
     name: 'packets',
     isRequired: false,
-    cost: 'RTP and SIP over UDP go through node:dgram: about half as many packets a core, and no drop counts of the kernel',
-    remedy: 'Linux on a 64-bit machine, and npm ci with optional dependencies',
+    cost: 'RTP and SIP over UDP use node:dgram: about half the packet rate per core, and no kernel drop counters',
+    remedy: 'use 64-bit Linux, and run npm ci with optional dependencies',
     probe: () => ({
       isOk: linuxCalls() !== null,
-      detail: linuxCalls() === null ? 'one system call a packet' : 'sendmmsg and recvmmsg through koffi',
+      detail: linuxCalls() === null ? 'one system call per packet' : 'sendmmsg and recvmmsg through koffi',
     }),
   },
   {
     name: 'setpriv',
     isRequired: false,
-    cost: 'programs of a node ended by kill -9 live until they notice a closed pipe',
+    cost: 'after a node is killed with kill -9, its child processes run until they notice the closed pipe',
     debianPackage: 'util-linux',
     probe: probeParentDeathSignal,
   },
@@ -230,14 +222,14 @@ export const parts: readonly Part[] = [
   {
     name: 'nft',
     isRequired: false,
-    cost: 'a scout cannot break the network of this host, and the tests with packet loss made by the kernel are skipped',
+    cost: 'a scout cannot inject network faults on this host, and the tests with kernel packet loss are skipped',
     debianPackage: 'nftables',
     probe: () => probeProgram('nft', '--version'),
   },
   {
     name: 'tshark',
     isRequired: false,
-    cost: 'the tests that have calls judged by a foreign decoder are skipped',
+    cost: 'the tests that verify calls with an independent decoder are skipped',
     debianPackage: 'tshark',
     probe: () => probeProgram('tshark', '--version'),
   },
@@ -252,7 +244,7 @@ export const parts: readonly Part[] = [
     name: 'chromium-headless-shell',
     isRequired: false,
     isForTests: true,
-    cost: "the tests of the console's page take longer, in chromium, or are skipped where that is missing too",
+    cost: 'the console page tests use the slower chromium, or are skipped if that is missing too',
     debianPackage: 'chromium-headless-shell',
     probe: () => probeProgram('chromium-headless-shell', '--version'),
   },
@@ -300,7 +292,7 @@ export const parts: readonly Part[] = [
     name: 'ffmpeg',
     isRequired: false,
     isForTests: true,
-    cost: 'the tests of viewers against a real web server are skipped, and nobody judges the streams of the target',
+    cost: "the tests of viewers against a real web server are skipped, and the target's streams are not verified",
     debianPackage: 'ffmpeg',
     probe: () => probeProgram('ffmpeg', '-version'),
   },
@@ -324,7 +316,7 @@ export const parts: readonly Part[] = [
     name: 'baresip',
     isRequired: false,
     isForTests: true,
-    cost: 'the tests against telephones are skipped',
+    cost: 'the tests against softphones are skipped',
     debianPackage: 'baresip-core',
     probe: () => probeProgram('baresip', '-h'),
   },
@@ -332,7 +324,7 @@ export const parts: readonly Part[] = [
     name: 'linphone',
     isRequired: false,
     isForTests: true,
-    cost: 'the tests against telephones are skipped',
+    cost: 'the tests against softphones are skipped',
     debianPackage: 'linphone-cli',
     probe: () => probeFile('/usr/bin/linphone-daemon'),
   },
@@ -372,7 +364,7 @@ export const parts: readonly Part[] = [
     name: 'tc',
     isRequired: false,
     isForTests: true,
-    cost: 'the tests of faults that slow a network down are skipped',
+    cost: 'the tests of network delay faults are skipped',
     debianPackage: 'iproute2',
     probe: () => probeProgram('tc', '-V'),
   },
@@ -394,7 +386,7 @@ export const parts: readonly Part[] = [
   },
 ];
 
-/** Looks at every part, in the table's order. */
+/** Probes every component, in table order. */
 export async function examine(forTests = false): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const { probe, isForTests = false, ...part } of parts) if (forTests || !isForTests) findings.push({ ...part, ...(await probe()) });

@@ -1,5 +1,5 @@
-// `doctor --scout`: what a scout could measure and break on this host, as this user. The meters really run, for a moment;
-// each fault type says what it lacks for its example. Nothing is changed.
+// `doctor --scout`: checks which metrics and faults a scout would support on this host, as this user. It runs the
+// meters briefly and checks each fault type's prerequisites with its example. Nothing is changed.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { out, tell } from '../../adapters/terminal.ts';
@@ -14,24 +14,24 @@ import { hostLines, readHost } from './scout-host.ts';
 interface FaultFinding {
   readonly type: string;
   readonly summary: string;
-  /** Null without a file. */
+  /** Null if no scout.yaml was given. */
   readonly isAllowed: boolean | null;
   readonly lacks: string | null;
 }
 
-/** Some ticks of the kernel's clock. */
+/** Long enough for several kernel clock ticks. */
 const MEASURE_MS = 100;
 
-/** How the names of a meter's metrics begin, and why there may be none. */
+/** Each meter's name, the prefix of its metrics, and the reason why it may have none. */
 const METERS: readonly (readonly [name: string, start: string, without: string])[] = [
   ['processor', 'host_cpu', '/proc/stat cannot be read'],
   ['memory', 'host_memory', '/proc/meminfo cannot be read'],
   ['pressure', 'host_pressure', 'needs Linux 4.20, and on some hosts psi=1 at boot'],
-  ['disks', 'host_disk_busy', '/proc/diskstats has none in use'],
-  ['file systems', 'host_disk_used', 'none that is local and can be written'],
-  ['interfaces', 'host_net_in', 'none has had traffic yet'],
+  ['disks', 'host_disk_busy', '/proc/diskstats lists no disk in use'],
+  ['file systems', 'host_disk_used', 'no local, writable file system'],
+  ['interfaces', 'host_net_in', 'no interface has had traffic yet'],
   ['sockets', 'host_sockets', '/proc/net/sockstat cannot be read'],
-  ['container', 'host_cgroup', 'no cgroup around this process has a limit'],
+  ['container', 'host_cgroup', 'no cgroup of this process has a limit'],
 ];
 
 async function examineMeters(file: ScoutFile) {
@@ -63,7 +63,7 @@ async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Prom
 
 const row = (state: string, name: string, detail: string): void => tell(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
 
-/** Exit 1 when the file names a fault that this host cannot carry out. */
+/** Exits with 1 if the file allows a fault that this host cannot apply. */
 export async function doctorScout(path: string | undefined, isJson: boolean): Promise<void> {
   const host = readHost(path);
   if (!host.ok) return finishWithProblems(host.problems);
@@ -83,6 +83,6 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
     else row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
   }
   tell();
-  if (broken.length > 0) tell(`${path} allows what this host cannot do: ${broken.join(', ')}`);
-  else tell(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', and without what is missing above'}`);
+  if (broken.length > 0) tell(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
+  else tell(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', except for those missing above'}`);
 }

@@ -1,6 +1,6 @@
-// Detects load instances that end before the run begins, because the provider reclaimed them or they could not boot. If too
-// few remain, the run will never begin, and every further minute of the others is wasted. The providers are polled while
-// the swarm forms; one that does not respond is asked again.
+// Detects load instances that terminate before the run starts, because the provider reclaimed them or they failed to
+// boot. If too few remain, the run can never start, and keeping the others only costs money. The providers are polled
+// while the swarm forms, and a failed poll is retried.
 
 import type { Instance } from '../../../bootstrap/cloud.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
@@ -10,13 +10,13 @@ const LOOK_MS = 15_000;
 export interface EndedInit {
   readonly clouds: FleetComponents['clouds'];
   readonly record: FleetRecord;
-  /** Those that were launched. */
+  /** The instances that were launched. */
   readonly instances: readonly Instance[];
-  /** Whether the run can begin on the instances that remain. Default: it needs all. */
+  /** Whether the run can start on the remaining instances. By default it needs all. */
   readonly suffice?: (remaining: readonly Instance[]) => boolean;
 }
 
-/** A sentence for each region where instances have ended; null if none has, or if the others suffice. */
+/** Returns a message for each region with terminated instances, or null if there are none or the others suffice. */
 export async function endedMachines({ clouds, record, instances, suffice }: EndedInit): Promise<string | null> {
   const mine = new Set(instances.map(({ id }) => id));
   const lost = new Set<string>();
@@ -30,8 +30,8 @@ export async function endedMachines({ clouds, record, instances, suffice }: Ende
       for (const id of ended) lost.add(id);
       const reasons = await cloud.whyEnded?.(region, ended);
       const why = [...new Set(reasons?.ok ? reasons.value.values() : [])].join('; ');
-      const count = ended.length === 1 ? `machine ${ended[0]}` : `${ended.length} machines`;
-      return [`${name} ${region}: ${count} ended before the run began${why === '' ? '' : `: ${why}`}`];
+      const count = ended.length === 1 ? `instance ${ended[0]}` : `${ended.length} instances`;
+      return [`${name} ${region}: ${count} terminated before the run started${why === '' ? '' : `: ${why}`}`];
     }),
   );
   const found = sentences.flat();
@@ -41,11 +41,11 @@ export async function endedMachines({ clouds, record, instances, suffice }: Ende
 export interface WatchInit extends EndedInit {
   readonly sleep: FleetComponents['sleep'];
   readonly isForming: () => boolean;
-  /** Asked last, where `isForming` may be out of date: instances also end because their run is over. */
+  /** A final check for when `isForming` may be stale, because instances also terminate when their run has ended. */
   readonly confirm?: () => Promise<boolean>;
 }
 
-/** The first that is found; null when the run has begun, or come to its end, without any. */
+/** Resolves to the first message, or to null if the run starts or ends without one. */
 export async function watchEnds({ sleep, isForming, confirm, ...init }: WatchInit): Promise<string | null> {
   for (;;) {
     await sleep(LOOK_MS);

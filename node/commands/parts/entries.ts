@@ -1,17 +1,17 @@
-// Where the programs that a node starts are: child nodes and workers run what this process runs. From the sources that
-// is node/quilt-swarm.mjs and node/worker/worker.ts; from the bundle it is the bundle itself and the worker beside it
-// (tools/build.ts writes both into dist/). This module is inside the bundle, so its own address tells which it is.
+// Locates the entry points of the processes that a node starts, so that they run the same build. From the sources these
+// are node/quilt-swarm.mjs and the TypeScript entry files; in a build they are the files that tools/build.ts writes to
+// dist/. This module's own URL shows which case applies.
 
 import { fileURLToPath } from 'node:url';
 
 export interface EntryPaths {
-  /** Start with process.execPath and a verb. */
+  /** Run with process.execPath and a command. */
   node: string;
-  /** Fork it. */
+  /** Run with fork. */
   worker: string;
-  /** Of a fault on a scout's host. */
+  /** The watchdog of a fault on a scout's host. */
   watchdog: string;
-  /** Start it as a worker thread. */
+  /** Run as a worker thread. */
   statistics: string;
 }
 

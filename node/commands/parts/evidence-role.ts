@@ -1,13 +1,12 @@
-// Whether rented machines could write to the bucket of --artifacts, asked before any is rented. They begin with nothing
-// and get no key of ours, so that only a role of their vendor's lets them: without one their evidence would end with
-// them, after it was paid for.
+// Checks before a launch that cloud instances can write to the --artifacts bucket. They receive no keys, so they need
+// an IAM role; without one, their artifacts would be lost when they terminate.
 
 import type { Problem } from '../../base/errors.ts';
 import type { OpenClouds } from './clouds.ts';
 
 export interface EvidenceFlags {
   readonly artifacts?: string;
-  /** May bring credentials of its own. */
+  /** A custom image may contain its own credentials. */
   readonly image?: string;
 }
 
@@ -17,9 +16,9 @@ interface Place {
 }
 
 export interface MissingRoles {
-  /** Vendors whose machines could have a role. */
+  /** For providers that support a role, where none is configured. */
   readonly problems: readonly Problem[];
-  /** Vendors that have none for it: a run without their evidence may be what is wanted. */
+  /** For providers without such roles. The user may want to run without their artifacts. */
   readonly notes: readonly string[];
 }
 
@@ -29,7 +28,7 @@ export async function missingRoles(
   { artifacts, image }: EvidenceFlags,
 ): Promise<MissingRoles> {
   if (artifacts === undefined || !artifacts.startsWith('s3:') || image !== undefined) return { problems: [], notes: [] };
-  // Hosts that are there already may have what they need.
+  // Existing hosts may already have credentials.
   const rented = places.filter(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
   const unique = [...new Map(rented.map(({ cloud, region }) => [`${cloud}:${region}`, { cloud, region }])).values()];
   const found = await Promise.all(unique.map(async ({ cloud, region }) => (await clouds.cloudOf(cloud).checkRole?.(region)) ?? []));
@@ -38,7 +37,7 @@ export async function missingRoles(
     problems: [...new Map(found.flat().map((problem) => [problem.message, problem])).values()],
     notes: [...new Set(without)].map(
       (cloud) =>
-        `${cloud}: machines there have no role for ${artifacts}: their logs and captures end with them, the report does not need them`,
+        `${cloud}: instances have no role for ${artifacts}, so their logs and captures are lost when they terminate; the report is not affected`,
     ),
   };
 }

@@ -1,8 +1,6 @@
-// Simulator builds and data that an operator names with --with, beside what lies in the scenario's own folder: folders,
-// or what git has of one at a revision. A scenario uses them as ./extras/NAME/...; here they are put together in one
-// folder, for the checks before a run and for the nodes on this computer. On rented machines they come with the program
-// (bootstrap/program-bundle.ts), which has no bound of size but the disk's, and the scenario's own bundle leaves them
-// out.
+// Stages the simulator builds and data that --with names: folders, or git revisions of them. A scenario refers to them
+// as ./extras/NAME/.... They are collected in one folder for validation and for local nodes. Cloud instances get them
+// in the program bundle (bootstrap/program-bundle.ts), which has no size limit, so the scenario's bundle omits them.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,9 +10,9 @@ import { type BundleExtra, parseExtra, stageExtras } from '../../../bootstrap/pr
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 
 export interface Extras {
-  /** Holds one entry for each name; null = none were named. */
+  /** Folder with one entry per name, or null if there are no extras. */
   readonly folder: string | null;
-  /** As they lie in `folder`, for the program's bundle. */
+  /** The entries of `folder`, for the program bundle. */
   readonly parts: readonly BundleExtra[];
   close(): void;
 }
@@ -24,7 +22,7 @@ export const withOption = (): Option =>
     .argParser((text: string, all: readonly string[]) => [...all, text])
     .default([], '');
 
-/** Problems: QUILT_BUNDLE_EXTRA, QUILT_BUNDLE_PART, QUILT_BUNDLE_TOOL. */
+/** Fails with QUILT_BUNDLE_EXTRA, QUILT_BUNDLE_PART or QUILT_BUNDLE_TOOL. */
 export async function openExtras(texts: readonly string[]): Promise<Result<Extras>> {
   if (texts.length === 0) return ok({ folder: null, parts: [], close: () => {} });
   const parsed = texts.map(parseExtra);

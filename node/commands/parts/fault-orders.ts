@@ -1,5 +1,5 @@
-// From what a person asks for, in a terminal or in the console, to the order that breaks or heals. Everything that can be
-// known from the swarm's status is refused here, before anything is signed; what a host allows, only that host says.
+// Converts a break or heal request from the terminal or the console into an operator command. It validates everything
+// that the swarm's status shows before anything is signed. Each host checks its own allowlist.
 
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
@@ -18,7 +18,7 @@ import { cutOff, runIdOf } from './give-order.ts';
 
 export const makeOrderId = (): string => `h${randomBytes(6).toString('hex')}`;
 
-/** As a person would type the options. */
+/** Formats the type's example options as a user would type them. */
 export const exampleText = ({ example }: FaultType): string =>
   stringify(example, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
 
@@ -29,15 +29,23 @@ function orderOf(status: StatusView, fault: FaultOrder): Result<Order> {
 
 export function breakOrder(status: StatusView, id: string, wish: BreakWish, types: FaultRegistry): Result<Order> {
   if (status.phase !== 'running')
-    return fail({ code: 'QUILT_NOT_RUNNING', message: `the run is ${status.phase}`, hint: 'things are broken while the load runs' });
+    return fail({
+      code: 'QUILT_NOT_RUNNING',
+      message: `the run is ${status.phase}`,
+      hint: 'faults can be injected only while the load is running',
+    });
   if (status.silentMs !== undefined) return fail(cutOff(status.silentMs));
   if ((status.plays ?? []).filter(({ isByHand }) => isByHand).length >= FAULT_BOUNDS.faultsMax)
-    return fail({ code: 'QUILT_FAULT', message: `this run has had its ${FAULT_BOUNDS.faultsMax} faults by hand`, hint: 'start another' });
+    return fail({
+      code: 'QUILT_FAULT',
+      message: `this run has reached its limit of ${FAULT_BOUNDS.faultsMax} manual faults`,
+      hint: 'start a new run',
+    });
   const fault = faultOf(status, wish, types);
   return fault.ok ? orderOf(status, { do: 'break', id, fault: fault.value }) : fault;
 }
 
-/** A word that is both a fault of the scenario and a type means the type when anything is said beside it. */
+/** A name that is both a scenario fault and a fault type means the type if any option is given. */
 function faultOf(status: StatusView, wish: BreakWish, types: FaultRegistry): Result<string | Fault> {
   const { fault: word } = wish;
   const planned = (status.plays ?? []).filter(({ isByHand }) => !isByHand);
@@ -45,8 +53,8 @@ function faultOf(status: StatusView, wish: BreakWish, types: FaultRegistry): Res
   if (named !== undefined && (wish.options ?? wish.for ?? wish.where ?? wish.pick) === undefined) return ok(word);
   if (types.has(word)) return newFault(status, named === undefined ? word : `${word}-by-hand`, wish, types);
   if (named !== undefined) {
-    const hint = `for another length or place, name its type: ${named.type}`;
-    return fail({ code: 'QUILT_FAULT', message: `${word} is played as the scenario has it`, hint });
+    const hint = `for another duration or other hosts, use its type: ${named.type}`;
+    return fail({ code: 'QUILT_FAULT', message: `${word} can only be injected as the scenario defines it`, hint });
   }
   const near = nearest(word, [...planned.map(({ name }) => name), ...types.keys()]);
   const hint = near === null ? 'quilt-swarm break lists them' : `did you mean ${near}?`;
@@ -60,7 +68,7 @@ function optionsOf({ fault, options }: BreakWish): Result<unknown> {
   return source.value.problems.length === 0 ? ok(source.value.value) : fail(...source.value.problems);
 }
 
-/** There is no line to point at, and the keys of a scenario are flags here. */
+/** Rewrites a scenario problem for the command line, where there is no source position and keys are flags. */
 function asSentence({ key = '', message, ...problem }: Problem): Problem {
   const subject = /^(for|where|pick)\b/.test(key) ? `--${key}` : key;
   return { ...problem, message: `${subject}${/^(is|must|needs|has) /.test(message) ? '' : ':'} ${message}` };
@@ -79,11 +87,11 @@ function newFault({ board, nodes }: StatusView, name: string, wish: BreakWish, t
   const hint =
     able.length === 0 && actor === 'scout'
       ? 'start one on that host: quilt-swarm scout TICKET --allow scout.yaml'
-      : `of labels, ${suggestion('', [...known])}`;
+      : `for labels, ${suggestion('', [...known])}`;
   return fail({ code: 'QUILT_FAULT_NOBODY', message: `there is no ${whoText(fault.value, where)} in this run`, hint });
 }
 
-/** In any phase, and without a coordinator: putting things back is never held up. */
+/** Allowed in any phase and without a coordinator, so that healing is never blocked. */
 export function healOrder(status: StatusView, id: string, name: string | null): Result<Order> {
   const names = [...new Set(status.plays?.map((play) => play.name))];
   if (name === null || names.includes(name)) return orderOf(status, { do: 'heal', id, name });

@@ -1,5 +1,5 @@
-// The timetable as `validate` and `plan` print it: each fault by its earliest time, with where it happens, what it
-// touches, and the answers of the hosts that are known. No I/O.
+// Renders the fault schedule for `validate` and `plan`: each fault by its earliest time, with its hosts, the resources
+// that it affects, and whether the known hosts allow it.
 
 import { clean } from '../../base/clean-text.ts';
 import { formatDuration } from '../../base/duration.ts';
@@ -9,7 +9,7 @@ import { conditionText, labelsText, searchText, timetableText, whereText } from 
 import type { FaultPlan, FaultPlanRow, HostAnswer } from './fault-plan.ts';
 import { section } from './plan-view.ts';
 
-/** A range of ports has thousands. */
+/** A port range can have thousands of entries. */
 const TOUCHED_SHOWN = 8;
 
 function touchedText(one: string, many: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
@@ -39,7 +39,7 @@ function answerText({ file, refusal, doubt }: HostAnswer): string {
 function faultLines(row: FaultPlanRow): string[] {
   const { name, when, earliestMs, reach, search, hosts } = row;
   const below = [
-    `on ${whereText(row)}${reach === null ? '' : `; touches ${reachText(reach)}`}`,
+    `on ${whereText(row)}${reach === null ? '' : `; affects ${reachText(reach)}`}`,
     ...(search === null ? [] : [`search: ${searchText(search)}`]),
     ...hosts.map(answerText),
   ];
@@ -52,7 +52,7 @@ function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
   const awaited = [...(scoutsExpected > 0 ? [`${scoutsExpected}`] : []), ...(ofScouts.length > 0 ? ['those that the faults need'] : [])];
   const lines = awaited.length === 0 ? [] : [`the load waits for ${awaited.join(', and for ')}`];
   if (ofScouts.some(({ reach }) => (reach?.ports ?? reach?.peers) !== undefined))
-    lines.push('their own connections to the swarm are kept open');
+    lines.push("the scouts' own connections to the swarm stay open");
   if (ofScouts.some(({ hosts }) => hosts.length === 0)) lines.push('to see what a host allows, add --scout with its scout.yaml');
   return lines;
 }

@@ -1,6 +1,6 @@
-// What `validate` and `plan` know of faults before a run: what each would touch, and, of the hosts whose scout.yaml is at
-// hand, which are concerned and what they would answer. One file may stand for many hosts, so only what is certain is
-// a problem. What a host lacks for a fault, its scout says when the run forms.
+// Analyzes a scenario's faults for `validate` and `plan`: the resources that each affects, which of the given
+// scout.yaml files it applies to, and whether they allow it. One file may describe many hosts, so only certain failures
+// are problems. Missing prerequisites on a host are reported by its scout when the swarm forms.
 
 import { Option } from 'commander';
 import { keyText } from '../../../scenarios/problems.ts';
@@ -22,13 +22,13 @@ export interface KnownHost {
 export interface HostAnswer {
   readonly file: string;
   readonly refusal: string | null;
-  /** Why it may refuse all the same. */
+  /** The reason why the host might still reject the fault. */
   readonly doubt: string | null;
 }
 
 export interface FaultPlanRow extends PlannedFault {
   readonly earliestMs: number;
-  /** Null = it touches no host. */
+  /** Null if the fault affects no host. */
   readonly reach: Reach | null;
   readonly hosts: readonly HostAnswer[];
 }
@@ -53,12 +53,12 @@ export async function readHosts(paths: readonly string[]): Promise<Result<KnownH
   return problems.length === 0 ? ok(hosts) : fail(...problems);
 }
 
-/** A file that does not name its host may lie on any. */
+/** A file without a host label may be on any host. */
 const mayHave = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
 const isConcerned = (host: KnownHost, { actor, where }: Fault): boolean => actor === 'scout' && where.some((each) => mayHave(host, each));
 const isOnAll = ({ pick, where }: Fault): boolean => 'share' in pick && pick.share === 1 && where.every(({ host }) => host === undefined);
 
-/** Those that are known to last when this one begins. */
+/** Returns the faults that are known to be active when this one starts. */
 function besides(fault: PlannedFault, all: readonly PlannedFault[]): PlannedFault[] {
   if (fault.when.kind !== 'at') return [];
   const { atMs } = fault.when;
@@ -75,7 +75,7 @@ function rowOf(fault: PlannedFault, all: readonly PlannedFault[], hosts: readonl
   const answerOf = (host: KnownHost): HostAnswer => {
     const { atOnce } = host.file.allow;
     const others = besides(fault, all).filter((other) => isConcerned(host, other));
-    const crowded = `it comes during ${others.map(({ name }) => name).join(', ')}, and allow.atOnce is ${atOnce}`;
+    const crowded = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.atOnce is ${atOnce}`;
     const refusal = refusalOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? crowded : null);
     return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? crowded : null };
   };
@@ -88,16 +88,16 @@ function obstaclesOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] 
   const absent = row.where
     .filter((wanted) => !hosts.some((host) => mayHave(host, wanted)))
     .map((wanted): Problem => {
-      const hint = 'name its file with --scout too, or mend the labels';
+      const hint = "add that host's file with --scout, or fix the labels";
       return { code: 'QUILT_FAULT_NOBODY', message: `none of these scouts has ${labelsText(wanted)}`, hint };
     });
   const refusing = row.hosts.filter(({ refusal }) => refusal !== null);
-  // Hosts that refuse are picked last.
+  // Hosts that reject a fault are picked last.
   if (!isOnAll(row) && refusing.length < row.hosts.length) return absent;
   return [...absent, ...refusing.map(({ file, refusal }): Problem => ({ code: 'QUILT_FAULT_REFUSED', message: `${file}: ${refusal}` }))];
 }
 
-/** The problems are placed in the scenario's `text`. */
+/** The problems get source positions from the scenario's `text`. */
 export async function planFaults(
   timetable: Timetable,
   hosts: readonly KnownHost[],

@@ -1,6 +1,6 @@
-// What every verb shares at its end: problems shown as a person wants to read them (all of them, each with file, line,
-// key and what to do next) and the exit code. A verb never leaves the process itself: it sets the code, and main leaves
-// with it when the verb's promise is done.
+// Shared command plumbing: argument parsing, printing problems (each with file, line, key and hint), and the exit code.
+// A command never exits the process itself. It sets the code, and main exits with it when the command's promise
+// resolves.
 
 import { type Command, CommanderError, Help, InvalidArgumentError, type Option } from 'commander';
 import { renderProblems } from '../../../scenarios/problems.ts';
@@ -10,32 +10,32 @@ import { clean, withoutKeys } from '../../base/clean-text.ts';
 import { EXIT, type ExitName, type Problem } from '../../base/errors.ts';
 import { type ListenAddress, parseListenAddress } from '../../base/host-port.ts';
 
-/** The process leaves with this code once its command is done. */
+/** Sets the code with which the process exits once its command is done. */
 export function finish(exit: ExitName): void {
   process.exitCode = EXIT[exit];
 }
 
-/** Shows every problem at once; the command ends with `exit`. */
+/** Prints all problems and sets the exit code. */
 export function finishWithProblems(problems: readonly Problem[], exit: ExitName = 'badConfiguration'): void {
   errLines(withoutKeys(renderProblems(problems, isTty() && !isColorForbidden())));
   finish(exit);
 }
 
-/** What is empty unless it is given needs no word for it. */
+/** Omits the default from the help text if it is an empty list or map. */
 function optionDescription(option: Option): string {
   const { defaultValue: value } = option;
   const isEmpty = typeof value === 'object' && value !== null && Object.keys(value).length === 0;
   return isEmpty ? option.description : new Help().optionDescription(option);
 }
 
-/** Commander repeats what was typed, which may be a ticket, or have been pasted from anywhere with its line breaks. */
+/** Sanitizes Commander's errors, which echo the input. The input may be a ticket, or pasted text with line breaks. */
 export const complaintWriter = (argv: readonly string[]) => (text: string) => {
   const typed = argv.flatMap((word) => [word, word.slice(word.indexOf('=') + 1)]).filter((word) => clean(word) !== word);
   const lines = typed.reduce((told, word) => told.replaceAll(word, clean(word)), text.trimEnd()).split('\n');
   errLines(withoutKeys(lines.map(clean).join('\n')));
 };
 
-/** What other tools call the flags of a run. */
+/** Flag names of other load testing tools, and their equivalents here. */
 const HABITS: Readonly<Record<string, string>> = {
   '--vus': '--users',
   '--virtual-users': '--users',
@@ -54,14 +54,14 @@ const HABITS: Readonly<Record<string, string>> = {
   '-r': '--rate',
 };
 
-/** The known flag that was meant by one that commander refused; it has its own suggestion for those that are near. */
+/** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
 export function meantFlag(complaint: string, known: readonly (string | undefined)[]): string | null {
   const [, flag = ''] = /^error: unknown option '(-[\w-]+)/.exec(complaint) ?? [];
   const meant = HABITS[flag] ?? `-${flag}`;
   return flag !== '' && known.includes(meant) ? meant : null;
 }
 
-/** Parses and runs one verb. Commander prints its own complaints, with a suggestion for a mistyped flag. */
+/** Parses and runs one command. Commander prints usage errors, with a suggestion for a mistyped flag. */
 export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
   command.exitOverride().showHelpAfterError(`(see quilt-swarm ${command.name()} --help)`);
   const write = complaintWriter(argv);
@@ -88,7 +88,7 @@ export async function runCommand(command: Command, argv: readonly string[]): Pro
 /** Lists the options under their own heading in --help. */
 export const underHeading = (heading: string, options: readonly Option[]): Option[] => options.map((option) => option.helpGroup(heading));
 
-/** Argument parsers for commander's options. */
+/** Returns a Commander argument parser for an integer in a range. */
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
@@ -103,7 +103,7 @@ export function wholePercent(min: number, max: number): (text: string) => number
   return (text) => wholeNumber(min, max)(text.replace(/(?<=\d)\s*%$/, ''));
 }
 
-/** HOST:PORT, or a port on loopback. */
+/** Parses HOST:PORT, or a port on loopback. */
 export function listenArgument(text: string): ListenAddress {
   const address = parseListenAddress(text);
   if (address !== null) return address;

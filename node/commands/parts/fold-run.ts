@@ -1,5 +1,5 @@
-// The fold of a run folder by the shortest way: from a checkpoint and the windows behind it where there is one that fits,
-// else from all windows. Both come to the same. A long way is told on stderr, and leaves a checkpoint for the next time.
+// Aggregates the windows of a run folder, resuming from a checkpoint if a valid one exists. The result is the same
+// either way. A long aggregation reports its progress on stderr and writes a checkpoint for the next time.
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,15 +19,15 @@ import { foldWindows } from './fold-windows.ts';
 import { programVersion } from './program-version.ts';
 
 export interface FoldOptions {
-  /** Beside the metric sources that read windows. */
+  /** In addition to the metric sources that read windows. */
   readonly watchers?: readonly Watcher[];
-  /** Is told the windows that are read now, and not those of a checkpoint. */
+  /** Called for each window that is read, but not for those in a checkpoint. */
   readonly onWindow?: OnWindow;
-  /** No checkpoint is read. */
+  /** Ignores checkpoints. */
   readonly raw?: boolean | undefined;
-  /** Folding so many leaves a checkpoint. */
+  /** Minimum number of newly aggregated windows for which a checkpoint is written. */
   readonly windowsMin?: number;
-  /** The fold of windows that are not in the folder. */
+  /** The aggregation of windows that are not in the folder. */
   readonly before?: RunFold | undefined;
 }
 
@@ -40,7 +40,7 @@ const PROGRESS_MS = 10_000;
 
 const watchersOf = async ({ watchers = [] }: FoldOptions): Promise<Watcher[]> => [...(await loadWindowSources()), ...watchers];
 
-/** A run that nobody judged is reported without places, although its coordinator knew them. */
+/** A run without a recorded verdict is reported without regions, even though its coordinator had them. */
 function forgetPlaces({ aggregate: { places, timeline }, premises }: RunFold): void {
   places.clear();
   premises.placeByNode.clear();
@@ -67,7 +67,7 @@ function usedOrTold<T>(name: string, result: Result<T>): T | undefined {
   return undefined;
 }
 
-/** Of a checkpoint that came from a run's store, without its windows. */
+/** Resumes from a checkpoint that was fetched from a run's artifact store without its windows. */
 export async function resumeFetched(path: string, terms: FoldTerms, options: FoldOptions): Promise<RunFold | undefined> {
   const read = readCheckpoint(path, programVersion());
   return usedOrTold(RUN_FILES.checkpoint, read.ok ? resume(read.value.fold, terms, await watchersOf(options), true) : read);
@@ -79,11 +79,11 @@ function startIn(folder: string, sizeBytes: number, terms: FoldTerms, watchers: 
     if (!read.ok) return read;
     const { fold, coveredBytes, fingerprint } = read.value;
     if (coveredBytes > sizeBytes || fingerprintOf(join(folder, RUN_FILES.windows), coveredBytes) !== fingerprint)
-      return unusable(`it was made of another ${RUN_FILES.windows}`);
+      return unusable(`it was built from a different ${RUN_FILES.windows}`);
     const resumed = resume(fold, terms, watchers, coveredBytes < sizeBytes);
     return resumed.ok ? ok({ fold: resumed.value, fromByte: coveredBytes }) : resumed;
   };
-  // Where there are both, the local one is the later.
+  // If both exist, the local checkpoint is the newer one.
   for (const path of [RUN_FILES.localCheckpoint, RUN_FILES.checkpoint].map((name) => join(folder, name))) {
     const start = existsSync(path) ? usedOrTold(path, startAt(path)) : undefined;
     if (start !== undefined) return start;
@@ -99,11 +99,11 @@ function progressTeller(bytes: number): (doneBytes: number) => void {
     if (spentMs < dueMs) return;
     dueMs = spentMs + Math.max(PROGRESS_MS, spentMs / 4);
     const leftS = Math.ceil((spentMs / 1000) * (bytes / doneBytes - 1));
-    err(`reading windows: ${formatBytes(doneBytes)} of ${formatBytes(bytes)}, about ${formatDuration(leftS * 1000)} more`);
+    err(`reading windows: ${formatBytes(doneBytes)} of ${formatBytes(bytes)}, about ${formatDuration(leftS * 1000)} left`);
   };
 }
 
-/** `copies`: further files of windows. No checkpoint holds them. */
+/** `copies` lists further window files, which checkpoints never include. */
 export async function foldRun(folder: string, terms: FoldTerms, options: FoldOptions, copies: readonly string[] = []): Promise<RunFold> {
   const { raw, before, windowsMin = CHECKPOINT_WINDOWS_MIN } = options;
   const watchers = await watchersOf(options);
@@ -121,7 +121,7 @@ export async function foldRun(folder: string, terms: FoldTerms, options: FoldOpt
   if (fold.windows - windowsBefore >= windowsMin) {
     const checkpoint = { fold: keptOf(fold), coveredBytes: toByte, fingerprint: fingerprintOf(path, toByte) };
     await writeCheckpoint(join(folder, RUN_FILES.localCheckpoint), programVersion(), checkpoint).catch((error: Error) =>
-      err(`no checkpoint is left for the next time: ${error.message}`),
+      err(`cannot write a checkpoint: ${error.message}`),
     );
   }
   for (const copy of copies) foldWindows(fold, { path: copy, terms, onWindow, isCopy: true });

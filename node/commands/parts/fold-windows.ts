@@ -1,6 +1,6 @@
-// Folds the windows of a run folder, and decides which of them are of this run: windows do not name theirs. Those of a
-// node that the run does not know, and those with load at a time when it had none, wait for a second reading, when the
-// rest is known. A sound folder comes to exactly what its coordinator had; whatever is odd is noted for the report.
+// Aggregates a file of windows, and decides which of them belong to this run, because windows carry no run ID. Windows
+// from unknown nodes, or with load at a time when the run had none, are deferred to a second pass. An intact folder
+// yields exactly the coordinator's result, and anomalies are recorded for the report.
 
 import { absorb, hasWindow } from '../../report/aggregate.ts';
 import { createFlaws, type Flaws } from '../../report/analysis/missing.ts';
@@ -14,11 +14,14 @@ export interface FoldInit extends Omit<ReadOptions, 'onDamage'> {
   readonly path: string;
   readonly terms: FoldTerms;
   readonly onWindow: OnWindow;
-  /** Most of its windows are folded already, and are no repeats. */
+  /** Most windows in this file are already aggregated, and do not count as duplicates. */
   readonly isCopy?: boolean;
 }
 
-/** Seconds written to before the timeline is packed: a file in another order than that of time would open all of it. */
+/**
+ * Maximum number of open seconds before the timeline is compressed. A file that is not in time order would otherwise
+ * decompress all of it.
+ */
 const OPEN_SECONDS_MAX = 64;
 
 function groupsIn(init: FoldInit, flaws: Flaws, isWanted: (node: string, number: number) => boolean): Iterable<DecodedWindow[]> {
@@ -60,7 +63,7 @@ export function foldWindows(fold: RunFold, init: FoldInit): void {
   const isNew = (node: string, number: number): boolean => !init.isCopy || !hasWindow(aggregate, node, number);
 
   const waiting = new Set<string>();
-  // A node that came too late for the roster is a stranger too, but it never has load that counts.
+  // A node that joined too late for the roster is also unknown, but it never has load that counts.
   let hasOtherRun = false;
   for (const group of groupsIn(init, flaws, isNew)) {
     if (group.some(isDoubtful)) for (const { node } of group) waiting.add(node);

@@ -1,5 +1,5 @@
-// After an order to break or heal: asks the swarm until its hosts have answered, and says each answer once. A node that
-// does not answer is asked again, because the fault may have taken the coordinator; every wait ends by itself.
+// Polls the swarm after a break or heal command until the hosts have responded, and prints each result once. A failed
+// poll is retried, because the fault may have taken down the coordinator. Every wait has a timeout.
 
 import { Option } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
@@ -11,7 +11,7 @@ import { askFor, type ControlTarget } from './control-client.ts';
 import { deedLines } from './play-view.ts';
 
 const ASK_MS = 250;
-/** For an election, the cue, and a service that takes its time to stop or start. */
+/** Allows for an election, the dispatch, and a service that is slow to stop or start. */
 const ANSWER_MS_MAX = 60_000;
 /** Longer than an election. */
 const SILENT_MS_MAX = 10_000;
@@ -21,13 +21,13 @@ export const runOption = (): Option => new Option('--run <where>', 'run folder, 
 export interface Following {
   readonly ids: readonly string[];
   readonly isOver: (play: Play) => boolean;
-  /** How much longer than an answer it may take, once these plays are known. */
+  /** Extra time to wait, once these injections are known. */
   readonly moreMs?: (plays: readonly Play[]) => number;
-  /** That it is applied is no news. */
+  /** Suppresses the 'applied' state, which is not news when healing. */
   readonly isHealing?: boolean;
 }
 
-/** The plays as they were last seen; `unknown` says why they were not seen to the end, or is null. */
+/** Returns the last known state of the injections. `unknown` is the reason why their outcome is unknown, or null. */
 export async function followPlays(target: ControlTarget, following: Following): Promise<{ plays: Play[]; unknown: string | null }> {
   const { ids, isOver, moreMs, isHealing = false } = following;
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -50,9 +50,9 @@ export async function followPlays(target: ControlTarget, following: Following): 
       plays = (status.value.plays ?? []).filter(({ id }) => ids.includes(id));
       for (const play of plays) sayNews(play);
       if (plays.length === ids.length && plays.every(isOver)) return { plays, unknown: null };
-      if (status.value.phase === 'sealed') return { plays, unknown: 'the run ended before all hosts had answered' };
-    } else if (monotonicNowMs() - heardMs > SILENT_MS_MAX) return { plays, unknown: 'the swarm does not answer any more' };
+      if (status.value.phase === 'sealed') return { plays, unknown: 'the run ended before all hosts had responded' };
+    } else if (monotonicNowMs() - heardMs > SILENT_MS_MAX) return { plays, unknown: 'the swarm stopped responding' };
     await wait(clock, ASK_MS);
   }
-  return { plays, unknown: 'not all hosts have answered in time' };
+  return { plays, unknown: 'not all hosts responded in time' };
 }

@@ -1,18 +1,18 @@
-// Machines that could not run the program that they get from here: it is this computer's own, for its system and its
-// processors. They would be paid for until nobody waits for them any longer, so `launch` refuses them, and `plan`, which
-// may be asked on another computer than the launch, says it.
+// Detects instance types that cannot run the program bundle, which is built for this computer's operating system and
+// CPU architecture. Such instances would be billed until the join timeout, so `launch` rejects them. `plan` only warns,
+// because it may run on a different computer.
 
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import type { Problem } from '../../base/errors.ts';
 import { loadCloudType } from '../../runtime/cloud-registry.ts';
 
-/** As Node names them. */
+/** Values as in Node's `process`. */
 export interface ThisComputer {
   readonly platform: string;
   readonly arch: string;
 }
 
-/** As vendors name what Node calls x64. */
+/** Providers say amd64 for Node's x64. */
 const vendorsName = (arch: string): string => (arch === 'x64' ? 'amd64' : arch);
 
 const otherSystem = (platform: string): Problem => ({
@@ -22,8 +22,8 @@ const otherSystem = (platform: string): Problem => ({
 });
 const otherProcessor = (cloud: string, type: string, theirs: string, here: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
-  message: `${cloud} ${type} has ${theirs} processors, and the program that machines get from here is for ${here}`,
-  hint: `name ${here} machines, or launch from an ${theirs} computer`,
+  message: `${cloud} ${type} has ${theirs} CPUs, but the program from this computer is for ${here}`,
+  hint: `use ${here} instances, or launch from an ${theirs} computer`,
 });
 
 export async function foreignMachines(

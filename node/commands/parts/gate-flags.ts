@@ -1,5 +1,5 @@
-// The flags that hold a run against another, the same for `compare`, `run`, `seed` and `launch`. What they do is in
-// gate.ts, which a run without them never loads.
+// The regression gate flags of `compare`, `run`, `seed` and `launch`. They are implemented in gate.ts, which is loaded
+// only if they are used.
 
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExitName } from '../../base/errors.ts';
@@ -18,13 +18,13 @@ export interface RunGateFlags extends GateFlags {
   readonly variable: Readonly<Record<string, string>>;
 }
 
-/** Tells how the run in `folder` compares, and what becomes of its exit. */
+/** Prints the comparison for the run in `folder`, and returns the resulting exit status. */
 export type RunGate = (exit: ExitName, folder: string) => Promise<ExitName>;
 
-/** 10 % as a share. */
+/** Parses a percentage into a fraction. */
 function percentArgument(text: string): number {
   const [, number = '', sign = ''] = /^\s*\+?(\d+(?:\.\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
-  // 0.1 may be a tenth to who writes it.
+  // A bare 0.1 is ambiguous: it could mean 10% or 0.1%.
   if (number === '' || (sign === '' && Number(number) > 0 && Number(number) < 1))
     throw new InvalidArgumentError('Expected a percentage such as 10%.');
   return Number(number) / 100;

@@ -1,4 +1,5 @@
-// Holds runs against a first one, with the budgets that the flags name: for `compare`, and at the end of a run with --baseline.
+// The regression gate: compares runs with a reference run and evaluates the budgets from the flags. It is used by
+// `compare`, and after a run with --baseline.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { renderVerdicts } from '../../../tools/scoreboard/comparison.ts';
@@ -17,7 +18,7 @@ import { finishWithProblems } from './finish.ts';
 import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
 import { wantsColor } from './live-board.ts';
 
-/** A budget itself has a sign of comparison; what has none is a file of them. */
+/** A value with a comparison operator is a budget. Otherwise it may name a file of budgets. */
 function readBudgets(given: string): Result<readonly Budget[]> {
   if (/[<>]/.test(given) || !existsSync(given) || !statSync(given).isFile()) {
     const budget = parseBudget(given);
@@ -41,7 +42,7 @@ export function readAllowance({ budget = [], maxWorse }: GateFlags): Result<Allo
   return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
 }
 
-/** `base` comes without its secrets; the others lose theirs here, and so do budgets that name their requests. */
+/** `base` is already redacted. The other runs are redacted here, as are budgets that name their requests. */
 export async function judgeRuns(
   base: ComparedRun,
   others: readonly ComparedRun[],
@@ -70,7 +71,7 @@ export async function judgeRuns(
   return ok(judged);
 }
 
-/** Before the run, so that a wrong name or budget costs none. A run that fails by itself keeps its own exit code. */
+/** Validates the baseline and budgets before the run, so that a mistake does not waste one. A run that fails anyway keeps its exit code. */
 export async function openRunGate(scenario: string, flags: RunGateFlags): Promise<Result<RunGate>> {
   const { baseline } = flags;
   if (baseline === undefined)

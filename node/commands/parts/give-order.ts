@@ -1,5 +1,5 @@
-// How verbs that steer reach a run: find a node, learn the run's id from it, sign with the operator's key, hand the
-// order over. The key lies beside the run that was started here; for a run elsewhere it is named with --key.
+// Sends an operator command to a run: finds a node, gets the run ID from it, signs the command with the operator's key
+// and submits it. The key is in the folder of a local run; for a remote run it is given with --key.
 
 import { Option } from 'commander';
 import { loadIdentity } from '../../adapters/identity.ts';
@@ -34,11 +34,11 @@ export async function sendOrder(
 
 const NO_KEY = fail({
   code: 'QUILT_KEY_MISSING',
-  message: "an order needs the operator's key, and a ticket does not hold it",
-  hint: 'name it with --key; seed and run keep it as operator.key in their folder',
+  message: 'this command needs the operator key, which a ticket does not contain',
+  hint: 'specify it with --key; seed and run store it as operator.key in their folder',
 });
 
-/** Answers what the swarm was doing when the order was taken. */
+/** Returns the swarm's status at the time when the command was accepted. */
 export async function giveOrder(
   where: string | undefined,
   keyPath: string | undefined,
@@ -53,17 +53,18 @@ export async function giveOrder(
   }
 }
 
-/** What a node says that was asked while it heard nobody (StatusView.silentMs). */
-export const silenceText = (silentMs: number): string => `this node has heard no coordinator for ${Math.round(silentMs / 1000)} s`;
+/** Describes a node that has lost contact with the coordinator (StatusView.silentMs). */
+export const silenceText = (silentMs: number): string =>
+  `this node has had no contact with a coordinator for ${Math.round(silentMs / 1000)} s`;
 
-/** Taken now, it would reach the others late, and all at once what was to come gently. */
+/** The command would reach the other nodes late, and a gradual change would take effect abruptly. */
 export const cutOff = (silentMs: number): Problem => ({
   code: 'QUILT_NO_COORDINATOR',
-  message: `${silenceText(silentMs)}, so nobody would carry this out now`,
-  hint: 'try again when quilt-swarm status names one, or ask another node',
+  message: `${silenceText(silentMs)}, so the command cannot be executed now`,
+  hint: 'try again when quilt-swarm status shows a coordinator, or use another node',
 });
 
-/** The run that an order is for; orders name it, so that none is good for another run. */
+/** Returns the current run ID. Commands include it, so that they cannot be replayed against another run. */
 export function runIdOf(status: StatusView): Result<string> {
   if (status.runId !== null) return { ok: true, value: status.runId };
   return fail({ code: 'QUILT_NO_RUN', message: 'the swarm has no run yet', hint: 'wait until it has formed: quilt-swarm status' });

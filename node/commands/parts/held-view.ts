@@ -1,6 +1,5 @@
-// What `quilt-swarm plan` says of connections that endpoints hold all the time: how many workers it takes to hold them, as
-// a process has only so many open files, and whether the ports towards each target suffice. Small runs need neither, and
-// hear nothing of it.
+// The section of `quilt-swarm plan` on persistent connections: the workers needed under the open file limit, and
+// whether there are enough ephemeral ports for each target. It is omitted for small runs.
 
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
 import type { NodeId } from '../../core/messages.ts';
@@ -9,24 +8,24 @@ import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { addressesToward, isLoopback, portsPerAddress } from '../../websocket/source-addresses.ts';
 
-/** Fewer fit into one worker and one address everywhere. */
+/** Fewer connections fit into one worker and one address on any system. */
 const WORTH_SAYING = 500;
 
 export interface HeldPorts {
   readonly target: string;
-  /** On one machine. */
+  /** Ports needed on one machine. */
   readonly needed: number;
-  /** Infinity (null in JSON): as many as are wanted. */
+  /** Ports available. Infinity (null in JSON) means unlimited. */
   readonly there: number;
   readonly addresses: number;
-  /** More addresses would be used. */
+  /** Whether the connections can use additional source addresses. */
   readonly isSpread: boolean;
 }
 
 export interface HeldPlan {
   readonly connections: number;
   readonly openFilesMax: number;
-  /** Of the node that needs most. */
+  /** Workers on the node that needs the most. */
   readonly workers: number;
   readonly ports: readonly HeldPorts[];
 }
@@ -35,15 +34,15 @@ export interface HeldInit {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly owners: readonly (NodeId | null)[];
-  /** All nodes are on this machine and share its ports; else each has one address, as rented machines have. */
+  /** True if all nodes share this machine's ports. Otherwise each has one address, as cloud instances do. */
   readonly isHere: boolean;
   readonly openFilesMax: number;
 }
 
-/** Null when there is nothing worth saying. */
+/** Returns null if there are too few connections to matter. */
 export async function heldPlan({ scenario, plan, owners, isHere, openFilesMax }: HeldInit): Promise<HeldPlan | null> {
   const nodes = [...new Set(owners)].filter((node) => node !== null);
-  // What found no place is shared out: it is not one more node's.
+  // Unplaced shards are spread over the nodes instead of counting as an extra node.
   const held = plan.shards.map((shard) => ({
     shard,
     node: owners[shard.id] ?? nodes[shard.id % nodes.length],
@@ -89,7 +88,7 @@ function towardsOf({ groups }: ValidScenario, held: readonly { readonly shard: S
       found.set(key, towards);
     }
   }
-  // The usual address is one of all: what is bound to it takes ports from those who could go elsewhere.
+  // The default address is one of the source addresses, so connections bound to it use up ports of the spread ones.
   for (const towards of found.values()) if (towards.isSpread) towards.count += found.get(`${towards.target} false`)?.count ?? 0;
   return found;
 }
@@ -101,7 +100,7 @@ async function portsFor({ target, isSpread, count }: Towards, isHere: boolean): 
   if (isSpread && host !== '::1' && (host === 'localhost' || isLoopback(host)))
     return { target, isSpread, needed: count, there: Number.POSITIVE_INFINITY, addresses: 1 };
   if (!isSpread || !isHere) return { target, isSpread, needed: count, there: each, addresses: 1 };
-  // Without a route, or with a name that nobody knows, the run will say so.
+  // If there is no route or the name does not resolve, the run reports it.
   const addresses = await addressesToward(host, Number(target.slice(target.lastIndexOf(':') + 1))).then(
     ({ length }) => length,
     () => 1,
@@ -114,16 +113,16 @@ const words = (count: number): string => count.toLocaleString('en');
 export function heldLines({ connections, openFilesMax, workers, ports }: HeldPlan): string[] {
   const each =
     openFilesMax === Number.POSITIVE_INFINITY ? '' : `, ${words(connectionsPerWorker(openFilesMax))} each (ulimit -n ${openFilesMax})`;
-  const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or take more nodes';
-  const byWorkers = `${words(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} of a node${each}`;
+  const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or use more nodes';
+  const byWorkers = `${words(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
   const lines = [`connections ${words(connections)} held at the peak, by ${byWorkers}${enough}`];
   for (const { target, needed, there, addresses, isSpread } of ports) {
     const from = addresses === 1 ? 'one address' : `${addresses} addresses`;
     const remedy = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';
-    const enough = there >= needed ? '' : `: NOT ENOUGH, ${remedy} or take more machines`;
-    const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${words(there)} of ${from}`;
+    const enough = there >= needed ? '' : `: NOT ENOUGH, ${remedy} or use more machines`;
+    const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${words(there)} on ${from}`;
     const isSum = isSpread && ports.some((other) => other.target === target && !other.isSpread);
-    lines.push(`ports       ${words(needed)} needed${isSum ? ' with the listeners' : ''} towards ${target}, ${has}${enough}`);
+    lines.push(`ports       ${words(needed)} needed${isSum ? ' with the listeners' : ''} to ${target}, ${has}${enough}`);
   }
   return lines;
 }

@@ -1,5 +1,5 @@
-// Ctrl-C while machines are asked for, before there is a run that could be stopped: once ends what was launched, which
-// takes as long as the vendors do, and who says it three times does not wait for that.
+// Handles Ctrl-C while instances are being launched and no run exists yet. The first interrupt starts a rollback, which
+// takes as long as the providers need. The third exits without waiting for it.
 
 import type { FleetComponents } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -7,11 +7,11 @@ import { createPatience } from './machines-end.ts';
 import { onSignals } from './signals.ts';
 
 export interface HeldLaunch {
-  /** Aborts at the first. */
+  /** Aborts at the first interrupt. */
   readonly signal: AbortSignal;
-  /** Resolves when nobody waits any longer. */
+  /** Resolves when the launcher stops waiting for the rollback. */
   readonly isLeft: Promise<null>;
-  /** From now on signals are somebody else's. */
+  /** Stops handling signals, so that the run can take over. */
   isOver(): void;
 }
 
@@ -23,8 +23,8 @@ export function holdLaunch(sleep: FleetComponents['sleep']): HeldLaunch {
   onSignals(() => {
     if (!isLaunching) return;
     interrupts += 1;
-    if (interrupts === 1) err('interrupted: what was launched is ended again');
-    else err(interrupts === 2 ? 'still ending it; once more leaves' : 'leaving');
+    if (interrupts === 1) err('interrupted: terminating the launched instances');
+    else err(interrupts === 2 ? 'still terminating; interrupt again to exit' : 'leaving');
     interrupt.abort();
     patience.begin();
     if (interrupts > 2) patience.lose();

@@ -1,6 +1,5 @@
-// Faults on this host, put together for the verbs scout, heal and doctor. The journal is in one place for all of a user's
-// scouts and outlasts a reboot, so that `quilt-swarm heal` finds it without being told. Fault types are loaded when the
-// first fault is asked about.
+// Assembles fault execution on this host for `scout`, `heal` and `doctor`. All of a user's scouts share one journal,
+// which survives a reboot, so `quilt-swarm heal` finds it without configuration. Fault types are loaded on first use.
 
 import { join, resolve } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -16,7 +15,7 @@ import { hostOf } from '../../scout/machine.ts';
 import { stateFolder } from './state-folder.ts';
 import { thisMachine } from './this-machine.ts';
 
-/** Root's does not depend on a home: a service has none, and sudo may keep another's. */
+/** Root's journal does not depend on a home folder, because a service has none and sudo may keep another user's. */
 export function journalFolder(): string {
   const state = process.geteuid?.() === 0 ? null : stateFolder();
   return environmentVariable('QUILT_JOURNAL') ?? join(state ?? '/var/lib/quilt-swarm', 'faults');
@@ -25,11 +24,11 @@ export function journalFolder(): string {
 export const openHostHands = (file: ScoutFile, folder = journalFolder()): Hands =>
   openHands({ file, journal: new Journal(resolve(folder)), machine: thisMachine(), loadTypes: loadFaultTypes });
 
-/** Also ends the faults that are being played. */
+/** Also reverts faults that are still active. */
 export const healHost = (folder = journalFolder()): Promise<Result<Leftover[]>> =>
   healLeftovers(new Journal(resolve(folder)), thisMachine(), 'all');
 
-/** Only what has lost its watchdog or its scout. */
+/** Reverts only faults that have lost their watchdog or scout. */
 export const healHostLeftovers = (folder = journalFolder()): Promise<Result<Leftover[]>> =>
   healLeftovers(new Journal(resolve(folder)), thisMachine(), 'orphans');
 

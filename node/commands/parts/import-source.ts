@@ -1,5 +1,5 @@
-// What `new --from` reads: a file with the tables beside it, or standard input. Recordings are large, so their limit is
-// what a text may be in JavaScript, and not what a scenario may be.
+// Reads the input of `new --from`: a file with the CSV files next to it, or standard input. Recordings are large, so
+// the size limit is based on JavaScript's string limit instead of the scenario limit.
 
 import { readdirSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
@@ -12,15 +12,15 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 export const STANDARD_INPUT = '-';
 
 const SOURCE_BYTES_MAX = 256 * 1024 * 1024;
-/** Of tables that may belong to the source, the beginning tells whether they do. */
+/** Limits for CSV files next to the source. Their beginning shows whether they belong to it. */
 const TABLES_MAX = 50;
 const TABLE_BYTES_MAX = 16 * 1024 * 1024;
 const TABLE_LENGTH = 2000;
 
 const TO_PASTE = 'to paste a curl command: quilt-swarm new --from -';
-const HINTS: Readonly<Record<string, string>> = { QUILT_FILE_TOO_LARGE: 'record less of it, or save it without the contents of answers' };
+const HINTS: Readonly<Record<string, string>> = { QUILT_FILE_TOO_LARGE: 'make a shorter recording, or save it without response bodies' };
 
-/** `file`: where the scenario will be. */
+/** `file` is the path of the scenario to be written. */
 export async function readImportSource(from: string, file: string): Promise<Result<ImportSource>> {
   const bytes = from === STANDARD_INPUT ? await readStandardInput() : await readFileOrPipe(from, SOURCE_BYTES_MAX);
   if (!bytes.ok) return fail(...bytes.problems.map((problem) => ({ ...problem, hint: HINTS[problem.code] ?? TO_PASTE })));
@@ -33,19 +33,19 @@ export async function readImportSource(from: string, file: string): Promise<Resu
 }
 
 async function readStandardInput(): Promise<Result<Uint8Array>> {
-  if (process.stdin.isTTY) err('paste it here, then press Ctrl-D on a line of its own (Windows: Ctrl-Z and Enter)');
+  if (process.stdin.isTTY) err('paste it here, then press Ctrl-D on an empty line (Windows: Ctrl-Z and Enter)');
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
     chunks.push(chunk);
     size += chunk.length;
     if (size > SOURCE_BYTES_MAX)
-      return fail({ code: 'QUILT_FILE_TOO_LARGE', message: 'standard input is larger than 256 MiB', hint: 'record less of it' });
+      return fail({ code: 'QUILT_FILE_TOO_LARGE', message: 'standard input is larger than 256 MiB', hint: 'make a shorter recording' });
   }
   return ok(Buffer.concat(chunks));
 }
 
-/** Those that may belong to a source in this folder. */
+/** Returns the CSV files in this folder, which may belong to the source. */
 export function tablesIn(folder: string, nameOf: (path: string) => string): ImportSource['beside'] {
   const names = readdirSync(folder).filter((name) => /\.csv$/i.test(name));
   return names.slice(0, TABLES_MAX).flatMap((name) => {

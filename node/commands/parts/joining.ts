@@ -1,5 +1,5 @@
-// What the verbs share that come to a swarm with a ticket, `join` and `scout`: where the ticket is taken from, whether
-// this program may follow it, and what a person reads while the node looks for its seeds and when it has left.
+// Shared by `join` and `scout`: reads the ticket, checks that this program matches the swarm's, and prints progress
+// while the node connects to its seeds and when it leaves.
 
 import { founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
@@ -12,7 +12,7 @@ import type { ComposedNode, ComposeInit } from './compose-node.ts';
 import { programVersion, SOURCES } from './program-version.ts';
 import { ticketIn } from './ticket-in.ts';
 
-/** What a ticket decides of every node that follows it. */
+/** Returns the node settings that a ticket determines. */
 export function settingsOf(
   ticket: Ticket,
 ): Pick<
@@ -27,41 +27,38 @@ export function settingsOf(
 
 export function readTicket(argument: string | undefined, verb: 'join' | 'scout'): Result<Ticket> {
   const given = argument ?? environmentVariable('QUILT_TICKET');
-  // Workers, and the programs that they start for a scenario, have no business with the swarm's key.
+  // Keep the swarm key from workers and from the programs that a scenario starts.
   forgetVariable('QUILT_TICKET');
   if (given === undefined) {
-    const hint = `quilt-swarm ${verb} TICKET, or ${verb} @FILE, or QUILT_TICKET in the environment`;
-    return fail({ code: 'QUILT_TICKET_MISSING', message: 'which swarm? A ticket is needed', hint });
+    const hint = `use quilt-swarm ${verb} TICKET or ${verb} @FILE, or set QUILT_TICKET`;
+    return fail({ code: 'QUILT_TICKET_MISSING', message: 'a ticket is required', hint });
   }
   const ticket = ticketIn(given);
   const other = ticket.ok ? otherProgram(ticket.value.program) : null;
   return other === null ? ticket : fail(other);
 }
 
-/**
- * Nodes of a run compute the same plan each by itself, so they must be the same program. Who runs sources is told, and
- * trusted.
- */
+/** Each node computes the plan independently, so all must run the same program. A run from the sources only gets a warning. */
 function otherProgram(wanted: string): Problem | null {
   const own = programVersion();
   if (own === wanted) return null;
-  const message = `this program is ${own}, and the swarm runs ${wanted}`;
+  const message = `this program is ${own}, but the swarm runs ${wanted}`;
   if (own.endsWith(SOURCES) || wanted.endsWith(SOURCES)) {
-    err(`${message}: they must be of the same sources`);
+    err(`${message}: they must be built from the same sources`);
     return null;
   }
   return {
     code: 'QUILT_PROGRAM_OTHER',
     message,
-    hint: 'nodes of a run must be the same build: take the one that the seed runs (quilt-swarm bundle packs it)',
+    hint: "all nodes of a run must have the same build: use the seed's (quilt-swarm bundle packs it)",
   };
 }
 
 const WATCH_MS = 500;
 
 /**
- * Says when the swarm is reached, and until then why it is not: a wrong key or a dead seed looks like patience
- * otherwise.
+ * Reports when the swarm is reached, and until then the reason why not. Otherwise a wrong key or a dead seed would look
+ * like a slow start.
  */
 export function watchJoining({ seedState }: ComposedNode, swarmId: string): { sayLeft(left: NodeExit): void } {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -72,8 +69,7 @@ export function watchJoining({ seedState }: ComposedNode, swarmId: string): { sa
     const { connected, problem } = seedState();
     isJoined ||= connected;
     if (isJoined) return err(`connected to swarm ${swarmId}`);
-    if (problem !== null && problem.message !== said)
-      err(`not connected yet: ${problem.message}  (${problem.hint ?? 'it is tried again'})`);
+    if (problem !== null && problem.message !== said) err(`not connected yet: ${problem.message}  (${problem.hint ?? 'retrying'})`);
     said = problem?.message ?? said;
     cancel = clock.after(WATCH_MS, look);
   };

@@ -31,7 +31,7 @@ function suppliesOf(load: readonly LaunchRequest[]): Supply[] {
 const satisfies = (labels: Demand['constraints'], { constraints }: Demand): boolean =>
   Object.entries(constraints).every(([label, value]) => labels[label] === value);
 
-/** One for each set of constraints and one for the whole plan, narrowest first. Each includes the narrower ones within it. */
+/** Returns one demand per set of constraints and one for the whole plan, narrowest first. Each includes the narrower ones within it. */
 function demandsOf({ shards }: Plan): Demand[] {
   const sets = new Map([{}, ...shards.map(({ constraints }) => constraints)].map((each) => [canonicalJson(each), each]));
   return [...sets.values()]
@@ -42,7 +42,7 @@ function demandsOf({ shards }: Plan): Demand[] {
     });
 }
 
-/** The fewest instances that meet all demands if the largest ones join, or the first demand that all of them cannot meet. */
+/** Returns the fewest instances that meet all demands if the largest ones join, or the first demand that even all of them cannot meet. */
 function instancesNeeded(plan: Plan, available: readonly Supply[]): number | Demand {
   const supplies = available.map((supply) => ({ ...supply, isTaken: false }));
   supplies.sort((one, other) => other.millicores - one.millicores || 0);
@@ -65,13 +65,13 @@ function describe({ constraints, millicores }: Demand): string {
   return `the load needs ${(millicores / 1000).toFixed(2)} cores${labels.length === 0 ? '' : ` on instances with ${labels.join(', ')}`}`;
 }
 
-/** Why the plan cannot fit on these instances, or null if it may. */
+/** Returns the reason why the plan cannot fit on these instances, or null if it may fit. */
 export function misfitOf(plan: Plan, load: readonly LaunchRequest[]): string | null {
   const needed = instancesNeeded(plan, suppliesOf(load));
   return typeof needed === 'number' ? null : describe(needed);
 }
 
-/** QUILT_MIN_NODES if no `minNodes` of the instances can generate the load. */
+/** Returns QUILT_MIN_NODES if no set of `minNodes` instances can generate the load. */
 export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minNodes: number): Problem | null {
   const needed = instancesNeeded(plan, suppliesOf(load));
   if (typeof needed !== 'number') {
@@ -81,7 +81,7 @@ export function minNodesProblem(plan: Plan, load: readonly LaunchRequest[], minN
   return tooFewProblem(plan, { needed, minNodes, noun: 'instance' });
 }
 
-/** The same for equal nodes. If not even all of them suffice, the plan itself says so. */
+/** The same check for identical nodes. If not even all of them suffice, the plan itself reports it. */
 export function minEqualNodesProblem(plan: Plan, node: Supply, count: number, minNodes: number): Problem | null {
   const needed = instancesNeeded(plan, Array<Supply>(count).fill(node));
   return typeof needed === 'number' ? tooFewProblem(plan, { needed, minNodes, noun: 'node' }) : null;

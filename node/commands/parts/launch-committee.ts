@@ -1,6 +1,6 @@
-// Starts the committee of a launch before any load instance is ordered: creates its instances, uploads the program to each,
-// and sends them the ticket once their addresses are known. Every connection is opened by the launcher. The launch goes on
-// without members that do not come up, as long as a majority does.
+// Starts the committee of a launch before any load instance is requested: creates its instances, uploads the program to
+// each, and sends them the ticket once their addresses are known. The launcher opens every connection. The launch
+// continues without members that fail to start, as long as a majority does.
 
 import { randomBytes } from 'node:crypto';
 import type { Instance } from '../../../bootstrap/cloud.ts';
@@ -17,7 +17,7 @@ import { commonBoot, LOOPBACK, type OrderContext, orderOf, userDataOf } from './
 import { BUNDLE_PORT, freeLoopbackPorts } from './launch-ports.ts';
 import { consoleCommands } from './missing-machines.ts';
 
-/** Each member is an order of its own, because it has its own keys. */
+/** Each member is a separate launch request, because it has its own keys. */
 export interface Member extends FleetPart {
   readonly uploadKey: string;
   readonly identity: Identity;
@@ -35,7 +35,7 @@ export const STRAGGLER_MS = 120_000;
 const JOIN_MS_MAX = 120_000;
 const RETRY_MS = { local: 100, remote: 3000 };
 
-/** `context.lifeMs` is the committee's. `waitMs`: how long the instances may take to boot and receive the program. */
+/** `context.lifeMs` is the committee's lifetime. `waitMs` is the time limit for the instances to boot and receive the program. */
 export async function committeeOrders(
   context: OrderContext,
   committee: readonly MachineRequest[],
@@ -62,7 +62,7 @@ export async function committeeOrders(
 
 export interface CommitteeRun {
   readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs' | 'say'>;
-  /** The size that was planned, which the majority is counted from. */
+  /** The planned size, from which the majority is computed. */
   readonly size: number;
   readonly signal: AbortSignal;
 }
@@ -106,16 +106,17 @@ async function forMajority<Each extends Member, Value>(
     await fleet.sleep(RETRY_MS.local);
   }
   over.abort();
-  if (signal.aborted) return fail({ code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted while its committee started' });
+  if (signal.aborted)
+    return fail({ code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted while its committee was starting' });
   const missing = members
     .filter((member) => !values.has(member))
     .map((member) => `${member.cloud} ${member.order.region}: ${reasons.get(member) ?? 'still in progress'}`);
   const summary = `${values.size} of ${size} committee instances ${step.outcome}`;
   if (values.size < majorityOf(size)) {
-    const message = `${summary}, and the run needs ${majorityOf(size)} (${missing.join('; ')})`;
+    const message = `${summary}, but the run needs ${majorityOf(size)} (${missing.join('; ')})`;
     return fail({ code: 'QUILT_LAUNCH_SHORT', message, hint: step.hint } satisfies Problem);
   }
-  if (missing.length > 0) fleet.say?.(`${summary}; the launch goes on without the others (${missing.join('; ')})`);
+  if (missing.length > 0) fleet.say?.(`${summary}; the launch continues without the others (${missing.join('; ')})`);
   return ok(members.flatMap((member) => values.get(member) ?? []));
 }
 
@@ -128,7 +129,7 @@ const targetOf = ({ host, order, uploadKey }: Omit<ReadyMember, 'instance'>) => 
 const addressOf = ({ host, order }: ReadyMember): string => `${host.inMesh}/tcp/${order.meshPort}`;
 export const seedAddressOf = (member: ReadyMember): string => `${addressOf(member)}/p2p/${member.identity.nodeId}`;
 
-/** Uploads the program to each member whose instance was created, as soon as it has booted. Problem: QUILT_LAUNCH_SHORT. */
+/** Uploads the program to each member whose instance was created, as soon as it has booted. Fails with QUILT_LAUNCH_SHORT. */
 export function uploadToCommittee(
   run: CommitteeRun,
   members: readonly Member[],
@@ -151,7 +152,7 @@ export function uploadToCommittee(
     async attempt(member, signal) {
       const listed = await cloudOf(run.fleet, member.cloud).list({ region: member.order.region, runId: member.order.runId });
       const instance = (listed.ok ? listed.value.find(({ id }) => id === member.instance.id) : undefined) ?? member.instance;
-      if (!isAlive(instance)) return { reason: `${instance.id} ended while it booted`, isFinal: true };
+      if (!isAlive(instance)) return { reason: `${instance.id} terminated while booting`, isFinal: true };
       const host = parseHost(instance.publicAddress ?? instance.privateAddress ?? '');
       if (host === null) return { reason: `${instance.id} has no address` };
       const reason = await uploadProgram(targetOf({ ...member, host }), bundle, signal);
@@ -160,7 +161,7 @@ export function uploadToCommittee(
   });
 }
 
-/** The members in the order in which a request's instances use them: the same region first, then the same provider. */
+/** Sorts the members by proximity to a request's instances: the same region first, then the same provider. */
 function nearestFirst(members: readonly ReadyMember[], { cloud, region }: MachineRequest): ReadyMember[] {
   const distanceOf = (member: ReadyMember): number => (member.cloud === cloud ? Number(member.order.region !== region) : 2);
   return members.toSorted((one, other) => distanceOf(one) - distanceOf(other));
@@ -177,7 +178,7 @@ export interface JoinInit {
   readonly hasJoined: (nodeId: string) => boolean;
 }
 
-/** Sends the ticket, and resolves to the members that then joined the swarm. Problem: QUILT_LAUNCH_SHORT. */
+/** Sends the ticket, and resolves to the members that then joined the swarm. Fails with QUILT_LAUNCH_SHORT. */
 export function joinCommittee(
   run: CommitteeRun,
   members: readonly ReadyMember[],
@@ -198,7 +199,7 @@ export function joinCommittee(
         if (reason !== null) return { reason: `${host.inUrl}: ${reason}` };
         started.add(member);
       }
-      return { reason: `${host.inUrl} has the ticket, but no connection to its node came about` };
+      return { reason: `${host.inUrl} has the ticket, but its node could not be reached` };
     },
   });
 }

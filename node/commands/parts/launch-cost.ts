@@ -1,9 +1,10 @@
-// What a launch costs, before it is one: the plan's endpoints and their traffic spread over the machines that were
-// named, priced by the tables, shown, and agreed to by a person or by --yes. Two figures: what is expected, and what is
-// paid when every machine stays until its own timer ends it, because the swarm never formed or this program died. A
-// limit (--max-cost) is kept in three places: here the launch is refused when it may be dearer; each machine's kill
-// timer is set to when its share would be used up, so the limit is the worst case; and the coordinator ends the run
-// when the nodes' own counts come near it (node/report/spending.ts).
+// Estimates the cost of a launch, shows it, and gets confirmation from the user or --yes. The estimate has an expected
+// cost and a worst case, in which every instance runs until its kill timer because the swarm never formed or the
+// launcher died.
+//
+// --max-cost is enforced in three places: the launch is rejected here if it may exceed the limit, each kill timer is
+// set so that the worst case stays within it, and the coordinator ends the run when the nodes' measured spending
+// approaches it (node/report/spending.ts).
 
 import type { MachineRequest } from '../../../bootstrap/launch-request.ts';
 import { type CostEstimate, type CostQuestion, estimateCost, lifeWithinS, machineRate, refusedByCost } from '../../../bootstrap/prices.ts';
@@ -24,7 +25,7 @@ export interface LaunchedPlan {
   readonly plan: Plan;
 }
 
-/** What bounds the machines' time; each has the default of `launch`. */
+/** Limits on the instances' lifetime. Each defaults to the value that `launch` uses. */
 export interface LaunchLimits {
   readonly joinWithinMs?: number;
   readonly wallMsMax?: number;
@@ -33,36 +34,36 @@ export interface LaunchLimits {
 
 export interface LaunchCost {
   readonly estimate: CostEstimate;
-  /** How long each machine is expected to be paid for. */
+  /** Expected billed time of each instance. */
   readonly runMs: number;
-  /** From the first call to the last machine's kill timer. */
+  /** Time from the first API call to the last instance's kill timer. */
   readonly lifeMs: number;
-  /** How much longer the committee may live: it starts first, and waits for the launcher at the end. 0 without one. */
+  /** Extra lifetime of the committee, which starts first and waits for the launcher at the end. 0 without a committee. */
   readonly committeeExtraMs: number;
-  /** All machines together, while they are there; spot ones at what others cost, which is their most. */
+  /** Hourly cost of all instances, with spot instances at the on-demand price, their maximum. */
   readonly usdPerHour: number;
-  /** What an endpoint sends, on average over the plan; a video call where nobody can know. */
+  /** Mean egress of an endpoint over the plan. Where it is unknown, a video call is assumed. */
   readonly egressBps: number;
 }
 
-/** From the order until the first endpoint starts, and from the last one's end until the machine is off. */
+/** Time from the launch request to the first endpoint's start, and from the last endpoint's end to power-off. */
 const BEFORE_MS = 180_000;
 const AFTER_MS = 90_000;
-/** Machines outlive the run's own limit by this much, for their evidence; then the kill timer. */
+/** Time beyond the run's limit for uploading artifacts, before the kill timer fires. */
 const END_SLACK_MS = 10 * 60_000;
-/** A machine is paid for from its start: before it boots and sets its timer, and while it powers off. */
+/** Billed time outside the kill timer: booting before it is armed, and powering off. */
 const TIMER_LATE_MS = 120_000;
 const CURVE_SAMPLES = 241;
 
 const addressOf = (isReserved: boolean): 'reserved' | 'ephemeral' => (isReserved ? 'reserved' : 'ephemeral');
 
 interface MeanTraffic {
-  /** Of whom it is known what they send, on average over the plan; and what one of them sends on average. */
+  /** Mean number of endpoints with known egress over the plan, and their mean egress. */
   readonly endpoints: number;
   readonly egressBps: number;
-  /** The same over all, with a guess for the others. */
+  /** Mean egress of all endpoints, with a default for the unknown ones. */
   readonly guessedBps: number;
-  /** Groups of whom it is not known. */
+  /** Groups with unknown egress. */
   readonly unknown: readonly string[];
 }
 
@@ -102,7 +103,7 @@ export function costOfLaunch(
   const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
   const orders = requests.map((request) => ({ cloud: request.cloud, order: { ...request, address: addressOf(hasReserved) } }));
   const rates = orders.map((order) => machineRate(tables, order));
-  // Load goes by cores; where they are not known, a machine is a machine.
+  // Load is distributed by cores. An instance of unknown size counts as one core.
   const weights = orders.map(({ order }, index) => (order.isSeed ? 0 : order.count * (rates[index]?.vcpus ?? 1)));
   const weightAll = weights.reduce((sum, weight) => sum + weight, 0);
   const questions = orders.map(
@@ -118,14 +119,14 @@ export function costOfLaunch(
   );
   const paidSMax = (lifeMsMax + TIMER_LATE_MS) / 1000;
   const withinS = maxCostUsd === undefined ? paidSMax : lifeWithinS(tables, questions, { usdMax: maxCostUsd, lifeSMax: paidSMax });
-  // A limit that does not even pay for the run is refused, and bounds nothing.
+  // A limit that does not even cover the run is rejected later, and does not shorten the lifetime.
   const paidS = withinS < lateS ? paidSMax : withinS;
   const estimate = estimateCost(
     tables,
     questions.map((question) => ({ ...question, lifeS: paidS })),
     wallNowMs(),
   );
-  const unsaid = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}: nobody can know what such endpoints send`];
+  const unsaid = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}, which cannot be predicted`];
   return {
     estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unsaid)] },
     runMs,
@@ -136,7 +137,7 @@ export function costOfLaunch(
   };
 }
 
-/** `join`'s words for the price of the machine that it runs on. */
+/** Returns the `join` arguments that give a node the price of its instance. */
 export function priceFlags(request: MachineRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
   const rate = machineRate(currentPrices(), { cloud: request.cloud, order: { ...request, address: addressOf(hasReserved) } });
   if (rate === null) return [];
@@ -148,22 +149,22 @@ export function priceFlags(request: MachineRequest, hasReserved: boolean, paidSi
   return flags.flat().map(String);
 }
 
-/** What rounds to nothing is not nothing. */
+/** Never shows a positive amount as zero. */
 const partUsd = (usd: number): string => (usd > 0 && usd < 0.01 ? 'under 0.01 USD' : formatUsd(usd));
 
 export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHour }: LaunchCost): string[] {
   const { lines, totalUsd, expectedUsd, worstUsd, missing, excluded, notes } = estimate;
-  if (isFree(estimate)) return ['cost        nothing: nobody is paid for these machines'];
-  // Instances that differ only in their disks are ordered separately, and share a row.
+  if (isFree(estimate)) return ['cost        none: these instances are free'];
+  // Instances that differ only in their disks are requested separately but share a row.
   const byKind = Map.groupBy(lines, (line) => `${line.cloud} ${line.region} ${line.machineType}${line.isCommittee ? ' (committee)' : ''}`);
   const rows = [...byKind].map(([kind, alike]) => {
     const sum = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
       alike.reduce((total, line) => total + line[field], 0);
-    const parts = `machines ${partUsd(sum('machinesUsd'))}, disks ${partUsd(sum('disksUsd'))}, addresses ${partUsd(sum('addressesUsd'))}`;
+    const parts = `instances ${partUsd(sum('machinesUsd'))}, disks ${partUsd(sum('disksUsd'))}, addresses ${partUsd(sum('addressesUsd'))}`;
     return `  ${sum('count')} x ${kind}: ${parts}, traffic ${partUsd(sum('egressUsd'))}`;
   });
-  const time = `for ${formatDuration(runMs)} of each machine, waiting included`;
-  const rate = `${formatUsd(usdPerHour)} an hour`;
+  const time = `for ${formatDuration(runMs)} per instance, including waits`;
+  const rate = `${formatUsd(usdPerHour)} per hour`;
   const total =
     expectedUsd === null || worstUsd === null
       ? [
@@ -173,26 +174,26 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
         ]
       : [
           `cost        about ${formatUsd(expectedUsd)} ${time}; at worst ${formatUsd(worstUsd)}`,
-          `  at worst: no run begins, or nobody ends the machines, until their own timers do after ${formatDuration(lifeMs)}, ${rate}`,
+          `  at worst: the run never starts or teardown fails, and the kill timers fire after ${formatDuration(lifeMs)}, at ${rate}`,
         ];
   const wait = `the committee starts first, and waits up to ${formatDuration(DEFAULT_TIMING.observerWaitMs)} for this machine after the run`;
-  const committee = committeeExtraMs === 0 ? [] : [`  ${wait}: the worst case has ${formatDuration(committeeExtraMs)} more for it`];
+  const committee = committeeExtraMs === 0 ? [] : [`  ${wait}: the worst case includes ${formatDuration(committeeExtraMs)} more for it`];
   return [
     ...total,
     ...committee,
     ...rows,
-    `  not in it: ${[...excluded, ...ALWAYS_EXCLUDED].join('; ')}`,
+    `  not included: ${[...excluded, ...ALWAYS_EXCLUDED].join('; ')}`,
     ...notes.map((note) => `  ${note}`),
   ];
 }
 
-const ALWAYS_EXCLUDED = ["the swarm's own messages", 'evidence that is kept in a store', 'taxes and discounts'];
+const ALWAYS_EXCLUDED = ['traffic between nodes', 'artifact storage', 'taxes and discounts'];
 
-/** Nobody is paid for own machines: nothing to agree to. */
+/** Self-hosted machines are free, so no confirmation is needed. */
 const isFree = ({ lines, totalUsd, missing }: CostEstimate): boolean =>
   totalUsd === 0 && missing.length === 0 && lines.every(({ worstUsd }) => worstUsd === 0);
 
-/** Shows the estimate and asks; the problems are why it must not start. */
+/** Shows the estimate and prompts for confirmation. Returns the reasons why the launch must not start. */
 export async function agreeToCost(
   cost: LaunchCost,
   flags: { readonly yes?: boolean; readonly maxCost?: number },
@@ -208,13 +209,17 @@ export async function agreeToCost(
   if (isFree(estimate)) return [];
   for (const line of costLines(cost)) err(line);
   if (flags.yes === true) return [];
-  const answer = await askLine('rent these machines? [y/N] ');
+  const answer = await askLine('launch these instances? [y/N] ');
   if (answer === null) {
-    const message = 'this launch costs money, and nobody is there to be asked';
-    return [{ code: 'QUILT_COST_AGREE', message, hint: 'add --yes, best together with --max-cost' }];
+    const message = 'this launch costs money, and there is no terminal to confirm it';
+    return [{ code: 'QUILT_COST_AGREE', message, hint: 'add --yes, preferably with --max-cost' }];
   }
   if (/^y(es)?$/i.test(answer.trim())) return [];
   return [
-    { code: 'QUILT_COST_AGREE', message: 'not agreed to: nothing was rented', hint: 'fewer machines or a shorter scenario cost less' },
+    {
+      code: 'QUILT_COST_AGREE',
+      message: 'canceled: nothing was launched',
+      hint: 'use fewer instances or a shorter scenario to reduce the cost',
+    },
   ];
 }

@@ -1,5 +1,5 @@
-// The last stage of a launch, once its seed runs: orders the load instances, conducts the run on them, and terminates all
-// instances when the run is over, when too few of them remain, or when a signal says so.
+// The last stage of a launch, once its seed is running: launches the load instances, drives the run on them, and
+// terminates all instances when the run ends, when too few remain, or on a signal.
 
 import type { BundleServer } from '../../../bootstrap/bundle-server.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
@@ -23,9 +23,9 @@ import type { Launch } from './launch-types.ts';
 import { createMachinesEnd, exitWithLeft, leftBehind, terminateAndRethrow } from './machines-end.ts';
 import { watchArrivals } from './missing-machines.ts';
 
-/** Far nodes that were told to stop now hand over their last seconds within this time, or they are lost. */
+/** Time for remote nodes to deliver their last windows after "stop now". Later data is lost. */
 const STOP_MS_MAX = 20_000;
-/** Containers and cancelled jobs are killed ten seconds after their SIGTERM, and the vendors need some of them. */
+/** Containers and canceled jobs are killed ten seconds after SIGTERM, and the provider calls need part of that time. */
 const DRAIN_MS_OF_TERM = 4_000;
 const MIN_NODES_HINT = '--min-nodes lets a run start without all of its instances, for example --min-nodes 95%';
 
@@ -44,10 +44,10 @@ async function orderInstances(fleet: FleetComponents, { parts, instancesMin, lau
 }
 
 function sayRefusals({ refusals }: Fleet, say: (text: string) => void): void {
-  for (const { message } of refusals) say(`the launch goes on with fewer instances: ${message}`);
+  for (const { message } of refusals) say(`the launch continues with fewer instances: ${message}`);
 }
 
-/** Orders the committee. Once a majority exists, the other members get a bounded time, and then their orders are cancelled. */
+/** Launches the committee. Once a majority exists, the other members get a limited time before their requests are canceled. */
 export async function orderCommittee(fleet: FleetComponents, parts: readonly FleetPart[], launching: HeldLaunch): Promise<Result<Fleet>> {
   const instancesMin = majorityOf(parts.length);
   let untilMs = Number.POSITIVE_INFINITY;
@@ -64,8 +64,8 @@ export async function orderCommittee(fleet: FleetComponents, parts: readonly Fle
 }
 
 /**
- * The run need not wait for open orders once enough nodes have joined, or when half of --join-within has passed: the swarm then
- * decides for itself. No load may start, however, on an instance that has yet to get its reserved address.
+ * The run need not wait for pending requests once enough nodes have joined or half of --join-within has passed; the
+ * swarm then decides. However, no load may start on an instance that does not have its reserved address yet.
  */
 function mayStartRun({ clouds, flags, minNodes }: Launch, { node }: Seed): NonNullable<FleetOptions['mayProceed']> {
   const untilMs = clouds.fleet.wallNowMs() + flags.joinWithin / 2;
@@ -83,7 +83,7 @@ function notRecorded(error: Error): Result<never> {
   throw error;
 }
 
-/** Ends a launch that did not get as far as its run. Problems that were found before anything was ordered are bad input. */
+/** Ends a launch that did not reach its run. Problems found before anything was requested count as bad configuration. */
 export async function abandon(seed: Seed | null, problems: readonly Problem[]): Promise<void> {
   seed?.node.signal('now');
   await seed?.exited;
@@ -94,16 +94,16 @@ export async function abandon(seed: Seed | null, problems: readonly Problem[]): 
 
 export interface FleetInit {
   readonly seed: Seed;
-  /** One for each of the plan's first requests: all of them, or all but the committee. */
+  /** One part for each of the plan's first requests: all of them, or all but the committee. */
   readonly parts: readonly FleetPart[];
   readonly launching: HeldLaunch;
-  /** This computer's server of the program; null with a committee. */
+  /** The bundle server on this computer, or null with a committee. */
   readonly server: BundleServer | null;
-  /** Of the committee, which is running already. */
+  /** The record of the committee, which is already running. */
   readonly earlier?: FleetRecord;
 }
 
-/** Returns a function that says why the run cannot start on some of the instances, or null if it can. */
+/** Returns a function that gives the reason why the run cannot start on a subset of the instances, or null if it can. */
 function shortfallCheck({ prepared, requests, minNodes }: Launch, parts: readonly FleetPart[]): NonNullable<FleetOptions['misfit']> {
   const load = loadOf(requests);
   return (instances) => {
@@ -125,8 +125,8 @@ async function watchShortfall(
   const shortfallOf = shortfallCheck(plan, parts);
   const shortfall = shortfallOf(instances);
   if (shortfall !== null && isForming() && (await confirm()))
-    return `run ${record.runId} got ${instances.length} machines and ${shortfall}`;
-  // A run begins without a redundant seed.
+    return `run ${record.runId} got ${instances.length} instances but ${shortfall}`;
+  // A run can start without a redundant seed.
   const loadOrders = new Set(parts.slice(0, loadOf(plan.requests).length).map(({ order }) => order.orderId));
   const ofLoad = instances.filter(({ orderId }) => loadOrders.has(orderId));
   return watchEnds({
@@ -143,7 +143,7 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
   const { prepared, flags, runFolder, clouds, requests, minNodes } = plan;
   const load = loadOf(requests);
   const wanted = countOf(requests.slice(0, parts.length));
-  err(`launching ${wanted} machines: ${parts.map(({ cloud, order }) => `${cloud} ${order.region} ${order.count}`).join(', ')}`);
+  err(`launching ${wanted} instances: ${parts.map(({ cloud, order }) => `${cloud} ${order.region} ${order.count}`).join(', ')}`);
   const { host, meshPort } = flags;
   if (host !== undefined && server !== null) err(portsLine(host.inUrl, meshPort, server.port, plan.written));
   const instancesMin = wanted - countOf(load) + minNodes;
@@ -154,8 +154,9 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
   launching.isOver();
   const { record, open } = launched.value;
   const answered = open?.answered ?? Promise.resolve(launched.value);
-  const starting = open === undefined ? `${launched.value.instances.length} machines are starting` : 'going on while orders are still open';
-  err(`${starting}; if this program dies: quilt-swarm reap ${record.runId}`);
+  const starting =
+    open === undefined ? `${launched.value.instances.length} instances are starting` : 'continuing while launch requests are still pending';
+  err(`${starting}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
   const { node } = seed;
   const committee = earlier?.launched?.machines;
   const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
@@ -164,11 +165,11 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
   let machineCount = record.launched?.machines.length;
   let left: readonly Problem[] = [];
   let isInVain = false;
-  /** Machines that are ended from here have not ended by themselves. */
+  /** Cleared before teardown, so that instances terminated by the launcher are not reported as lost. */
   let isWaiting = true;
   const isForming = (): boolean => isWaiting && node.status().phase === 'forming';
   const confirm = async (): Promise<boolean> => observer === null || isConfirmedForming(node);
-  /** Resolves to the reason why the run cannot begin, or to null. */
+  /** Resolves to the reason why the run cannot start, or to null. */
   const watchInstances = async (fleet: Fleet, say: (text: string) => void): Promise<string | null> => {
     const { instances } = fleet;
     machineCount = fleet.record.launched?.machines.length;
@@ -210,14 +211,17 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
       if (interrupts > 1 || hasLeft) machines.now();
       if (interrupts > 2) machines.leave();
       if (hasLeft)
-        err(interrupts > 2 ? 'leaving' : `ending the machines now; the third time leaves them to quilt-swarm reap ${record.runId}`);
+        err(
+          interrupts > 2 ? 'leaving' : `terminating the instances now; a third interrupt leaves them to quilt-swarm reap ${record.runId}`,
+        );
     },
     async end({ phase, interrupts }) {
       isWaiting = false;
       missing?.end(phase, interrupts);
-      // Nobody tells the nodes to leave if the swarm never formed or its committee was lost, so they are terminated at once.
+      // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
+      // immediately.
       left = await machines.end(observer === null ? phase !== 'forming' : phase === 'sealed');
-      if (left.length === 0) err(`all ${machineCount === undefined ? '' : `${machineCount} `}machines have ended`);
+      if (left.length === 0) err(`all ${machineCount === undefined ? '' : `${machineCount} `}instances have terminated`);
     },
   };
   const conduct = plan.steered?.conduct ?? conductRun;

@@ -1,26 +1,26 @@
-// The address of --host, under which rented machines reach this computer: a name, or an address of either kind, once as
-// URLs have it and once as the mesh does. Where this computer has to listen follows from its kind. Whether anybody gets
-// there only the machines can tell; that they cannot get to a loopback address is known before.
+// Parses --host, the name or IP address at which cloud instances reach this computer, into its URL form, its multiaddr
+// form and the matching listen address. Reachability cannot be verified here, except that a loopback address is never
+// reachable.
 
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 
 export interface LaunchHost {
-  /** With the brackets that an IPv6 address has before a port. */
+  /** The host as written in a URL, with brackets around an IPv6 address. */
   readonly inUrl: string;
-  /** The beginning of a multiaddr. */
+  /** The host as a multiaddr prefix. */
   readonly inMesh: string;
-  /** All interfaces, in a form that takes who comes to this address; and the same as a multiaddr. */
+  /** The wildcard listen address of the same IP family, and the same as a multiaddr. */
   readonly anywhere: '0.0.0.0' | '::';
   readonly anywhereInMesh: '/ip4/0.0.0.0' | '/ip6/::';
-  /** An address that leads a machine to itself. */
+  /** True for an address that points each machine to itself. */
   readonly isLoopback: boolean;
 }
 
 const NAME = /^[a-z0-9_]([a-z0-9_.-]{0,251}[a-z0-9_.])?$/i;
 const LOOPBACK = /^(127\.\d+\.\d+\.\d+$|0\.0\.0\.0$|localhost\.?$|::1?$)/i;
 
-/** Null when it is neither an address nor a name: with a scheme, a port or a zone it is none. */
+/** Returns null unless the text is a plain address or name, without a scheme, port or zone. */
 export function parseHost(text: string): LaunchHost | null {
   const bare = /^\[(.*)\]$/.exec(text)?.[1] ?? text;
   const isV6 = isIP(bare) === 6 && !bare.includes('%');
@@ -31,7 +31,7 @@ export function parseHost(text: string): LaunchHost | null {
   return { inUrl: text, inMesh, anywhere: '0.0.0.0', anywhereInMesh: '/ip4/0.0.0.0', isLoopback };
 }
 
-/** For commander. */
+/** Argument parser for Commander. */
 export function hostArgument(text: string): LaunchHost {
   const host = parseHost(text);
   if (host !== null) return host;
@@ -41,4 +41,4 @@ export function hostArgument(text: string): LaunchHost {
 }
 
 export const loopbackWarning = ({ inUrl }: LaunchHost): string =>
-  `--host ${inUrl} leads each rented machine to itself: without a tunnel none will find this computer`;
+  `--host ${inUrl} is a loopback address: without a tunnel, cloud instances cannot reach this computer`;
