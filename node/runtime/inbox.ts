@@ -1,24 +1,24 @@
-// Holds what other nodes sent, still encoded, until the loop takes it (P7). Each peer has its own queue and its own token
-// bucket, so a flood fills and delays only the queue of its sender. Peers take turns, and voters go first, because
-// their heartbeats, votes and status reports keep the leases. The order of one peer's messages is kept.
+// Queues encoded messages from other nodes until the loop takes them (P7). Each peer has a separate queue and token
+// bucket, so a flood fills and delays only its sender's queue, and each peer's messages stay in order. Peers are served
+// round-robin, voters first, because their heartbeats, votes and status reports maintain the leases.
 
 import { TokenBucket } from '../base/token-bucket.ts';
 import type { NodeId } from '../core/messages.ts';
 
 export const INBOX_LIMITS = {
-  /** A small message is charged this much, because stepping it costs as much as decoding that many bytes. */
+  /** Minimum charge per message, because processing one costs as much as decoding this many bytes. */
   messageBytesMin: 512,
   /** Decoding and verifying a byte of small entries takes about 0.5 µs, so one peer gets at most a quarter of the loop. */
   peerBytesPerS: 512 * 1024,
-  /** The whole log of 1,000 nodes passes without a wait. */
+  /** Lets the whole log of 1,000 nodes pass without throttling. */
   peerBurstBytes: 4 * 1024 * 1024,
   /** Two messages of the largest size. */
   peerBytesMax: 8 * 1024 * 1024,
-  /** Beyond this the longest queue loses its newest messages. */
+  /** Total limit. Beyond it, the longest queue loses its newest messages. */
   bytesMax: 64 * 1024 * 1024,
 } as const;
 
-/** Peers that have been quiet for long enough to have a full bucket are forgotten when there are more than this. */
+/** Above this many peers, those with an empty queue and a full bucket are evicted. */
 const PEERS_REMEMBERED = 4096;
 
 interface Queue<T> {
@@ -31,7 +31,7 @@ interface Queue<T> {
 export class Inbox<T> {
   readonly #isVoter: (peer: NodeId) => boolean;
   readonly #queues = new Map<NodeId, Queue<T>>();
-  /** The queues that hold something, in the order of their turns: voters, then all others. */
+  /** The non-empty queues in round-robin order: voters, then all others. */
   readonly #turns = [new Set<Queue<T>>(), new Set<Queue<T>>()] as const;
   #bytes = 0;
   #dropped = 0;
@@ -62,7 +62,7 @@ export class Inbox<T> {
     return true;
   }
 
-  /** The next item of a peer that is within its budget; null when there is none for now. */
+  /** Returns the next item of a peer that is within its budget, or null if there is none right now. */
   take(nowMs: number): T | null {
     for (const turns of this.#turns) {
       for (const queue of turns) {
@@ -78,7 +78,7 @@ export class Inbox<T> {
     return null;
   }
 
-  /** Charges a peer for the answer that its message caused. */
+  /** Charges a peer for the response that its message caused. */
   charge(peer: NodeId, bytes: number): void {
     this.#queues.get(peer)?.budget.spend(bytes);
   }
@@ -103,7 +103,7 @@ export class Inbox<T> {
     return queue;
   }
 
-  /** Longest queue drop, as in stochastic fair queuing. Returns false when `wanting` would be the longest itself. */
+  /** Longest queue drop, as in stochastic fair queuing. Returns false if the `requester` queue would itself be the longest. */
   #makeRoom(wanting: Queue<T>, bytes: number): boolean {
     while (this.#bytes + bytes > INBOX_LIMITS.bytesMax) {
       let longest = wanting;

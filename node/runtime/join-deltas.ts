@@ -1,5 +1,5 @@
-// Two deltas of one worker that fell into one window, as one: counts add up, levels are those of the later delta.
-// (Deltas of different workers are merged by report/worker-deltas.ts, where levels add up too.)
+// Combines two deltas of one worker that fall into the same window: counters are added, and gauges take the later
+// value. Deltas of different workers are merged by report/worker-deltas.ts, which also adds gauges.
 
 import { mergeData, seriesKey } from '../report/series.ts';
 import type { GroupLoad, Series } from '../report/stats-types.ts';

@@ -1,6 +1,6 @@
-// From the manifest to something that can run: the bundle is fetched by its hash, unpacked, parsed and expanded by the
-// same code on every node. The plan's hash must be the one that the operator signed: a node of another version, or
-// without what the scenario needs, says so before the start.
+// Turns a manifest into a runnable plan: every node fetches the bundle by hash, then unpacks, parses and expands it.
+// The plan's hash must match the one that the operator signed, so a node with another version, or without what the
+// scenario needs, fails before the start.
 
 import { existsSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -21,53 +21,50 @@ import { wait } from './runtime-clock.ts';
 export interface LoadedRun {
   readonly manifest: Manifest;
   readonly bundle: Omit<Bundle, 'files'>;
-  /** Where the bundle's files are on this node. */
+  /** The folder with the bundle's files on this node. */
   readonly folder: string;
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly types: readonly TypeMetrics[];
 }
 
-/** What thresholds can ask for while the load runs. */
+/** Returns the metrics that thresholds can reference during the run. */
 export const metricsOf = ({ types }: LoadedRun): MetricDeclaration[] => [
   ...types.flatMap(({ metrics }) => metrics),
   ...BUILTIN_METRICS,
   ...HOST_METRICS,
 ];
 
-/** The parser with what it asks of this machine (commands/parts/read-scenario.ts). */
+/** The scenario parser, bound to this machine's file system (commands/parts/read-scenario.ts). */
 export type ReadScenario = (source: {
   readonly text: string;
   readonly file: string;
-  /** Relative paths in the scenario are relative to it. */
+  /** The base for relative paths in the scenario. */
   readonly folder: string;
   readonly variables: Readonly<Record<string, string>>;
-  /** Where `extras/...` is when it does not lie in `folder`. */
+  /** Location of `extras/...`, if it is not in `folder`. */
   readonly extrasFolder?: string | null;
 }) => Promise<Result<{ readonly scenario: ValidScenario; readonly types: readonly TypeMetrics[] }>>;
 
 export interface LoadRunInit {
   readonly manifest: Manifest;
-  /** Whom to ask for the bundle; asked anew before every attempt, since a young node learns of peers by the moment. */
+  /** Returns the peers to fetch the bundle from. Called before every attempt, because a new node is still discovering peers. */
   readonly from: () => readonly NodeId[];
   readonly clock: RuntimeClock;
   readonly blobs: Blobs;
   /** Bundles are unpacked below it. */
   readonly folder: string;
   readonly readScenario: ReadScenario;
-  /** Simulator builds that came with the program; the scenario sees them as ./extras. */
+  /** Simulator builds that ship with the program. The scenario sees them as ./extras. */
   readonly extrasFolder?: string | undefined;
 }
 
-/**
- * A node that joined a moment ago may not be connected to anybody who has the bundle; after this many seconds it says
- * that it cannot run.
- */
+/** A node that just joined may not yet be connected to a peer with the bundle. It fails after this many attempts, one per second. */
 const ATTEMPTS_MAX = 8;
 const ATTEMPT_MS = 1_000;
-/** Attempts in which a peer had the bundle but was busy do not count, for this long. */
+/** For this long, attempts in which a peer had the bundle but was busy do not count as failures. */
 const BUSY_MS_MAX = 600_000;
-/** A voter is connected to every node, and must not ask them all. */
+/** A voter is connected to every node and must not query them all. */
 const PEERS_ASKED_MAX = 24;
 
 export async function fetchBundle({
@@ -86,7 +83,7 @@ export async function fetchBundle({
   }
 }
 
-/** A folder of that name that came with the scenario is the scenario's. */
+/** Links the extras into the scenario's folder, unless the scenario has its own folder of that name. */
 export function linkExtras(extrasFolder: string, folder: string): void {
   const at = join(folder, 'extras');
   if (!existsSync(at)) symlinkSync(resolve(extrasFolder), at);
@@ -97,7 +94,7 @@ interface Unpacked {
   readonly folder: string;
 }
 
-/** Its files are on the disk then, and only there. */
+/** Writes the bundle's files to disk and drops them from memory. */
 function unpack(bytes: Uint8Array, { manifest, folder: parent, extrasFolder }: LoadRunInit): Result<Unpacked> {
   const decoded = decodeBundle(bytes);
   if (!decoded.ok) return decoded;
@@ -116,7 +113,7 @@ const fetchAndUnpack = async (init: LoadRunInit): Promise<Result<Unpacked>> => {
   return bytes.ok ? unpack(bytes.value, init) : bytes;
 };
 
-/** With a million rows each step takes a while, and others wait to be answered: a silent node is taken for lost. */
+/** Yields between steps, because each can be slow with a million rows, and a node that stops responding is declared down. */
 export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   const { manifest, readScenario, clock } = init;
   const unpacked = await fetchAndUnpack(init);
@@ -132,7 +129,7 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
   if (plan.hash !== manifest.planHash) {
     return fail({
       code: 'QUILT_PLAN_DIFFERS',
-      message: `this node expands the scenario to plan ${plan.hash.slice(0, 12)}, the operator signed ${manifest.planHash.slice(0, 12)}`,
+      message: `this node expands the scenario to plan ${plan.hash.slice(0, 12)}, but the operator signed ${manifest.planHash.slice(0, 12)}`,
       hint: 'all nodes of a swarm must run the same version of quilt-swarm',
     });
   }

@@ -1,10 +1,10 @@
-// The heart of a node process: one event at a time through the pure core, and its effects handed over before the next
-// event. Events of this node's own parts go first and are never dropped, because nobody repeats them, and there are only
-// as many of them as the core asked for. What other nodes sent waits in the inbox (inbox.ts) and is decoded when its
-// turn comes. It may be dropped, because anti-entropy repairs it.
-// An event is stamped when it is stepped, not when it arrived: leases must be
-// judged by the time it is, also after a long queue or a pause. Any exception on the way is a fault of this program:
-// the loop stops for good and tells its owner.
+// The node's event loop: passes one event at a time through the core, and performs its effects before the next. Local
+// events go first and are never dropped, because they are not retried and the core's own requests limit their number.
+// Messages from peers wait in the inbox (inbox.ts), are decoded when their turn comes, and may be dropped, because
+// anti-entropy repairs the loss.
+//
+// Events are timestamped when they are processed, not when they arrive, so that leases are checked against the current
+// time even after a backlog or a pause. Any exception is a bug: the loop stops permanently and calls `onFault`.
 
 import type { Effects, NodeEvent } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -12,53 +12,53 @@ import type { RuntimeClock } from './components.ts';
 import { Inbox } from './inbox.ts';
 
 type WithoutTime<E> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
-/** An event before the loop has stamped it. */
+/** An event that is not yet timestamped. */
 export type EventDraft = WithoutTime<NodeEvent>;
 
-/** Decodes and verifies a received message; null when it is refused. */
+/** Decodes and verifies a received message. Returns null if it is rejected. */
 export type Decode = () => EventDraft | null;
 
 export interface LoopInit {
   readonly clock: RuntimeClock;
   readonly step: (event: NodeEvent) => Effects;
-  /** When the core wants to be called next, in the node's clock. */
+  /** Returns the local time of the core's next wakeup. */
   readonly wakeAtMs: () => number;
-  /** Resolves when every effect is handed over (own entries synced, messages queued). */
+  /** Resolves once every effect is initiated: local entries are synced and messages are queued. */
   readonly perform: (effects: Effects) => Promise<void>;
-  /** Messages of voters are stepped before those of other peers. */
+  /** Messages from voters are processed before those from other peers. */
   readonly isVoter: (peer: NodeId) => boolean;
-  /** While this is true, the loop ticks only when the core asks for it, and at least every RELAXED_TICK_MS_MAX. */
+  /** While this is true, the loop ticks only at the core's wakeup times, and at least every RELAXED_TICK_MS_MAX. */
   readonly isRelaxed?: () => boolean;
   readonly onFault: (error: unknown) => void;
 }
 
 export interface Loop {
-  /** An event of this node's own parts. False when the loop has stopped. */
+  /** Enqueues a local event. Returns false if the loop has stopped. */
   readonly push: (event: EventDraft) => boolean;
-  /** A message of another node. False when it was dropped. */
+  /** Enqueues a message from a peer. Returns false if it was dropped. */
   readonly receive: (from: NodeId, sizeBytes: number, decode: Decode) => boolean;
   readonly dropped: () => number;
-  /** Steps nothing for so long, and hears nobody: as if the process stood still. */
+  /** Simulates a paused process: for `forMs`, processes no events and drops incoming messages. */
   readonly standStill: (forMs: number) => void;
   readonly stop: () => void;
 }
 
-/** The core is promised a tick at least this often. */
+/** The core gets a tick at least this often. */
 const TICK_MS_MAX = 50;
 const RELAXED_TICK_MS_MAX = 250;
-/** Never tighter than this, so that a wake-up time in the past cannot become a busy loop. */
+/** Minimum tick interval, so that a wakeup time in the past cannot cause a busy loop. */
 const TICK_MS_MIN = 2;
-/** After stepping for this long, the loop lets the process read its sockets, where a heartbeat may be waiting. */
+/** After processing for this long, the loop yields so that sockets are read, because a heartbeat may be waiting. */
 const TURN_MS = 10;
-/** If the other work of the process takes longer than that, the loop steps for as long, up to this, so it is not starved. */
+/** If other work takes longer than TURN_MS, the loop gets an equal time slice, up to this limit, so that it is not starved. */
 const TURN_MS_MAX = 250;
-/** What a peer is charged for each entry and each element of a version vector that it makes this node send. */
+/** Bytes charged to a peer for each entry and each version vector element that it makes this node send. */
 const ENTRY_BYTES = 128;
 const VECTOR_ELEMENT_BYTES = 32;
-/** A wall clock that moved this far against the monotonic one was set by somebody. */
+/** A change this large relative to the monotonic clock means that the wall clock was stepped. */
 const JUMP_MS_MIN = 500;
 
-/** A request of a few bytes can ask for hundreds of entries or for the whole version vector. */
+/** Estimates the size of the responses. A request of a few bytes can ask for hundreds of entries or the whole version vector. */
 function answerBytes({ send }: Effects): number {
   let bytes = 0;
   for (const { message } of send) {
@@ -68,13 +68,13 @@ function answerBytes({ send }: Effects): number {
   return bytes;
 }
 
-/** The returned function reports when the wall clock was set since its last call. */
+/** Returns a function that reports whether the wall clock was stepped since its last call. */
 function watchWallClock(clock: RuntimeClock): () => EventDraft[] {
   let wallStepMs = clock.wallMs() - clock.nowMs();
   return () => {
     const beforeMs = clock.nowMs();
     const stepNow = clock.wallMs() - beforeMs;
-    // A process that was stopped between the two readings would take its pause for a jump.
+    // A pause between the two readings would otherwise look like a clock step.
     if (clock.nowMs() - beforeMs > JUMP_MS_MIN / 2) return [];
     const byMs = Math.round(stepNow - wallStepMs);
     if (Math.abs(byMs) < JUMP_MS_MIN) return [];
@@ -124,7 +124,7 @@ export function createLoop(init: LoopInit): Loop {
     await init.perform(effects);
   };
 
-  /** Under a flood the timer's tick would wait behind the flood, and leases with it. */
+  /** During a flood, the timer's tick would wait behind the backlog, which would delay lease handling. */
   const isTickOverdue = (): boolean => clock.nowMs() - tickedAtMs > tickMsMax();
 
   const drain = async (): Promise<void> => {
@@ -154,7 +154,7 @@ export function createLoop(init: LoopInit): Loop {
       });
   };
 
-  /** All readable sockets are read first. Stepping each message as it is read would leave the order to the kernel. */
+  /** Read all sockets first. Processing each message as it is read would let the kernel decide the order. */
   const pumpAfterTurn = (): void => {
     if (isTurnAwaited) return;
     isTurnAwaited = true;

@@ -1,11 +1,10 @@
-// Makes a folder and those above it. Node's own recursive mkdir says "no such file" of a read-only disk and never
-// returns where the kernel refuses to make anything (/proc), so the way up is walked here, and the error that a person
-// reads is the kernel's.
+// Creates a folder and its parents, and throws the kernel's actual error on failure. The recursive mkdir of Node.js
+// reports a read-only disk as ENOENT, and never returns where the kernel rejects all creation (/proc).
 
 import { mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Throws the error of the first folder that cannot be made; one that is there already is fine. */
+/** Throws the error of the first folder that cannot be created. An existing folder is not an error. */
 export function makeFolder(path: string, mode?: number): void {
   try {
     mkdirSync(path, { mode });

@@ -1,4 +1,4 @@
-// Which windows a voter may merge (report/merge-windows.ts), according to its copy of the log.
+// Derives from a voter's copy of the log which windows it may merge (report/merge-windows.ts).
 
 import type { NodeState } from '../core/state.ts';
 import type { MergeRules } from '../report/merge-windows.ts';
@@ -12,7 +12,7 @@ export function mergeRulesOf({ chain, facts, fold }: NodeState): MergeRules {
       if (labels === undefined || chain.roster.get(node)?.role !== 'load') return null;
       return JSON.stringify(PLACE_LABELS.map((label) => labels[label]));
     },
-    // Only a decision that a later coordinator voids can still make such a claim lose.
+    // Such a claim can still lose only if a later coordinator voids its decision.
     isSettled: (claimId, node) => fold?.holders.get(claimId) === node && facts.claims.get(claimId)?.size === 1,
   };
 }

@@ -1,5 +1,5 @@
-// The metric sources that this build has: whatever files lie in node/metrics (registry-scan.ts). A file is named after
-// its source, so no two can claim one; a file that exports something else is a programmer's error.
+// Registry of the metric sources in node/metrics (see registry-scan.ts). Each file is named after its source, so names
+// are unique. A file that exports a different source is a programming error.
 
 import type { MetricSource, WindowSource } from '../metrics/metric.ts';
 import { scan } from './registry-scan.ts';

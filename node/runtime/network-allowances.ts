@@ -11,7 +11,7 @@ import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 export interface AllowanceMonitor {
-  /** Returns the counters that grew between the last two readings, and asks for the next reading without waiting for it. */
+  /** Returns the counters that increased between the last two readings, and starts the next reading without waiting for it. */
   take(): string[];
   close(): void;
 }
@@ -27,7 +27,7 @@ export interface AllowanceInit {
 const READER = `PATH=$PATH:/usr/sbin:/sbin
 while read -r _; do for name in "$@"; do "$0" -S "$name" || echo failed; done; echo end; done`;
 const COUNTER = /^\s*(\w{1,30}_allowance_exceeded): (\d+)$/;
-/** A driver that is being reset fails a reading or two. After this many windows without a good reading, the user is told. */
+/** A driver reset makes one or two readings fail. The user is warned after this many windows without a successful reading. */
 const UNREAD_WINDOWS_MAX = 5;
 const UNREADABLE =
   'the EC2 network allowance counters cannot be read, so packets that EC2 drops count against the target; install ethtool and use ENA driver 2.2.10 or newer';
@@ -58,7 +58,7 @@ export function monitorAllowances({
   const names = enaInterfaces(interfacesFolder);
   if (names.length === 0) return null;
   const reader = spawn('/bin/sh', ['-c', READER, ethtool, ...names], { stdio: ['pipe', 'pipe', 'ignore'] });
-  // A reader that has ended delivers no readings, which `take` reports.
+  // A reader that has exited delivers no readings, which `take` reports.
   reader.on('error', () => {});
   reader.stdin?.on('error', () => {});
   const grown = new Set<string>();

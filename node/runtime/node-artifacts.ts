@@ -1,8 +1,8 @@
-// A node's evidence on its way to the artifact store: the collector (artifacts/collector.ts) from when the run is known
-// until the node leaves, and, where the report is written, the look into the store that tells what of all nodes'
-// evidence is missing. The store is the only way between nodes here: who has finished stands in its list there, so
-// nothing of a terabyte passes through the coordinator. Everything has an end: the operator's patience (`hurry`), or
-// MS_MAX. What could not be sent stays in the folder.
+// Uploads a node's artifacts to the artifact store, by running the collector (artifacts/collector.ts) from when the run
+// is known until the node exits. Nodes that write the report also survey the store for missing artifacts of all nodes.
+// Nodes coordinate only through their file lists in the store, so no bulk data passes through the coordinator. Every
+// wait has a time limit, which the operator can shorten (`hurry`), and files that could not be uploaded stay in the
+// folder.
 
 import { isAbsolute, relative, sep } from 'node:path';
 import { type ArtifactCollector, startCollector } from '../artifacts/collector.ts';
@@ -17,21 +17,21 @@ import type { RuntimeClock, RuntimeLog } from './components.ts';
 import type { EventNote } from './node-names.ts';
 import { windowRecord } from './run-folder.ts';
 
-/** What a run was told about its artifacts. */
+/** The artifact options of a run. */
 export interface ArtifactsChoice {
   readonly store: ArtifactStore;
-  /** A file that grows slowly is sent this often: at most so much of it dies with its node. */
+  /** Upload interval for open files. Newer data is lost if the node dies. */
   readonly everyMs: number;
-  /** 0 up to 1. */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
 }
 
-/** What is wanted of a node (node-contract.ts). */
+/** The required subset of NodeProcessInit. */
 export interface NodeArtifactsInit {
   readonly artifacts?: ArtifactsChoice;
   readonly config: { readonly self: NodeId };
   readonly dataFolder: string;
-  /** Of the report: below the data folder, or around it. */
+  /** The folder of the report, which is either inside the data folder or contains it. */
   readonly runFolder: { readonly path: string };
   readonly clock: RuntimeClock;
   readonly log: RuntimeLog;
@@ -40,58 +40,56 @@ type Note = (level: EventNote['level'], text: string) => void;
 
 export interface SurveyOrder {
   readonly summary: Summary;
-  /** Whose connection is open: a node that finished nothing and is gone for a while will not finish any more. */
+  /** Returns the connected peers. A node that has not finished and stays disconnected for a while is no longer waited for. */
   readonly peers: () => readonly NodeId[];
-  /** One node of a run writes the manifest; others only look. */
+  /** Whether this node writes the artifact manifest. One node per run does, and the others only read. */
   readonly isAuthor: boolean;
 }
 
 export interface NodeArtifacts {
   /** Idempotent. */
   start(runId: string): void;
-  /** This node's own window, also for the case that it dies before the coordinator has it. */
+  /** Records a local window, which preserves it if the node dies before the coordinator receives it. */
   window(frame: WindowFrame): void;
-  /** Sends what is left. */
+  /** Uploads the remaining files. */
   finish(): Promise<void>;
-  /** Waits for the others and says what is missing; null when no run ever began here. */
+  /** Waits for the other nodes and reports what is missing. Resolves to null if no run began on this node. */
   survey(order: SurveyOrder): Promise<ArtifactsSummary | null>;
-  /** The end shall come now: what is not sent within HURRY_MS stays. */
+  /** Shortens the shutdown. Files that are not uploaded within HURRY_MS stay on disk. */
   hurry(): void;
-  /** What an end that takes its time is waiting for, for people; null = nothing. */
+  /** Describes what a slow shutdown is waiting for, or returns null. */
   waitingFor(): string | null;
-  /** How long `finish` and `survey` may take from now on, together. */
+  /** Returns the maximum remaining time for `finish` and `survey` together. */
   msMax(): number;
 }
 
-/**
- * After the end of the load, for what was not sent during it. A machine's kill timer leaves more than this (launch.ts).
- */
+/** Time after the end of the load for the remaining uploads. An instance's kill timer allows more than this (launch.ts). */
 export const UPLOAD_MS_MAX = 5 * 60_000;
-/** Asking a store about every file of 700 nodes. */
+/** Enough to check every file of 700 nodes in the store. */
 const SURVEY_MS_MAX = 60_000;
 const HURRY_MS = 2_500;
 /**
- * For a store that refuses: no credentials, no such bucket. What only somebody can put right does not keep a paid
- * machine.
+ * Time limit when the store rejects uploads (no credentials, no such bucket). An error that needs an operator must not
+ * keep a paid instance running.
  */
 const REFUSED_MS_MAX = 15_000;
 const LOOK_MS = 500;
 const LOOK_MS_MAX = 5_000;
-/** Longer than a mesh needs to connect again after a hiccup. */
+/** Longer than the mesh needs to reconnect after a brief outage. */
 const AWAY_MS = 10_000;
-/** Records as in windows.bin (run-folder.ts). */
+/** Has the same record format as windows.bin (run-folder.ts). */
 export const OWN_WINDOWS = 'own-windows.bin';
 
-/** Null when the run has no store. */
+/** Returns null if the run has no store. */
 export const createNodeArtifacts = (init: NodeArtifactsInit, note: Note): NodeArtifacts | null =>
   init.artifacts === undefined ? null : new Running(init, init.artifacts, note);
 
-/** A class for its lifecycle: idle, collecting, finishing. */
+/** Lifecycle: idle, collecting, finishing. */
 class Running implements NodeArtifacts {
   readonly #init: NodeArtifactsInit;
   readonly #choice: ArtifactsChoice;
   readonly #note: Note;
-  /** Ends everything; `#sending` only what this node itself has to send. */
+  /** Aborts everything, whereas `#sending` aborts only this node's uploads. */
   readonly #ending = new AbortController();
   readonly #sending = new AbortController();
   #runId: string | null = null;
@@ -99,7 +97,7 @@ class Running implements NodeArtifacts {
   #isHurried = false;
   #isFinishing = false;
   #waitingFor: () => string | null = () => null;
-  /** The last problem that does not pass by itself, and how much was confirmed before it. */
+  /** Set by the last non-transient problem, with the number of files confirmed before it. */
   #refusal: { readonly confirmedFiles: number } | null = null;
 
   constructor(init: NodeArtifactsInit, choice: ArtifactsChoice, note: Note) {
@@ -132,7 +130,7 @@ class Running implements NodeArtifacts {
 
   #onProblem(problem: StoreProblem): void {
     this.#init.log.warn({ ...problem }, 'artifacts');
-    this.#note('warning', `artifacts wait on this machine: ${sentence(problem)}`);
+    this.#note('warning', `artifacts are waiting on this machine: ${sentence(problem)}`);
     void this.#collector.then((collector) => {
       if (collector === null || isPassing(problem)) return;
       this.#refusal = { confirmedFiles: collector.counters().confirmedFiles };
@@ -160,13 +158,13 @@ class Running implements NodeArtifacts {
     this.#giveUpIfRefused(collector);
     this.#waitingFor = () => {
       const { waitingFiles, waitingBytes } = collector.counters();
-      return `this node still sends ${formatCount(waitingFiles)} file(s), ${formatBytes(waitingBytes)}`;
+      return `this node is still uploading ${formatCount(waitingFiles)} file(s), ${formatBytes(waitingBytes)}`;
     };
     const { isWhole, left, counters } = await collector.finish(AbortSignal.any([this.#ending.signal, this.#sending.signal]));
     this.#waitingFor = () => null;
     log.info({ ...counters }, 'artifacts');
     if (isWhole) return;
-    this.#note('error', `artifacts: ${left.length} files (${counters.waitingBytes} bytes) could not be sent and are left in .artifacts`);
+    this.#note('error', `artifacts: ${left.length} files (${counters.waitingBytes} bytes) could not be uploaded and remain in .artifacts`);
   }
 
   async survey({ summary, peers, isAuthor }: SurveyOrder): Promise<ArtifactsSummary | null> {
@@ -186,14 +184,14 @@ class Running implements NodeArtifacts {
     return { store: store.address, files: 0, bytes: 0, gaps: [], gapsLeftOut: 0, problem };
   }
 
-  /** Until everybody's final list is there, or whoever has none is gone. */
+  /** Waits until every node has either uploaded its final list or disconnected. */
   async #othersDone(order: ManifestOrder, peers: () => readonly NodeId[]): Promise<void> {
     const { clock, config, log } = this.#init;
     const seenMs = new Map<NodeId, number>();
     let waiting = order.roster.filter((node) => node !== config.self);
     let lookMs = LOOK_MS;
     while (waiting.length > 0 && !order.signal.aborted) {
-      // First who is there, then who has finished: who finishes in between and goes is found to have finished.
+      // Check connections before final lists, so that a node that finishes and exits in between counts as finished.
       const nowMs = clock.nowMs();
       const here = new Set(peers());
       for (const node of waiting) if (here.has(node) || !seenMs.has(node)) seenMs.set(node, nowMs);
@@ -202,8 +200,8 @@ class Running implements NodeArtifacts {
       const done = new Set(finished.value);
       waiting = waiting.filter((node) => !done.has(node) && nowMs - (seenMs.get(node) ?? nowMs) < AWAY_MS);
       if (waiting.length === 0) return;
-      log.info({ waiting: waiting.length }, 'artifacts: others still upload');
-      this.#waitingFor = () => `${waiting.length} other node${waiting.length === 1 ? ' still sends' : 's still send'} evidence`;
+      log.info({ waiting: waiting.length }, 'artifacts: other nodes are still uploading');
+      this.#waitingFor = () => `${waiting.length} other node${waiting.length === 1 ? ' is' : 's are'} still uploading artifacts`;
       await pause(clock, lookMs, order.signal);
       lookMs = Math.min(lookMs * 1.5, LOOK_MS_MAX);
     }
@@ -227,13 +225,13 @@ class Running implements NodeArtifacts {
 
 const sentence = ({ message, hint }: StoreProblem): string => (hint === undefined ? message : `${message} (${hint})`);
 
-/**
- * Of a data folder: databases, the scenario's own files and those on their way to peers are no evidence, and may hold
- * credentials.
- */
+/** Subfolders of a data folder that are not artifacts and may hold credentials: databases, scenario files and blobs for peers. */
 const OTHERS_BELOW_DATA = /^(store|blobs|bundles|earlier)\//;
 
-/** The data folder with the report in it; or the run folder with, of all that is below it, only this node's own. */
+/**
+ * Selects the files to collect: the data folder if it contains the report, otherwise the run folder's top-level files
+ * and this node's data folder.
+ */
 function sourcesOf({ dataFolder, runFolder }: NodeArtifactsInit): { folder: string; isWanted: (path: string) => boolean } {
   const inside = relative(runFolder.path, dataFolder).split(sep).join('/');
   const isOfData = (path: string): boolean => !OTHERS_BELOW_DATA.test(path);

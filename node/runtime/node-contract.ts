@@ -1,5 +1,5 @@
-// What a node process is made from and what it offers: the contract between node-process.ts and whoever puts a node
-// together (commands/parts/compose-node.ts, benchmarks, tests with stand-ins).
+// The inputs and interface of a node process: the contract between node-process.ts and the code that assembles a node
+// (commands/parts/compose-node.ts, benchmarks, and tests with mocks).
 
 import type { ExitName } from '../base/errors.ts';
 import type { NodeConfig } from '../core/config.ts';
@@ -38,27 +38,27 @@ export interface NodeProcessInit {
   readonly store: RuntimeStore;
   readonly codec: MessageCodec;
   readonly verifyEntry: (entry: Entry) => boolean;
-  /** For blobs and unpacked bundles. */
+  /** Folder for blobs and unpacked bundles. */
   readonly dataFolder: string;
-  /** Gets the log's entries and, when this node coordinates, windows and the report. */
+  /** Receives the log's entries and, if this node coordinates, the windows and the report. */
   readonly runFolder: RunFolder;
   readonly spawnWorker: SpawnWorker;
-  /** At the start; more are started when these cannot hold the connections of the node's endpoints. */
+  /** Initial number of workers. More are started if they cannot hold the connections of the node's endpoints. */
   readonly workerCount: number;
-  /** Of one process. */
+  /** File descriptor limit per process. */
   readonly openFilesMax: number;
   readonly readScenario: ReadScenario;
   readonly extrasFolder?: string | undefined;
   readonly renderSummary: (summary: Summary) => string;
-  /** The program of the statistics thread. Without it, a voter computes its statistics on the main thread. */
+  /** Entry point of the statistics thread. If omitted, a voter computes its statistics on the main thread. */
   readonly statisticsPath?: string | undefined;
-  /** What the node itself has to say in each of its windows, which are that long: what its machine costs. */
+  /** Returns the series that the node itself adds to a window of this duration, such as the cost of its instance. */
   readonly ownSeries: (durationMs: number) => readonly Series[];
-  /** Of a scout: what breaks its host, and the IP addresses of that host. */
+  /** For a scout: the fault executor and the IP addresses of its host. */
   readonly scout?: { readonly hands: Hands; readonly addresses: readonly string[] };
-  /** Absent = the evidence stays where it is written. */
+  /** If omitted, artifacts stay on the local disk. */
   readonly artifacts?: ArtifactsChoice;
-  /** Absent = the run's figures stay in the swarm while it runs. */
+  /** If omitted, no metrics are exported during the run. */
   readonly outputs?: OutputsChoice | undefined;
 }
 
@@ -66,14 +66,17 @@ export interface NodeProcess {
   readonly self: NodeId;
   readonly handlers: MeshHandlers;
   readonly exited: Promise<NodeExit>;
-  /** Keeps a bundle here, so that peers can fetch it; answers its hash. */
+  /** Stores a bundle so that peers can fetch it, and returns its hash. */
   putBundle(bytes: Uint8Array): string;
   order(order: SignedOrder): void;
   signal(mode: SignalMode, why?: Departure): void;
-  /** For the parent of other nodes: that node's process has exited, so its shards need not wait for its lease to end. */
+  /**
+   * Called by the parent of other nodes when one of their processes has exited, so that its shards need not wait for
+   * its lease to expire.
+   */
   nodeExited(node: NodeId): void;
   control(request: ControlRequest): Promise<ControlAnswer>;
-  /** Feeds a search for capacity with the windows that this node counts as a voter. Returns its `look`, which never rejects. */
+  /** Feeds a capacity search with the windows that this node counts as a voter. Returns its `poll` function, which never rejects. */
   startSearch(plan: SearchPlan): (swarm: SearchedSwarm) => Promise<SearchProgress | null>;
   status(): StatusView;
   report(): RunReport | null;

@@ -1,5 +1,5 @@
-// Window delivery as the main thread sees it: the node's own sender, and the path of bytes between the mesh and the
-// replica in the statistics thread (replica.ts). Windows of other nodes are never decoded here.
+// The main thread's part of window delivery: it runs the node's sender, and relays bytes between the mesh and the
+// replica in the statistics thread (replica.ts). It never decodes the windows of other nodes.
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
@@ -13,7 +13,7 @@ import type { EventDraft } from './loop.ts';
 import { type FromReplica, queueBytes, type ToReplica } from './replica.ts';
 import { createWindowSender, type WindowSender } from './window-sender.ts';
 
-/** Messages that wait for a busy statistics thread. Their senders repeat the ones that are dropped. */
+/** Limit on messages queued for a busy statistics thread. Senders retransmit those that are dropped. */
 const QUEUED_BYTES_MAX = 128 * 1024 * 1024;
 
 export interface NodeDeliveryInit {
@@ -25,7 +25,7 @@ export interface NodeDeliveryInit {
   /** The first message starts the statistics thread. */
   readonly toReplica: (message: ToReplica) => void;
   readonly emit: (event: EventDraft) => void;
-  /** Counts something that was refused or dropped, by its name. */
+  /** Increments the named counter of rejected or dropped messages. */
   readonly count: (what: string) => void;
 }
 
@@ -54,7 +54,7 @@ export class NodeDelivery {
     });
   }
 
-  /** To be called after the effects of each step of the core. */
+  /** Call after the effects of each step of the core. */
   update(): void {
     const { state, toReplica } = this.#init;
     // There are no windows before the manifest, and a swarm that is still forming need not start a thread.
@@ -66,12 +66,12 @@ export class NodeDelivery {
     this.#sender.view(view);
   }
 
-  /** One of this node's own windows is in the spool. */
+  /** Call once a local window is in the spool. */
   closed(frame: WindowFrame): void {
     this.#sender.closed(frame);
   }
 
-  /** A message from the mesh. Returns false when the mesh should pause the sender's stream. */
+  /** Handles a message from the mesh. Returns false if the mesh should pause the sender's stream. */
   receive(from: NodeId, bytes: Uint8Array): boolean {
     const { state, clock, count } = this.#init;
     const role = state.facts.hellos.get(from)?.body.role ?? null;

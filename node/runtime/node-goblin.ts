@@ -1,5 +1,6 @@
-// Goblin in one node: connects what node/goblin decides with the log, the clock and this node's hands. It sleeps in a run
-// without faults and scouts. Whatever it is told to say goes into the log through the core, like all of a node's words.
+// Runs the fault scheduler (Goblin) in one node, by connecting its decisions to the log, the clock and this node's
+// fault executor. It is idle in a run without faults or scouts. Its fault reports are appended to the log through the
+// core.
 
 import type { NodeState } from '../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../core/view.ts';
@@ -22,13 +23,13 @@ export interface NodeGoblinInit {
   readonly clock: RuntimeClock;
   readonly state: NodeState;
   readonly hands: Hands;
-  /** Of a scout's host. */
+  /** The addresses of a scout's host. */
   readonly addresses: readonly string[];
-  /** Asks the statistics, which may answer later. */
+  /** Evaluates recent statistics. The callback may be called asynchronously. */
   readonly judgeRecent: (stretch: Stretch, answer: (judged: RecentJudgements) => void) => void;
   readonly emit: (event: EventDraft) => void;
   readonly note: (note: Note) => void;
-  /** After each note: what would have to be reported if everybody died now. */
+  /** Called after each note with the injections that a report would have to show if all nodes died now. */
   readonly keep?: (plays: readonly Play[]) => void;
 }
 
@@ -39,20 +40,20 @@ export interface GoblinRun {
 }
 
 const NO_FAULTS: Timetable = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
-/** Entries of hundreds of nodes come together, and are looked at together. */
+/** Debounce delay, because entries from hundreds of nodes arrive together. */
 const SOON_MS = 50;
-/** A scout that is still starting may be the one that another misses, or one that is willing. */
+/** A scout that is still starting may be the missing peer of another scout, or may accept the fault. */
 const REFUSED_MS_MIN = 3000;
 
 export class NodeGoblin {
   readonly #init: NodeGoblinInit;
   readonly #duties = createDuties();
-  /** Tasks of which the hands have not told the end. */
+  /** Tasks whose end the executor has not reported. */
   readonly #unhealed = new Set<string>();
-  /** Keys of words and notes. */
+  /** Keys of the fault reports and notes already emitted. */
   readonly #said = new Set<string>();
   #direction: Direction | null = null;
-  /** The latest answer of the statistics while this node acts as coordinator. */
+  /** The latest evaluation from the statistics, while this node is the acting coordinator. */
   #judged: RecentJudgements | null = null;
   #isJudging = false;
   #noted: Book | null = null;
@@ -66,14 +67,14 @@ export class NodeGoblin {
     this.#init = init;
   }
 
-  /** Before the core hears of the plan, so that it does not start without the scouts. */
+  /** Call before the core receives the plan, so that it does not start without the scouts. */
   begin({ timetable = NO_FAULTS, seed, durationMs }: GoblinRun): void {
     const { state } = this.#init;
     this.#direction = { state, timetable, seed, durationMs, heldSinceMs: new Map() };
     if (timetable !== NO_FAULTS || bookOf(state).pages.size > 0) this.#look();
   }
 
-  /** The log has something about faults. */
+  /** Call when a fault entry is added to the log. */
   wake(): void {
     this.#lookIn(SOON_MS);
   }
@@ -135,7 +136,7 @@ export class NodeGoblin {
     if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
     const stretch = stretchToJudge(direction.timetable, state.chain.t0SwarmMs, this.#swarmNowMs());
     const trivial = judgeWithoutWindows(direction.timetable, stretch);
-    // Busy statistics must not make a fault late, so their previous answer serves meanwhile.
+    // Busy statistics must not delay a fault, so the previous evaluation is used in the meantime.
     if (trivial !== null || this.#isJudging) return this.#cue(direction, trivial ?? this.#judged);
     this.#isJudging = true;
     this.#init.judgeRecent(stretch, (judged) => {
@@ -163,7 +164,7 @@ export class NodeGoblin {
     if (isFinal) emit({ type: 'abort-wanted', reason: 'setup-failed', message: text });
   }
 
-  /** Of each fault the worst round is asked for. Once the load runs, nobody waits for a better answer. */
+  /** Runs a scout's preflight check on the most severe round of each fault. Once load is running, the check is not repeated. */
   async #answer(): Promise<void> {
     const { state, hands, addresses } = this.#init;
     const book = bookOf(state);

@@ -1,4 +1,4 @@
-// The core's reports as sentences, with the names that people know nodes by.
+// Formats the core's report events as notes for the event list, using the nodes' display names.
 
 import type { Report } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -8,19 +8,16 @@ import { plural } from '../report/units.ts';
 
 export interface EventNote extends Note {
   readonly atSwarmMs: number;
-  /** Counts this node's notes, from 1. */
+  /** Sequence number of the note on this node, from 1. */
   readonly number: number;
 }
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-/** One at a time: whoever is silent, the next coordinator ends it. */
+/** There is one election span at a time, which the next coordinator ends regardless of which one fell silent. */
 const election = (is: SpanMark['is'], agoMs = 0): SpanMark[] => [{ kind: 'election', key: 'coordinator', is, agoMs }];
 
-/**
- * A loss lasts from the node's last word until its shards are claimed by others; where it had none, until it was
- * counted out.
- */
+/** A loss lasts from the node's last contact until others claim its shards or, if it had none, until it was declared down. */
 const lossOf = ({ node, silentMs, shards }: Extract<Report, { event: 'down' }>): SpanMark[] => [
   { kind: 'loss', key: node, is: shards === 0 ? 'whole' : 'begin', agoMs: silentMs },
 ];
@@ -41,7 +38,7 @@ function movedNote(report: Extract<Report, { event: 'moved' | 'moved-more' }>, n
   return { kind: 'move', level: 'info', text: `${shards} moved from ${name(report.from)} to ${name(report.to)}`, spans };
 }
 
-/** Without how long it took: each node sees it a little later, and it is the band's length. */
+/** Omits the duration, which differs slightly between nodes and is shown as the length of the span. */
 function takenOverNote(report: Extract<Report, { event: 'taken-over' }>, name: (node: NodeId) => string): Note {
   const { handover, shards, lost } = report;
   const spans: SpanMark[] = [
@@ -52,7 +49,7 @@ function takenOverNote(report: Extract<Report, { event: 'taken-over' }>, name: (
   return { kind: 'move', level: 'info', text: `${plural(shards, 'shard')}${whose} ${shards === 1 ? 'is' : 'are'} taken over`, spans };
 }
 
-/** What the core reports, as a line of the event list. */
+/** Converts a report event of the core to a line of the event list. */
 export function noteOf(report: Report, name: (node: NodeId) => string, self: NodeId): Note {
   switch (report.event) {
     case 'became-coordinator':

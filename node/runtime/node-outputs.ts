@@ -1,6 +1,6 @@
-// A node's figures on their way out while the run lasts: its own windows become cumulative families that are pushed
-// every few seconds and can be scraped. Nothing here waits for a receiver but the end, and that for OUTPUTS_MS_MAX.
-// outputs/output.ts says what an output is, and output-files.ts writes the ones that are files.
+// Exports a node's metrics during the run: its windows are accumulated into cumulative metric families, which are
+// pushed every few seconds and can be scraped. Only shutdown waits for a receiver, for at most OUTPUTS_MS_MAX.
+// outputs/output.ts defines outputs, and output-files.ts writes the file outputs.
 
 import type { NodeConfig } from '../core/config.ts';
 import { firstManifest, type NodeState } from '../core/state.ts';
@@ -18,7 +18,7 @@ import type { StatusView } from './node-status.ts';
 import { declarationsOf, sourceOf } from './output-labels.ts';
 import { statusFamilies } from './status-families.ts';
 
-/** What a node was told by flags. */
+/** The outputs selected by command-line flags. */
 export interface OutputsChoice {
   readonly node: readonly OpenNodeOutput[];
   readonly run: readonly RowFile[];
@@ -33,7 +33,7 @@ export interface NodeOutputsInit {
   readonly log: RuntimeLog;
 }
 
-/** Of the running node. */
+/** Access to the running node. */
 export interface NodeOutputsComponents {
   readonly state: NodeState;
   readonly run: () => LoadedRun | null;
@@ -42,23 +42,23 @@ export interface NodeOutputsComponents {
 }
 
 export interface NodeOutputs {
-  /** The run is known. Idempotent. */
+  /** Call once the run is known. Idempotent. */
   begin(): void;
-  /** One that this node closed. */
+  /** Adds a window that this node closed. */
   own(window: Window): void;
   finish(): Promise<void>;
 }
 
-/** Prometheus' own batch deadline. Bounds what a killed node takes with it. */
+/** Matches the batch deadline of Prometheus, and limits the data lost if the node is killed. */
 const PUSH_MS = 5_000;
-/** How much longer a node stays for a receiver that does not answer: it is paid for meanwhile. */
+/** Maximum time that shutdown waits for an unresponsive receiver, while the instance is still billed. */
 export const OUTPUTS_MS_MAX = 4_000;
 
-/** Null when nothing is to go out. */
+/** Returns null if no output is configured. */
 export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputsComponents): NodeOutputs | null {
   const { outputs, clock, config, log } = init;
   if (outputs === undefined) return null;
-  // Also into this node's log: only the notes of the node that writes the summary are in it.
+  // Also write to this node's log, because the summary contains only the notes of the node that writes it.
   const note: NodeOutputsComponents['note'] = (level, text) => {
     log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
     components.note(level, text);
@@ -66,7 +66,7 @@ export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputs
   return new Running(outputs, clock, config, { ...components, note });
 }
 
-/** A class for its lifecycle: idle, pushing, finished. */
+/** Lifecycle: idle, pushing, finished. */
 class Running implements NodeOutputs {
   readonly #clock: RuntimeClock;
   readonly #config: NodeConfig;
@@ -117,13 +117,13 @@ class Running implements NodeOutputs {
     };
   }
 
-  /** A metric of the run that is called like one of the status goes first: no name may come twice. */
+  /** Names must be unique, so a run metric takes precedence over a status metric of the same name. */
   #allFamilies(): Family[] {
     const { families } = this.#families;
     return [...families.values(), ...statusFamilies(this.#components.status()).filter(({ name }) => !families.has(name))];
   }
 
-  /** It knows the manifest, and never the scenario. */
+  /** A scout has the manifest but never the scenario. */
   #isScout(): boolean {
     return this.#config.role === 'scout';
   }
@@ -147,7 +147,7 @@ class Running implements NodeOutputs {
     this.#isFinished = true;
     this.#cancelTimer();
     const snapshot = this.#snapshot();
-    // A node that never knew its run has nothing to say.
+    // A node that never received its run has nothing to export.
     const sending = this.#isBegun ? this.#node.map((output) => output.finish(snapshot, OUTPUTS_MS_MAX)) : [];
     await Promise.all([...sending, this.#scrape?.close()]);
   }

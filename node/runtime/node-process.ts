@@ -1,7 +1,7 @@
-// One node: the pure core between mesh, store, workers and windows. This file only connects: what an effect means is
-// performed by the part that owns it, and what a part has to say becomes an event. It decides nothing about the run,
-// with two exceptions that guard money and are therefore local (P5): the run's wall-clock limit ends this process even
-// when the core never would, and so does an end that does not come to its end.
+// Wires the core of one node to its mesh, store, workers and windows: each effect goes to the component that owns it,
+// and each component's results become events. It makes no decisions about the run, except for two local limits that
+// guard against runaway cost (P5). It ends the process at the run's time limit even if the core does not, and when
+// shutdown itself takes too long.
 
 import type { ExitName, Result } from '../base/errors.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
@@ -47,19 +47,19 @@ import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
 import { createWorkerPool, type WorkerPool } from './workers.ts';
 
-/** Beyond the core's own last bound (drain, flush, grace), the process ends without asking it. */
+/** Slack beyond the core's last deadline (drain, flush, grace), after which the process exits regardless of the core. */
 const WALL_SLACK_MS = 120_000;
-/** 'now' means now: seconds, also when the disk or the mesh hangs. */
+/** An immediate stop takes at most this long, even if the disk or the mesh hangs. */
 const LEAVE_MS_MAX = 5_000;
-/** For a voter's checkpoint, or its own report if it ends alone. Either may cover hours of a large swarm. */
+/** Time allowed for a voter's checkpoint, or for its report if it ends alone. Either may cover hours of a large swarm. */
 const REPORT_MS_MAX = 60_000;
 const REPORT_ATTEMPTS_MAX = 3;
 
-/** A scout has no load to start or stop on time, and neither has a large swarm while it forms. Every tick costs CPU time. */
+/** A scout has no load to start or stop on time, and neither does a large swarm while it forms. Every tick costs CPU time. */
 const needsFewTicks = ({ config, chain: { phase } }: NodeState): boolean =>
   config.role === 'scout' || (isLargeSwarm(config) && (phase === 'forming' || phase === 'claiming'));
 
-/** Why a run ended, for a node that leaves without a sealed verdict. */
+/** The end reason for a node that exits without a sealed verdict. */
 const END_REASON_OF: Partial<Record<ExitName, EndReason>> = {
   quorumLost: 'coordinator-lost',
   budgetReached: 'wall-limit',
@@ -72,7 +72,7 @@ export function startNode(init: NodeProcessInit): NodeProcess {
   return new Running(init).handle();
 }
 
-/** A class for its lifecycle: parts come to be in the course of a run (workers with the plan) and end together. */
+/** Owns the components, which are created during the run (workers with the plan) and shut down together. */
 class Running {
   readonly #init: NodeProcessInit;
   readonly #state: NodeState;
@@ -148,7 +148,7 @@ class Running {
       spool: async (frame, window) => {
         await store.putWindows(config.self, [frame]);
         this.#delivery.closed(frame);
-        // Only what is in the spool will be in the summary.
+        // Export only after spooling, because only spooled windows appear in the summary.
         this.#outputs?.own(window);
         this.#artifacts?.window(frame);
       },
@@ -232,7 +232,7 @@ class Running {
         if (this.#init.config.role !== 'witness') this.#windows.start();
         if (this.#init.config.role === 'scout') return this.#beginScouting();
         this.#loadPlan(start.manifest, start.from).catch((error) =>
-          this.#push({ type: 'plan-failed', message: `the scenario could not be kept: ${(error as Error).message}` }),
+          this.#push({ type: 'plan-failed', message: `the scenario could not be stored: ${(error as Error).message}` }),
         );
         return;
       case 'prepare':
@@ -286,7 +286,7 @@ class Running {
     this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1);
   }
 
-  /** Without the scenario: its secrets and its data have no business on a host under test. */
+  /** A scout does not load the scenario, whose secrets and data must not reach a host under test. */
   #beginScouting(): void {
     this.#outputs?.begin();
     this.#goblin.wake();
@@ -321,7 +321,7 @@ class Running {
     this.#push({ type: 'plan-loaded', plan });
   }
 
-  /** What a scout sees before the load is left out: minutes of waiting would let a host pass its thresholds. */
+  /** A scout's samples from before the load are omitted, because minutes of idle time would let a host pass its thresholds. */
   #ownSeries(durationMs: number): readonly Series[] {
     const { ownSeries, config, clock } = this.#init;
     const series = ownSeries(durationMs);
@@ -356,7 +356,7 @@ class Running {
       shardOf: (id) => plan.shards[id]!,
       connectionsOf: (shard) => connectionsOf(scenario, shard),
       connectionsMax: connectionsPerWorker(openFilesMax),
-      // Only ends race with the closing of a window; see windows.ts.
+      // Only stop and teardown events race with the closing of a window; see window-closer.ts.
       emit: (event) =>
         event.type === 'load-stopped' || event.type === 'torn-down' ? this.#windows.emitBetweenWindows(event) : this.#push(event),
       onDelta: (worker, delta) => {
@@ -367,7 +367,7 @@ class Running {
         log.error({ worker, description }, 'worker died');
         this.#windows.forget(worker);
         const name = nodeName(this.#state, this.#init.config.self);
-        this.#notes.add({ kind: 'trouble', level: 'error', text: `a worker of ${name} died (${description}) and is started again` });
+        this.#notes.add({ kind: 'trouble', level: 'error', text: `a worker of ${name} died (${description}) and is being restarted` });
         for (const { group, active } of lost) {
           if (active === 0) continue;
           this.#windows.addError({ side: 'generator', group, cause: 'worker-died', count: active, example: description });
@@ -382,14 +382,14 @@ class Running {
   #onEntries(entries: readonly Entry[]): void {
     this.#init.runFolder.appendEntries(entries);
     for (const entry of entries) {
-      // Facts count once their author is known to be in the run: the roster may come later than they.
+      // Meeting facts count only once their author is in the roster, which may arrive later.
       if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#passMeetings();
       if (entry.kind === 'fault') this.#goblin.wake();
       if (entry.kind === 'done' && entry.author === this.#init.config.self) this.#windows.stop();
     }
   }
 
-  /** Workers get every meeting's facts once; a meeting's facts never change. */
+  /** Sends each meeting's facts to the workers once. They never change. */
   #passMeetings(): void {
     if (this.#pool === null) return;
     const added = meetingFactsOf(this.#state).filter(({ meeting }) => !this.#meetingsSent.has(meeting));
@@ -410,7 +410,7 @@ class Running {
     if (report.event === 'phase' && report.phase === 'sealed' && isWatcher) this.#adopting = this.#adoptReport();
   }
 
-  /** People look for the report on witnesses, so they copy it from the coordinator before it leaves. */
+  /** Operators look for the report on witnesses, so witnesses copy it from the coordinator before it exits. */
   async #adoptReport(): Promise<void> {
     const coordinator = this.#state.coordinator?.node;
     if (this.#statistics.report() !== null || coordinator === undefined) return;
@@ -493,9 +493,10 @@ class Running {
     if (this.#isWallGuarded) return;
     this.#isWallGuarded = true;
     const { clock, config } = this.#init;
-    const end = (): void => this.#end({ exit: 'budgetReached', message: 'the limit of the run has passed' });
+    const end = (): void => this.#end({ exit: 'budgetReached', message: 'the time limit of the run has passed' });
     clock.after(wallMsMax + WALL_SLACK_MS, () => {
-      // Neither an observer nor a coordinator that keeps the report for one generates load, and they may wait for each other.
+      // Neither an observer nor a coordinator that holds the report for one generates load, so they may keep waiting
+      // for each other.
       if (isObserver(config) || this.#state.chain.phase === 'sealed') clock.after(config.timing.observerWaitMs, end);
       else end();
     });
@@ -507,7 +508,7 @@ class Running {
     if (mode === 'leave') return;
     this.#artifacts?.hurry();
     this.#init.clock.after(LEAVE_MS_MAX, () => this.#end(exitOfSignal(mode, why)));
-    // It may be leaving already, patient with the artifact store.
+    // The node may already be shutting down and waiting for the artifact store.
     this.#init.clock.after(LEAVE_MS_MAX * 2, () => this.#done());
   }
 
@@ -516,7 +517,7 @@ class Running {
     this.#end({ exit: 'internalFault', message: error instanceof Error ? error.message : String(error) });
   }
 
-  /** Exit order: load and faults, then what is still to be written, then the ways out. Called once by whoever is first. */
+  /** Shuts down in order: load and faults, then pending writes, then the mesh and store. Only the first call has an effect. */
   #end(exit: NodeExit): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -547,7 +548,7 @@ class Running {
       () => this.#outputs?.finish(),
       () => runFolder.close(),
     ];
-    // The mesh stays up meanwhile: who is connected is still at work.
+    // The mesh stays up meanwhile, because a connection shows that a node is still working.
     const uploaded = [
       () => this.#artifacts?.finish(),
       () => this.#surveyArtifacts(),
@@ -557,9 +558,7 @@ class Running {
     void inTurn(log, [() => this.#goblin.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(this.#done);
   }
 
-  /**
-   * The coordinator's part, and that of witnesses, where people look; load nodes go when their own evidence is safe.
-   */
+  /** Only the coordinator and witnesses survey the artifacts. Other load nodes exit once their own artifacts are uploaded. */
   async #surveyArtifacts(): Promise<void> {
     const { config, mesh } = this.#init;
     const { coordinator, chain } = this.#state;
@@ -571,7 +570,7 @@ class Running {
     if (artifacts !== undefined && artifacts !== null) this.#statistics.amend(artifacts);
   }
 
-  /** A run that lost its coordinator has no report unless its nodes write what they have (P6). */
+  /** A run that lost its coordinator has no report unless its nodes write one from their own data (P6). */
   async #reportAlone(exit: NodeExit): Promise<void> {
     const { endReason, phase } = this.#state.chain;
     if (phase === 'sealed') {

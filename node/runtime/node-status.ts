@@ -1,6 +1,6 @@
-// What a node answers to the control requests (control.ts): its picture of the swarm, the coordinator's board and
-// report, and whether it took an order. Merged statistics are only with the coordinator, so a node that is asked for
-// them asks it.
+// Handles a node's control requests (control.ts): its view of the swarm, the coordinator's dashboard and report, logs,
+// and operator commands. Only the coordinator's merged statistics are authoritative, so other nodes forward those
+// requests to it.
 
 import { decode } from '@ipld/dag-cbor';
 import type { Result } from '../base/errors.ts';
@@ -19,16 +19,16 @@ import type { EventNote } from './node-names.ts';
 export interface StatusNode {
   readonly node: NodeId;
   readonly name: string;
-  /** Left out by nodes of before there were roles: theirs are load nodes and witnesses. */
+  /** Omitted by releases that predate roles, which have only load nodes and witnesses. */
   readonly role?: NodeRole;
-  /** Whether its role is to carry load. */
+  /** Whether the node generates load. */
   readonly load: boolean;
   readonly voter: boolean;
   readonly state: 'candidate' | 'live' | 'lost' | 'left';
   readonly shards: number;
   readonly cores: number;
   readonly labels: Readonly<Record<string, string>>;
-  /** Of its last window, as the coordinator has it; null = none yet. */
+  /** Health from its last window that the coordinator has, or null if there is none yet. */
   readonly health: NodeHealth | null;
 }
 
@@ -39,12 +39,12 @@ export interface StatusView {
   readonly runId: string | null;
   readonly phase: Phase;
   readonly nowSwarmMs: number;
-  /** Since T0; null before. */
+  /** Time since T0, or null until T0 is decided. */
   readonly sinceT0Ms: number | null;
   readonly coordinator: NodeId | null;
   readonly term: number;
   readonly isCoordinator: boolean;
-  /** How long this node has heard no coordinator; left out while it hears one. */
+  /** How long this node has had no contact with a coordinator. Omitted while it has contact. */
   readonly silentMs?: number;
   readonly nodes: readonly StatusNode[];
   readonly shards: number;
@@ -52,30 +52,30 @@ export interface StatusView {
   readonly board: BoardView;
   readonly thresholds: readonly ThresholdResult[];
   readonly latencyByPlace: readonly PlaceLatency[];
-  /** By shard id: index of its owner in `nodes` (-1 = nobody), its epoch, and index of its group (-1 = meetings). */
+  /** By shard ID: the index of its owner in `nodes` (-1 for none), its epoch, and the index of its group (-1 for meetings). */
   readonly shardMap: {
     readonly owners: readonly number[];
     readonly epochs: readonly number[];
     readonly groups: readonly number[];
-    /** What moved in the last minute: shard, whose it was (index in `nodes`), how long ago. */
+    /** Moves in the last minute: the shard, its previous owner (index in `nodes`), and how long ago it moved. */
     readonly moved: readonly { readonly shard: number; readonly from: number; readonly agoMs: number }[];
   };
-  /** Scale orders so far. */
+  /** The scale commands so far. */
   readonly scales: readonly ScaleOrder[];
-  /** Faults so far, and those of the scenario that are still to come; left out when there are none. */
+  /** Fault injections so far, and the scenario's upcoming ones. Omitted if there are none. */
   readonly plays?: readonly Play[];
   readonly notes: readonly EventNote[];
   readonly workerPids: readonly number[];
-  /** Bytes, messages and everything that was refused or dropped, by name. */
+  /** Counters of bytes, messages, rejections and drops, by name. */
   readonly counters: Readonly<Record<string, number>>;
-  /** What keeps a node whose run is sealed; null = nothing. */
+  /** What a node is still waiting for after its run is sealed, or null. */
   readonly waitingFor: string | null;
 }
 
-/** Answer to `log`. */
+/** The response to a `log` request. */
 export interface LogTail {
   readonly node: NodeId;
-  /** JSON objects with time, level and msg, one a line; hostile text is possible in any. */
+  /** One JSON object per line, with time, level and msg. Any of them may contain untrusted text. */
   readonly lines: readonly string[];
 }
 
@@ -91,13 +91,13 @@ export interface StatusInit {
   readonly waitingFor: string | null;
 }
 
-/** The newest; the answer to `timeline` has all that are kept. */
+/** Number of most recent notes in a status. The `timeline` response has all retained notes. */
 const NOTES_SHOWN = 50;
 
-/** A node without a coordinator shows the last figures that it has, although the load may have stopped since. */
+/** Adds a warning if there is no coordinator. The node then shows its last known metrics, although the load may have stopped. */
 export function withSilenceWarning(board: BoardView, silentMs: number): BoardView {
   if (silentMs === 0) return board;
-  const text = 'no coordinator with a majority is reachable; these figures may be out of date';
+  const text = 'no coordinator with a majority is reachable; these metrics may be out of date';
   return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
 }
 
@@ -147,7 +147,7 @@ export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids
   };
 }
 
-/** How long a move is worth a mark. */
+/** How long a moved shard stays highlighted. */
 const MOVED_SHOWN_MS = 60_000;
 
 function shardMapOf(state: NodeState, nowMs: number): StatusView['shardMap'] {
@@ -166,7 +166,7 @@ function shardMapOf(state: NodeState, nowMs: number): StatusView['shardMap'] {
 export interface ControlParts {
   readonly self: NodeId;
   readonly coordinator: () => NodeId | null;
-  /** Puts the same question to another node. */
+  /** Forwards a request to another node. */
   readonly ask: (peer: NodeId, request: ControlRequest) => Promise<Result<Uint8Array>>;
   readonly status: () => StatusView;
   readonly statistics: {
@@ -174,7 +174,7 @@ export interface ControlParts {
     timeline(fromMs?: number): Promise<TimelineAnswer | null>;
     refreshViews(): Promise<void>;
   };
-  /** Last lines of this node's log, oldest first. */
+  /** Returns the most recent lines of this node's log, oldest first. */
   readonly log: () => readonly string[];
   readonly verifyOrder: (order: SignedOrder) => boolean;
   readonly order: (order: SignedOrder) => void;
@@ -182,21 +182,21 @@ export interface ControlParts {
 
 const refuse = (code: string, message: string): ControlAnswer => ({ ok: false, code, message });
 
-/** The coordinator's answer, or this node's own when the coordinator cannot be reached. */
+/** Returns the coordinator's response, or the local one if the coordinator is unreachable. */
 async function fromCoordinator(
   request: ControlRequest,
   parts: ControlParts,
   own: () => ControlAnswer | Promise<ControlAnswer>,
 ): Promise<ControlAnswer> {
   const coordinator = parts.coordinator();
-  // `direct` stops two nodes with different ideas of the coordinator from asking each other in a circle.
+  // `direct` prevents a forwarding loop between two nodes that disagree on the coordinator.
   if (coordinator === null || coordinator === parts.self || request.direct === true) return own();
   const answer = await parts.ask(coordinator, { ...request, direct: true });
   if (!answer.ok) return own();
   return JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer;
 }
 
-/** From the node itself; where it cannot be reached from here, by way of the coordinator. */
+/** Fetches a node's log directly, or through the coordinator if the node is unreachable from here. */
 async function logOf(request: ControlRequest, parts: ControlParts): Promise<ControlAnswer> {
   const { self, ask, coordinator } = parts;
   const node = request.node ?? self;
@@ -206,7 +206,7 @@ async function logOf(request: ControlRequest, parts: ControlParts): Promise<Cont
     const answer = await ask(peer, { ...request, direct: true });
     if (answer.ok) return JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer;
   }
-  return refuse('QUILT_NODE_AWAY', `${node} does not answer; what it logged is on its machine, in node.log of its data folder`);
+  return refuse('QUILT_NODE_AWAY', `${node} does not respond; its log is on its machine, in node.log in its data folder`);
 }
 
 function takeOrder(text: string | undefined, parts: ControlParts): ControlAnswer {
@@ -214,9 +214,9 @@ function takeOrder(text: string | undefined, parts: ControlParts): ControlAnswer
   try {
     order = decode<SignedOrder>(Buffer.from(text ?? '', 'base64'));
   } catch {
-    return refuse('QUILT_ORDER_BAD', 'the order cannot be read');
+    return refuse('QUILT_ORDER_BAD', 'the command cannot be decoded');
   }
-  if (!parts.verifyOrder(order)) return refuse('QUILT_ORDER_UNSIGNED', "the order is not signed with the key of this swarm's operator");
+  if (!parts.verifyOrder(order)) return refuse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
   parts.order(order);
   return { ok: true, value: null };
 }

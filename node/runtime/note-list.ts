@@ -1,13 +1,13 @@
-// What a node has noted, oldest first: numbered, timed in swarm time, and bounded.
+// A node's bounded list of event notes, oldest first, numbered and timestamped in swarm time.
 
 import type { Note } from '../report/notes.ts';
 import type { EventNote } from './node-names.ts';
 
-/** Kept for status and summary. */
+/** Number of notes retained for the status and the summary. */
 const NOTES_MAX = 500;
 
 export interface NoteList {
-  /** The same array all the time. */
+  /** Always the same array, updated in place. */
   readonly notes: readonly EventNote[];
   add(note: Note): void;
 }

@@ -1,5 +1,5 @@
-// Writes the windows that a node counts to the files of `--out`. The statistics host does so as it folds them, and at the
-// end adds those that only the coordinator had.
+// Writes the windows that a node counts to the `--out` files. The statistics host does this as it aggregates them, and
+// at the end adds those that only the coordinator had.
 
 import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -22,7 +22,7 @@ export interface OutputFilesInit {
   readonly note: OutputComponents['note'];
 }
 
-/** The operator waits for the summary meanwhile. */
+/** Limited because the operator is waiting for the summary. */
 export const COMPLETE_MS_MAX = 60_000;
 
 export class OutputFiles {
@@ -30,7 +30,7 @@ export class OutputFiles {
   readonly #files: readonly { readonly writer: RowWriter; readonly output: RunOutput }[];
   readonly #seen = new Map<NodeId, NumberSet>();
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
-  /** Wall clock less swarm time, taken once: rows of a file keep their distances when a clock is set. */
+  /** Wall clock minus swarm time. Sampled once, so that a clock step does not change the spacing of rows. */
   #wallLessSwarmMs: number | null = null;
   #isFinished = false;
 
@@ -42,7 +42,7 @@ export class OutputFiles {
     });
   }
 
-  /** A window that comes again is ignored. */
+  /** Duplicate windows are ignored. */
   add(node: NodeId, window: Window): void {
     if (this.#files.length === 0 || this.#isFinished) return;
     const seen = this.#seen.get(node) ?? createNumberSet();
@@ -62,7 +62,7 @@ export class OutputFiles {
     for (const { output } of this.#files) output(merged);
   }
 
-  /** Adds the windows that the files lack. False when COMPLETE_MS_MAX was not enough. */
+  /** Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX. */
   async complete(stored: Iterable<NodeWindow>): Promise<boolean> {
     const { clock } = this.#init;
     const untilMs = clock.nowMs() + COMPLETE_MS_MAX;
@@ -75,7 +75,7 @@ export class OutputFiles {
     return true;
   }
 
-  /** Everything is written when it returns, and the files may be closed. */
+  /** Flushes all rows. The files may then be closed. */
   finish(): void {
     this.#isFinished = true;
     for (const { writer } of this.#files) writer.flush();

@@ -1,4 +1,4 @@
-// What every output says beside its figures: whose they are, and how their metrics are declared.
+// Metadata that every output attaches to its metrics: the source node and the metric declarations.
 
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';

@@ -1,7 +1,7 @@
-// Hands one step's effects to the parts of the node, in the order that the core relies on: what it promises is on disk
-// before anybody hears of it (events.ts). When own entries cannot be stored, nothing that follows from them happens;
-// the core is told and ends the node. Publishing and sending are handed over, not awaited: the mesh keeps the order per
-// peer, and anti-entropy repairs what is lost.
+// Performs the effects of one step in the order that the core relies on: local entries are on disk before any message
+// about them is sent (events.ts). If they cannot be stored, the remaining effects are skipped and the core is notified,
+// which ends the node. Publishing and sending are not awaited, because the mesh preserves order per peer and
+// anti-entropy repairs losses.
 
 import type { Effects, Report, Start, Stop } from '../core/events.ts';
 import type { Entry, Gossip, Message, NodeId } from '../core/messages.ts';
@@ -12,18 +12,18 @@ export interface PerformInit {
   readonly mesh: Pick<RuntimeMesh, 'publish' | 'send' | 'learn' | 'dial'>;
   readonly store: Pick<RuntimeStore, 'appendOwn' | 'keep'>;
   readonly codec: MessageCodec;
-  /** Entries that became part of the log, own and others', after they were handed to the store. */
+  /** Receives local and remote entries that joined the log, after they were passed to the store. */
   readonly onEntries: (entries: readonly Entry[]) => void;
   readonly onStart: (start: Start) => void;
   readonly onStop: (stop: Stop) => void;
   readonly onReport: (report: Report) => void;
   readonly onExit: (exit: NonNullable<Effects['exit']>) => void;
   readonly onStorageFailed: (message: string) => void;
-  /** Something that is repaired elsewhere, counted by its name. */
+  /** Increments the named counter of a failure that is repaired elsewhere. */
   readonly count: (what: string) => void;
 }
 
-/** Below the mesh's bounds for direct messages (4 MiB) and gossip (128 KiB): what is larger goes in parts. */
+/** Below the mesh's limits for direct messages and gossip. Larger batches of entries are split. */
 const MESSAGE_BYTES_MAX = 3 * 1024 * 1024;
 const GOSSIP_BYTES_MAX = 120 * 1024;
 
@@ -60,7 +60,7 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
     );
   };
 
-  /** False when own entries are not safely on disk. */
+  /** Returns false if local entries could not be made durable. */
   const persist = async (effects: Effects): Promise<boolean> => {
     try {
       if (effects.persist.length > 0) await store.appendOwn(effects.persist);
@@ -68,7 +68,7 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
       init.onStorageFailed((error as Error).message);
       return false;
     }
-    // The order on disk does not matter for these, and a failure shows at the next own entry.
+    // The order of these on disk does not matter, and a failure surfaces at the next local entry.
     if (effects.keep.length > 0) store.keep(effects.keep).catch(() => init.count('keep-failed'));
     return true;
   };

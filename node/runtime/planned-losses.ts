@@ -1,6 +1,6 @@
-// Counts the endpoint sessions that a planned node loss may have kept from starting. A session that is shorter than the
-// takeover never runs, which must not count as a shortfall of the generator. Only the lost node's own shards are counted, and
-// only until the swarm noticed the loss.
+// Counts the endpoint sessions that a planned node loss may have prevented from starting. A session that is shorter
+// than the takeover never runs, and must not count as a shortfall of the generator. Only the lost node's shards are
+// counted, and only until the swarm detected the loss.
 
 import type { NodeState } from '../core/state.ts';
 import { forEachLife } from '../plan/lives.ts';
@@ -8,7 +8,7 @@ import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
 import type { Loss } from '../report/impact/reasons.ts';
 
-/** The node's last windows are lost with it, and with them the count of the sessions that it started then. */
+/** The node's last windows are lost with it, including their counts of started sessions. */
 const UNREPORTED_MS = 2000;
 
 export interface PlannedLosses {

@@ -1,8 +1,7 @@
-// Finds the files of a registry: "a new endpoint type is one new file" means that nobody lists them by hand. A file
-// counts when it is a direct child `*.ts` of its folder, except the contract itself, or a folder with an index.ts.
-// The scan is sorted, so every node builds the same registry in the same order. In the single-file bundle there is no
-// folder to scan: tools/build.ts replaces this module by a generated one with the same exports and static imports, made
-// from the same `registryFiles`.
+// Discovers the modules of a registry, so that adding an endpoint type or other plug-in takes one new file and no list.
+// A module is a `*.ts` file directly in the registry's folder, other than the contract, or a subfolder with an
+// index.ts. Results are sorted, so every node builds the same registry. The single-file bundle has no folders, so
+// tools/build.ts replaces this module with a generated one that has the same exports and static imports.
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,22 +10,22 @@ import { fileURLToPath } from 'node:url';
 export const registryKinds = ['clouds', 'endpoints', 'faults', 'metrics', 'signalling'] as const;
 export type RegistryKind = (typeof registryKinds)[number];
 
-/** One registry file: its path below the registry's folder, with forward slashes, and what it exports. */
+/** One registry module: its path within the registry's folder, with forward slashes, and its exports. */
 export interface ScannedModule {
   file: string;
   module: unknown;
 }
 
-/** The contracts live beside their implementations and are no implementations themselves. */
+/** The contracts are in the same folders as their implementations and must be skipped. */
 const contractFiles: ReadonlySet<string> = new Set(['endpoint.ts', 'fault.ts', 'metric.ts']);
 
-/** In the bundle: the endpoint types that it was built with. Here nobody knows before they are loaded. */
+/** In the bundle, the endpoint types that it was built with. Null here, because they are unknown until loaded. */
 export const builtTypeNames: readonly string[] | null = null;
 
-/** In the bundle: the file of each cloud, by name. */
+/** In the bundle, the file of each cloud provider, by name. */
 export const builtCloudFiles: Readonly<Record<string, string>> | null = null;
 
-/** Names of one registry's files, sorted; empty when the folder does not exist (yet). */
+/** Returns the sorted file names of one registry. Empty if the folder does not exist. */
 export function registryFiles(folder: string): string[] {
   if (!existsSync(folder)) return [];
   const files: string[] = [];
@@ -42,19 +41,16 @@ const elsewhere: Partial<Record<RegistryKind, string>> = {
   signalling: '../endpoints/webrtc/signalling/',
 };
 
-/** From the folder of this module. */
+/** Returns a registry's folder, relative to this module. */
 export const registryFolder = (kind: RegistryKind): string => elsewhere[kind] ?? `../${kind}/`;
 
 export const filesOf = (kind: RegistryKind): string[] => registryFiles(fileURLToPath(new URL(registryFolder(kind), import.meta.url)));
 
-/** One file, for registries whose parts are heavy and seldom needed. */
+/** Imports one file, for registries whose modules are large and rarely needed. */
 export const load = async (kind: RegistryKind, file: string): Promise<unknown> =>
   import(new URL(`${registryFolder(kind)}${file}`, import.meta.url).href);
 
-/**
- * Imports every file of one registry. A file that does not load rejects: a half-filled registry would look like a full
- * one.
- */
+/** Imports every file of one registry. Rejects if any fails to load, because a partial registry would look complete. */
 export async function scan(kind: RegistryKind): Promise<ScannedModule[]> {
   const scanned: ScannedModule[] = [];
   for (const file of filesOf(kind)) scanned.push({ file, module: await load(kind, file) });

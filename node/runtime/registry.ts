@@ -1,6 +1,5 @@
-// The endpoint types that this build has: whatever files lie in node/endpoints (registry-scan.ts), checked against the
-// contract. A file that exports something else, or a type that two files claim, is a programmer's error and stops the
-// program before anything runs.
+// Registry of the endpoint types in node/endpoints (see registry-scan.ts), validated against the contract. An invalid
+// export or a duplicate type is a programming error, and stops the program before anything runs.
 
 import type { EndpointType } from '../endpoints/endpoint.ts';
 import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
@@ -11,7 +10,7 @@ export type EndpointRegistry = ReadonlyMap<string, EndpointType<unknown>>;
 
 let loaded: Promise<EndpointRegistry> | null = null;
 
-/** Scans once a process. */
+/** Scans once per process. */
 export function loadEndpointTypes(): Promise<EndpointRegistry> {
   loaded ??= scan('endpoints').then(endpointTypesOf);
   return loaded;
@@ -20,8 +19,8 @@ export function loadEndpointTypes(): Promise<EndpointRegistry> {
 const typeOfFile = (file: string): string => file.replace(/(\/index)?\.ts$/, '');
 
 /**
- * Loads only the named types, which saves a process a quarter of its start-up time. A type's file has the type's name; if
- * one of them has no such file, all types are loaded.
+ * Loads only the named types, which saves a quarter of a process's startup time. A type's file is named after it; if
+ * any of them has no such file, all types are loaded.
  */
 export async function loadNamedEndpointTypes(names: readonly string[]): Promise<EndpointRegistry> {
   const files = filesOf('endpoints').filter((file) => names.includes(typeOfFile(file)));
@@ -29,21 +28,21 @@ export async function loadNamedEndpointTypes(names: readonly string[]): Promise<
   return names.every((name) => types.has(name)) ? types : loadEndpointTypes();
 }
 
-/** The types that a scenario may use, judging by its text alone. A type that comes from a variable may be missing. */
+/** Returns the types that a scenario's text mentions. A type that comes from a variable may be missed. */
 export const typesMentionedIn = (text: string): string[] =>
   filesOf('endpoints')
     .map(typeOfFile)
     .filter((type) => new RegExp(`\\b${type}\\b`).test(text));
 
 /**
- * Names of all types, sorted. Without loading the types where the build knows them: a node that waits for its run needs
- * only these.
+ * Returns the sorted names of all types. The bundle does so without loading them, because a node that is waiting for
+ * its run needs only the names.
  */
 export async function endpointTypeNames(): Promise<readonly string[]> {
   return builtTypeNames ?? [...(await loadEndpointTypes()).keys()];
 }
 
-/** The registry of these modules; throws with every fault at once. */
+/** Builds the registry from these modules. Throws one error that lists all problems. */
 export function endpointTypesOf(modules: readonly ScannedModule[]): EndpointRegistry {
   const types = new Map<string, EndpointType<unknown>>();
   const homes = new Map<string, string>();
@@ -81,11 +80,11 @@ function complaintsAbout(type: unknown): string[] {
     .map(([name, kind]) => `endpointType.${name} must be a ${kind}`);
   if (!Array.isArray(members.metrics)) complaints.push('endpointType.metrics must be a list');
   if (typeof members.type === 'string' && !/^[a-z][a-z0-9-]*$/.test(members.type))
-    complaints.push(`'${members.type}' is no name for a type`);
+    complaints.push(`'${members.type}' is not a valid type name`);
   return complaints;
 }
 
-/** A metric name means one thing everywhere: kind and unit agree over all types and the built-in metrics. */
+/** Checks that each metric name has the same kind and unit across all types and the built-in metrics. */
 function metricConflicts(types: ReadonlyMap<string, EndpointType<unknown>>): string[] {
   const known = new Map(BUILTIN_METRICS.map((metric) => [metric.name, { metric, by: 'every run' }]));
   const conflicts: string[] = [];
@@ -95,7 +94,7 @@ function metricConflicts(types: ReadonlyMap<string, EndpointType<unknown>>): str
       if (other === undefined) known.set(metric.name, { metric, by: type });
       else if (other.metric.kind !== metric.kind || other.metric.unit !== metric.unit) {
         conflicts.push(
-          `metric ${metric.name} of ${type} is a ${metric.kind} in ${metric.unit}, of ${other.by} a ${other.metric.kind} in ${other.metric.unit}`,
+          `metric ${metric.name} is a ${metric.kind} in ${metric.unit} for ${type}, but a ${other.metric.kind} in ${other.metric.unit} for ${other.by}`,
         );
       }
     }

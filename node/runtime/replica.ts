@@ -19,7 +19,7 @@ import type { RuntimeClock } from './components.ts';
 
 /** In the data folder. Without a file extension, it is not uploaded as an artifact. */
 export const BATCH_LOG_FILE = 'batch-log';
-/** The main thread is told in steps of this size how much of its queue was taken. */
+/** The main thread is notified of queue consumption in steps of this size. */
 const TAKEN_BYTES_STEP = 1024 * 1024;
 /** How often a restarted replica checks whether its log can be replayed. */
 const READY_CHECK_MS = 50;
@@ -31,14 +31,14 @@ export type ToReplica =
 
 export type FromReplica =
   | { readonly type: 'send'; readonly to: NodeId; readonly bytes: Uint8Array }
-  /** Follows the call of `count` for the windows that it names. */
+  /** Sent after `count` was called for the windows that it lists. */
   | { readonly type: 'held'; readonly status: HeldWindows }
   | { readonly type: 'taken'; readonly bytes: number }
   | { readonly type: 'refused'; readonly reason: string }
-  /** The log cannot be read or written, and the replica does nothing more. */
+  /** The log cannot be read or written, and the replica has stopped. */
   | { readonly type: 'failed'; readonly message: string };
 
-/** The memory that a message takes in the queue between the threads. */
+/** Returns the memory that a message uses in the queue between the threads. */
 export const queueBytes = (bytes: Uint8Array): number => bytes.byteLength + 512;
 
 export function offenseNote({ kind, node }: Offense, state: NodeState): Note {
@@ -46,7 +46,7 @@ export function offenseNote({ kind, node }: Offense, state: NodeState): Note {
   const budget = `${Math.round(windowBudgetBytes(state.chain.manifest) / 1e6)} MB`;
   const text =
     kind === 'forgery'
-      ? `voter ${name} sent forged statistics, which were refused`
+      ? `voter ${name} sent forged statistics, which were rejected`
       : `${name} used up its budget of ${budget} for statistics, so its further windows count as missing; use fewer distinct tags, or raise --max-wall`;
   return { kind: 'trouble', level: 'error', text };
 }
@@ -55,9 +55,9 @@ export interface ReplicaInit extends ReplicaConfig {
   /** The node's data folder. */
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
-  /** Receives each group that counts, once; after a restart, first those of the log. */
+  /** Receives each counted group once. After a restart, the groups from the log come first. */
   readonly count: (groups: readonly WindowGroup[]) => void;
-  /** Whether `count` can take the whole log of an earlier process without keeping it in memory. */
+  /** Returns whether `count` can process the whole log of an earlier incarnation without buffering it in memory. */
   readonly isReady: () => boolean;
   readonly onOffense: (offense: Offense) => void;
   readonly post: (message: FromReplica) => void;

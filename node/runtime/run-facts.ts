@@ -1,6 +1,5 @@
-// What the summary and the live board want to know of a run beside its statistics, read from the node's picture of the
-// log, the plan and the scenario. Nothing is decided here; how it is judged and drawn is report/summary.ts and
-// report/board-view.ts.
+// Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
+// log, the plan and the scenario. Evaluation and rendering are in report/.
 
 import { canRun } from '../core/assign.ts';
 import type { MissingWindows } from '../core/events.ts';
@@ -32,7 +31,7 @@ import type { LoadedRun } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
 import { sessionsLostOnPurpose } from './planned-losses.ts';
 
-/** Moments of the planned curve: one a second, of long runs as many as a timeline keeps. */
+/** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */
 const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_BOUNDS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
 
 export interface RunFactsInit {
@@ -45,13 +44,12 @@ export interface RunFactsInit {
   readonly endMessage: string;
   readonly missing: readonly MissingWindows[];
   readonly notes: readonly EventNote[];
-  /** When this node, coordinating, counted others out. */
-  /** On this node's own clock: it may not know the swarm's when it hears of a loss. */
+  /** When this node learned of each lost node. Local time, because swarm time may be unknown at that point. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   readonly files: readonly FileSummary[];
 }
 
-/** Swarm time of the change to `phase`; null while it has not come. */
+/** Returns the swarm time of the change to `phase`, or null if it has not happened. */
 function phaseAtMs(state: NodeState, phase: string): number | null {
   const entry = state.chain.decisions.find((decision) => decision.kind === 'phase' && decision.body.phase === phase);
   return entry?.kind === 'phase' ? entry.body.atSwarmMs : null;
@@ -59,14 +57,14 @@ function phaseAtMs(state: NodeState, phase: string): number | null {
 
 const scalesOf = (state: NodeState): ScaleOrder[] => ordersOf(state, state.chain.manifest?.runId ?? '').scales;
 
-/** Shards that the windows tell of; those that never ran are among the others. */
+/** Returns the shards that appear in windows. Shards that never ran are not among them. */
 function shardsSeen(aggregate: Aggregate): ReadonlySet<number> {
   const seen = new Set<number>();
   for (const { claimId, isWinner } of aggregate.claimsJudged.values()) if (isWinner) seen.add(Number.parseInt(claimId, 10));
   return seen;
 }
 
-/** Lives due before `endMs` from T0, and the most that were planned at once until then. */
+/** Counts the sessions due before `endMs` from T0, and their planned peak concurrency. */
 function groupFacts(
   { scenario, plan }: LoadedRun,
   group: ValidGroup,
@@ -106,7 +104,7 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
     return {
       node,
       name: nodeName(state, node),
-      // Version 1 of the summary has no word for a scout: a witness is whoever carries no load.
+      // Version 1 of the summary has no scout role, so every node without load is a witness.
       role: role === 'load' ? role : 'witness',
       ...(role === 'scout' ? { isScout: true } : {}),
       state: isAway ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
@@ -120,7 +118,7 @@ function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): Nod
   });
 }
 
-/** Errors that say that a program of the user broke its contract; endpoints of our own that are late did not. */
+/** Error causes that mean a user's program violated its contract. Late built-in endpoints do not count. */
 const CONTRACT_CAUSES = /^(contract-broken|simulator-)/;
 
 function contractBreaks(aggregate: Aggregate): number {
@@ -129,13 +127,13 @@ function contractBreaks(aggregate: Aggregate): number {
   return count;
 }
 
-/** How far apart nodes start what is due at one moment: every node's lateness against swarm time, p99 over all. */
+/** Returns the start skew between nodes, as the p99 of all nodes' start lateness against swarm time. */
 function startSkewMs(aggregate: Aggregate): number | null {
   const found = select(aggregate, METRIC.startLateness, {});
   return found?.kind === 'trend' && found.histogram.count > 0 ? valueAtPercentile(found.histogram, 99) : null;
 }
 
-/** The plan under the operator's orders; nothing is planned after the load was ended. */
+/** Returns the planned load with scale commands applied. It is 0 after the load was ended. */
 export function plannedOf(state: NodeState, { scenario }: LoadedRun): PlannedAt {
   const scales = scalesOf(state);
   const { t0SwarmMs } = state.chain;
@@ -175,7 +173,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
   });
   let teardownFailures = 0;
-  // Whoever holds the ticket can write into the log; only members of the run count.
+  // Any ticket holder can write to the log, so only members of the run count.
   for (const [node, done] of state.facts.done) if (state.chain.roster.has(node)) teardownFailures += done.teardownFailures;
   return {
     runId: manifest.runId,
@@ -220,12 +218,9 @@ function scaleNote(scales: readonly ScaleOrder[]): string | null {
   return last === undefined ? null : `${last.group === '*' ? 'load' : last.group} scaled to ${Math.round(last.factor * 100)} %`;
 }
 
-/**
- * What is planned is compared with what the newest windows say, so it is asked for their middle: a ramp would look like
- * a shortfall else.
- */
+/** The plan is compared with the newest windows, so it is evaluated at their midpoint. Otherwise a ramp would look like a shortfall. */
 const WINDOW_AGE_MS = 500;
-/** How much older other nodes' newest windows may be. */
+/** How far the newest windows of other nodes may lag. */
 const WINDOWS_APART_MS = 2000;
 
 export function boardFacts(
@@ -280,14 +275,14 @@ export function boardFacts(
   };
 }
 
-/** Until the machines are off. A paused load costs as much: its time goes on. */
+/** Returns the time until the instances are shut down. Pausing the load does not extend it. */
 function leftMs(phase: Phase, { durationMs, gracefulStopMs }: Plan, sinceT0Ms: number): number | null {
   if (phase === 'sealed') return null;
   const ofPlanMs = phase === 'draining' ? 0 : Math.max(0, durationMs - Math.max(0, sinceT0Ms));
   return ofPlanMs + gracefulStopMs + WIND_DOWN_MS;
 }
 
-/** The group's highest planned number: the sum over its shards bounds it and is at hand. */
+/** Returns an upper bound on a group's planned peak: the sum of its shards' peaks. */
 function peakOf({ plan, scenario }: LoadedRun, name: string): number {
   const index = scenario.groups.findIndex((group) => group.name === name);
   return plan.shards.reduce((sum, shard) => sum + (shard.groupIndex === index ? shard.activeMax : 0), 0);

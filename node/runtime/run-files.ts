@@ -1,5 +1,6 @@
-// The coordinator's side of handing the report to witnesses, whose computers outlast the run. Witnesses ask for the
-// files of the run folder in compressed parts (fetch-report.ts), and the coordinator stays while one is still asking.
+// The coordinator's side of transferring the report to witnesses, whose machines outlast the run. Witnesses request the
+// files of the run folder in compressed parts (fetch-report.ts), and the coordinator stays up while any is still
+// requesting.
 
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,11 +27,11 @@ export interface FileRequest {
 
 export interface FilePart {
   readonly bytes: Uint8Array;
-  /** Of the whole file; 0 when it does not exist. */
+  /** Size of the whole file, or 0 if it does not exist. */
   readonly sizeBytes: number;
 }
 
-/** Null when the text is no request for a file that is handed out. */
+/** Returns null unless the text is a valid request for a file that is served. */
 export function parseFileRequest(text: string): FileRequest | null {
   try {
     const request = JSON.parse(text) as FileRequest;
@@ -52,7 +53,7 @@ async function readPart(path: string, offset: number): Promise<FilePart> {
   }
 }
 
-/** The size of the file, and then the part in zstd. Reading and compressing happen outside the event loop. */
+/** Encodes the file's size, followed by the zstd-compressed part. Reading and compression do not block the event loop. */
 export async function encodeFilePart(folder: string, { file, offset }: FileRequest): Promise<Uint8Array> {
   const { bytes, sizeBytes } = await readPart(join(folder, file), offset);
   const head = Buffer.alloc(SIZE_BYTES);
@@ -62,7 +63,7 @@ export async function encodeFilePart(folder: string, { file, offset }: FileReque
   return Buffer.concat([head, await promisify(zstdCompress)(bytes, { params, pledgedSrcSize: bytes.length })]);
 }
 
-/** Null when the bytes are no part. */
+/** Returns null if the bytes are not a valid part. */
 export async function decodeFilePart(encoded: Uint8Array): Promise<FilePart | null> {
   try {
     const sizeBytes = new DataView(encoded.buffer, encoded.byteOffset, encoded.length).getFloat64(0);
@@ -73,15 +74,15 @@ export async function decodeFilePart(encoded: Uint8Array): Promise<FilePart | nu
   }
 }
 
-/** Between two requests of a witness. On a bad link, the answers to its last requests take this long. */
+/** Maximum time between two requests of a witness. On a bad link, the responses to its last requests take this long. */
 const SILENCE_MS_MAX = 20_000;
 /** A witness whose connection broke may dial again. */
 const RECONNECT_MS = 2000;
 const LOOK_MS = 100;
-/** A machine that nobody needs any more costs money. */
+/** Limited because an instance that is no longer needed still costs money. */
 export const LEND_MS_MAX = 60_000;
 
-/** Decides how long a coordinator stays for the witnesses. */
+/** Decides how long a coordinator stays up for the witnesses. */
 export class Lender {
   readonly #clock: RuntimeClock;
   readonly #askedMs = new Map<NodeId, number>();
@@ -94,14 +95,14 @@ export class Lender {
     this.#askedMs.set(witness, this.#clock.nowMs());
   }
 
-  /** Waits for the first request of a witness that may be away. */
+  /** Waits for the first request of a witness that may be disconnected. */
   async untilAsked(witness: NodeId, waitMs: number, isCancelled: () => boolean): Promise<void> {
     const clock = this.#clock;
     const untilMs = clock.nowMs() + waitMs;
     while (clock.nowMs() < untilMs && !this.#askedMs.has(witness) && !isCancelled()) await wait(clock, LOOK_MS);
   }
 
-  /** A witness that has everything leaves, which closes its connection. */
+  /** Waits until no witness is still fetching. A witness that has all files exits, which closes its connection. */
   async untilNobodyAsks(witnesses: readonly NodeId[], peers: () => readonly NodeId[]): Promise<void> {
     const clock = this.#clock;
     const beganMs = clock.nowMs();

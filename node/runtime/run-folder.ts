@@ -1,7 +1,7 @@
-// The files of a run: manifest, scenario, plan hash, merged windows, summary, every entry of the log, the nodes' own
-// logs. Enough to rebuild the report from the folder alone (P6). windows.bin is a sequence of records, four bytes of
-// length and dag-cbor [node, number, payload]: written once a second, so that a killed coordinator leaves all but the
-// last; window-file.ts reads it.
+// Writes the files of a run: manifest, scenario, plan, merged windows, summary, log entries and node logs. They are
+// enough to rebuild the report from the folder alone (P6). windows.bin is a sequence of records, each a 4-byte length
+// and DAG-CBOR [node, number, payload], which window-file.ts reads. It is flushed every second, so a killed coordinator
+// loses at most the last second.
 
 import {
   closeSync,
@@ -30,25 +30,28 @@ export const RUN_FILES = {
   scenario: 'scenario.yaml',
   plan: 'plan.json',
   windows: 'windows.bin',
-  /** Of a large run: its windows, folded (checkpoint-file.ts). */
+  /** For a large run, the aggregated state of its windows (checkpoint-file.ts). */
   checkpoint: 'checkpoint.bin',
-  /** The same, written on the way or by a report. By its name it goes to no artifact store, which would keep every one. */
+  /**
+   * A checkpoint written during the run or by `report`. Its extension keeps it out of the artifact store, which would
+   * retain every version.
+   */
   localCheckpoint: 'checkpoint.local',
-  /** The analysis that a coordinator makes for witnesses, as JSON. */
+  /** The analysis that a coordinator computes for witnesses, as JSON. */
   lentAnalysis: 'analysis.local',
-  /** The same on a witness. It is there only while windows.bin lacks the run's windows. */
+  /** A witness's copy of that analysis. It exists only while windows.bin lacks the run's windows. */
   fetchedAnalysis: 'analysis.fetched',
   summary: 'summary.json',
   summaryText: 'summary.txt',
-  /** What the summary was made from beside the windows; `report` makes it again from both. */
+  /** The summary's inputs other than the windows. `report` rebuilds the summary from both. */
   facts: 'facts.json',
-  /** Faults so far, for a report of a run that nobody lived to judge. */
+  /** The fault injections so far, for reporting on a run that no node survived to evaluate. */
   plays: 'plays.json',
   timeline: 'timeline.json',
-  /** Latencies by band over time, one row for each point of the timeline: the console's heat maps. */
+  /** Latency bands over time, one row per timeline point, for the console's heat maps. */
   heat: 'heat.json',
   entries: 'entries.jsonl',
-  /** The command that started it (commands/parts/started.ts). */
+  /** The command that started the run. */
   started: 'started.json',
   ticket: 'ticket',
   operatorKey: 'operator.key',
@@ -67,38 +70,35 @@ export interface RunFolder {
   writeSummary(summary: unknown, text: string): void;
   writeFacts(facts: unknown): void;
   writePlays(plays: unknown): void;
-  /** Columns by the second: large, so without blanks. */
+  /** Writes the per-second columns without indentation, because they are large. */
   writeTimeline(timeline: unknown): void;
   writeHeat(heat: unknown): void;
-  /** What was appended can be read. */
+  /** Makes appended data visible to readers. */
   flush(): void;
-  /** Everything appended is on disk. */
+  /** Syncs appended data to disk and closes the files. */
   close(): void;
 }
 
-/** Buffered before a write: entries come one by one, and a system call each would be most of their cost. */
+/** Write buffer size. Entries arrive one at a time, and a system call for each would dominate their cost. */
 const BUFFER_BYTES_MAX = 64 * 1024;
-/** What waits is lost with a killed process. */
+/** Buffered data is lost if the process is killed. */
 const FLUSH_MS = 1000;
 
 const pretty = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
-/** As it is on the wire, where its hash holds; bytes as base64. */
+/** Formats an entry in its wire form, so that its hash can be verified, with bytes as base64. */
 function jsonLine(entry: Entry): string {
   return `${JSON.stringify({ ...entry, body: wireBodyOf(entry) }, (_key, value) => (value instanceof Uint8Array ? Buffer.from(value).toString('base64') : value))}\n`;
 }
 
-/**
- * A file that may be written again is another file then: whoever collects it as it grows must not take the new text for
- * a continuation.
- */
+/** Replaces a file by rename. The new inode keeps a collector that tails the file from treating the new content as a continuation. */
 export function replaceFile(path: string, text: string, mode = 0o666): void {
   const part = join(dirname(path), `.${basename(path)}.part`);
   writeFileSync(part, text, { mode });
   renameSync(part, path);
 }
 
-/** One record of windows.bin. */
+/** Encodes one record of windows.bin. */
 export function windowRecord(node: NodeId, { number, payload }: WindowFrame): Uint8Array {
   const record = encodeCbor([node, number, payload]);
   const bytes = new Uint8Array(LENGTH_BYTES + record.byteLength);
@@ -139,7 +139,7 @@ function createAppender(path: string): Appender {
   };
 }
 
-/** `text`: the same for people. */
+/** `text` is the human-readable summary. */
 export function writeSummaryTo(path: string, summary: unknown, text: string): void {
   replaceFile(join(path, RUN_FILES.summary), pretty(summary));
   replaceFile(join(path, RUN_FILES.summaryText), text);
@@ -188,16 +188,13 @@ export function openRunFolder(path: string): RunFolder {
   };
 }
 
-/**
- * All windows of a run folder in the order they arrived; the same (node, number) may come twice after a change of
- * coordinator.
- */
+/** Yields all windows of a run folder in arrival order. The same (node, number) may appear twice after a change of coordinator. */
 export function* readWindows(folder: string): Generator<StoredWindow, void, undefined> {
   const path = join(folder, RUN_FILES.windows);
   if (existsSync(path)) yield* readWindowFile(path);
 }
 
-/** `2026-11-23T14-05-09-smoke`: sorts by time, and is a file name everywhere. */
+/** Returns a name like `2026-11-23T14-05-09-smoke`, which sorts by time and is valid on every file system. */
 export function runFolderName(scenarioName: string, wallMs: number): string {
   const time = new Date(wallMs).toISOString().slice(0, 19).replaceAll(':', '-');
   const name = scenarioName
@@ -207,14 +204,14 @@ export function runFolderName(scenarioName: string, wallMs: number): string {
   return `${time}-${name}`;
 }
 
-/** When the run of this folder was started, by its name; null = the name does not say it. */
+/** Parses a run's start time from its folder name. Returns null if the name has none. */
 export function startOfFolder(name: string): number | null {
   const [, day, hours, minutes, seconds] = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)-/.exec(name) ?? [];
   const wallMs = Date.parse(`${day}T${hours}:${minutes}:${seconds}Z`);
   return Number.isNaN(wallMs) ? null : wallMs;
 }
 
-/** Makes a fresh folder below `parent` and points `parent`/latest at it. */
+/** Creates a new run folder below `parent` and points `parent`/latest at it. */
 export function createRunFolder(parent: string, scenarioName: string, wallMs: number): string {
   makeFolder(parent);
   const first = join(parent, runFolderName(scenarioName, wallMs));
@@ -225,7 +222,7 @@ export function createRunFolder(parent: string, scenarioName: string, wallMs: nu
   return path;
 }
 
-/** Of a run that never began: it would only hide the last real one, which is the latest again. */
+/** Removes the folder of a run that never started, and points `latest` back at the previous run. */
 export function dropRunFolder(path: string): void {
   rmSync(path, { recursive: true, force: true });
   const parent = dirname(path);
@@ -244,6 +241,6 @@ function pointLatest(path: string): void {
     rmSync(link, { force: true });
     symlinkSync(basename(path), link);
   } catch {
-    // A file system without links: `status` then finds the newest folder by its name.
+    // The file system has no symlinks. `status` then finds the newest folder by name.
   }
 }

@@ -1,9 +1,9 @@
-// The clock that the parts of a node share: readings come from adapters/clock.ts (handed in), waiting from the event
-// loop. One object, so that tests replace time as a whole.
+// The clock that a node's components share. Time comes from the injected functions (adapters/clock.ts), and timers from
+// the event loop. It is one object, so that tests can replace both together.
 
 import type { RuntimeClock } from './components.ts';
 
-/** Node turns longer waits into 1 ms. */
+/** Node.js turns longer timeouts into 1 ms. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export function createRuntimeClock(nowMs: () => number, wallMs: () => number): RuntimeClock {

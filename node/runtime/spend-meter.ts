@@ -1,6 +1,6 @@
-// What this node's machine has cost, for its windows: its price by the time since it was rented, and its traffic by
-// what the kernel says was sent. Counting begins with the node; what the machine sent before (a few megabytes of
-// booting) is not its traffic. The arithmetic is report/spending.ts.
+// Meters the cost of this node's instance for its windows: its price times its running time, plus egress as counted by
+// the kernel. Traffic counting starts with the node, so the few megabytes sent during boot are excluded. The
+// calculation is in report/spending.ts.
 
 import { type MachinePrice, spendingSeries } from '../report/spending.ts';
 import type { Series } from '../report/stats-types.ts';
@@ -8,7 +8,7 @@ import type { Series } from '../report/stats-types.ts';
 export interface SpendMeterInit {
   readonly price: MachinePrice;
   readonly wallNowMs: () => number;
-  /** Of the machine; grows, and starts anew when it is restarted. */
+  /** Returns the machine's count of sent bytes, which resets on reboot. */
   readonly sentBytes: () => number;
 }
 

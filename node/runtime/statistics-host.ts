@@ -1,6 +1,7 @@
-// The statistics side of a voter: the collector, what feeds it, and all else that reads windows (the files of `--out`, the
-// steady state of faults, the search of `size`). It runs in a worker thread with a copy of the node's state, so that this
-// work cannot delay a heartbeat. In a local run, whose seed holds no lease, it runs on the main thread with the node's own state.
+// Hosts a voter's statistics: the collector, the replica that feeds it, and all other consumers of windows (`--out`
+// files, the steady state of faults, the search of `size`). It runs in a worker thread with a copy of the node's state,
+// so that it cannot delay a heartbeat. In a local run, whose seed holds no lease, it runs on the main thread with the
+// node's state.
 
 import { unreachable } from '../base/assert.ts';
 import { createNode } from '../core/node.ts';
@@ -25,12 +26,12 @@ import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messag
 export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {
   readonly setup: HostSetup;
   readonly clock: RuntimeClock;
-  /** The host alone writes windows.bin. */
+  /** Only the host writes windows.bin. */
   readonly runFolder: RunFolder;
   readonly renderSummary: (summary: Summary) => string;
   readonly outputTypes: RunOutputTypes;
   readonly post: (message: FromHost) => void;
-  /** The node's own state, on the main thread. A worker thread keeps a copy instead. */
+  /** The node's state, when running on the main thread. A worker thread keeps a copy instead. */
   readonly state?: NodeState;
 }
 

@@ -1,5 +1,5 @@
-// The main thread's connection to the statistics host: messages, and calls with an answer. When the host's thread dies,
-// the node is told and every call fails, so nothing waits for it forever.
+// The main thread's connection to the statistics host, for messages and request/response calls. If the host's thread
+// dies, the node is notified and every call fails, so nothing waits forever.
 
 import { Worker } from 'node:worker_threads';
 import { isLargeSwarm } from '../core/config.ts';
@@ -10,16 +10,16 @@ type Answer = Extract<FromHost, { type: 'returned' | 'threw' }>;
 export type HostEvent = Exclude<FromHost, Answer>;
 
 export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'post' | 'analyze'>> {
-  /** The program of the thread. Without it, the host runs on the main thread. */
+  /** Entry point of the thread. If undefined, the host runs on the main thread. */
   readonly threadPath: string | undefined;
   readonly onEvent: (event: HostEvent) => void;
   readonly onFault: (error: Error) => void;
 }
 
-/** V8 would let the young generation grow to 192 MB over minutes, which makes folding no faster. */
+/** V8 would let the young generation grow to 192 MB over minutes, which does not make aggregation faster. */
 const RESOURCE_LIMITS = { maxYoungGenerationSizeMb: 48 };
 
-/** How long windows wait for others on their way to the thread. In a large swarm they wait a second there anyway. */
+/** How long windows are batched on their way to the thread. In a large swarm they wait a second there anyway. */
 const GATHER_MS = 25;
 
 export class StatisticsLink {
@@ -30,7 +30,7 @@ export class StatisticsLink {
   readonly #init: StatisticsLinkInit;
   readonly #pending = new Map<number, Pick<PromiseWithResolvers<unknown>, 'resolve' | 'reject'>>();
   #idLast = 0;
-  /** Why the host no longer answers. */
+  /** Why the host no longer responds. */
   #ended: Error | null = null;
 
   constructor(init: StatisticsLinkInit) {
@@ -56,7 +56,7 @@ export class StatisticsLink {
     if (this.#ended === null) this.#post(message);
   }
 
-  /** Rejects with what the host threw, or when it has ended. */
+  /** Rejects with the host's exception, or if the host has ended. */
   call<Name extends keyof HostCalls>(
     name: Name,
     ...[argument]: Parameters<HostCalls[Name]>

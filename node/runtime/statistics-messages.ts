@@ -24,17 +24,17 @@ export interface HostSetup {
   readonly bootedMs: number;
   readonly dataFolder: string;
   readonly runFolder: string;
-  /** How long nodes may stay after the end to upload artifacts, which costs money. */
+  /** How long nodes may keep running after the end to upload artifacts, which counts toward the cost limit. */
   readonly uploadMsMax: number;
-  /** The host alone writes to them. */
+  /** Only the host writes to them. */
   readonly outputFiles: readonly RowFile[];
 }
 
-/** What the log says. It is large, so it is sent only when the log has changed. */
+/** State derived from the log. It is large, so it is sent only when the log has changed. */
 export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'fold'>;
-/** What changes without the log. */
+/** State that changes independently of the log. */
 export type MomentSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'hold' | 'orphanSinceMs'> & {
-  /** The term in which this node acts as coordinator; null while it does not. */
+  /** The term in which this node is the acting coordinator, or null. */
   readonly actingTerm: number | null;
 };
 
@@ -44,12 +44,12 @@ export interface HostCalls {
   hasWindowsOf(nodes: Summary['nodes']): boolean;
   judgeRecent(stretch: Stretch): RecentJudgements | null;
   lookAtSearch(swarm: SearchedSwarm): SearchProgress | null;
-  /** Adds to the output files what windows.bin has and they lack. False when that took too long. */
+  /** Adds the windows from windows.bin that the output files lack. Resolves to false if that took too long. */
   completeOutputFiles(): Promise<boolean>;
   judge(request: JudgeRequest): Promise<Judgement>;
-  /** Everything that the replica has received is counted when it returns, and it takes nothing more. */
+  /** Resolves once everything that the replica received is counted. It then accepts nothing more. */
   closeReplica(): Promise<void>;
-  /** Everything is on disk when it returns. */
+  /** Resolves once everything is on disk. */
   close(): Promise<void>;
 }
 
@@ -72,8 +72,8 @@ export type FromHost =
   | { readonly type: 'threw'; readonly id: number; readonly error: Error };
 
 /**
- * Returns the function that posts to the other thread. Waking a thread costs more than a window does, so the messages of
- * the replica wait for `later` and travel together. Any other message takes them along at once.
+ * Returns a function that posts to the other thread. Waking a thread costs more than processing a window, so replica
+ * messages are batched until `later` fires. Any other message flushes the batch immediately.
  */
 export function createPoster<Message extends ToHost | FromHost>(
   port: MessagePort | Worker,

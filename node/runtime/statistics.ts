@@ -1,6 +1,6 @@
-// A node's statistics as its main thread sees them. A voter starts a host (statistics-host.ts) that folds every window;
-// this class keeps the host's copy of the state current, keeps its latest views for status requests, and holds the
-// report. Only the acting coordinator asks the host for a verdict.
+// The main thread's facade for a node's statistics. A voter starts a host (statistics-host.ts) that aggregates every
+// window; this class keeps the host's copy of the state current, caches its latest views for status requests, and holds
+// the report. Only the acting coordinator requests a verdict from the host.
 
 import { closeSync } from 'node:fs';
 import type { NodeId } from '../core/messages.ts';
@@ -37,10 +37,10 @@ export interface StatisticsInit
   > {
   readonly state: NodeState;
   readonly notes: NoteList;
-  /** When this node learned that others were lost, which limits the gaps that they left. */
+  /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   readonly uploadMsMax: number;
-  /** Of `--out`. They are closed by `close`. */
+  /** The `--out` files. `close` closes them. */
   readonly outputFiles: readonly RowFile[];
   readonly outputTypes: RunOutputTypes;
   readonly onReplica: (message: FromReplica) => void;
@@ -49,12 +49,12 @@ export interface StatisticsInit
 }
 
 const TICK_MS = 250;
-/** The log of 1,000 nodes takes tens of milliseconds to copy. The next copy waits this many times as long. */
+/** Copying the log of 1,000 nodes takes tens of milliseconds. The next copy waits this multiple of that time. */
 const SNAPSHOT_SPACING = 20;
-/** The views are kept current for this long after somebody asked for them. */
+/** The views are kept current for this long after they were last requested. */
 const VIEWS_WANTED_MS = 10_000;
 const VIEWS_REFRESH_MS = 1000;
-/** A host that writes a checkpoint or a report does not answer for seconds. A status request then gets older views. */
+/** A host that is writing a checkpoint or report does not respond for seconds. A status request then gets older views. */
 const VIEWS_WAIT_MS_MAX = 300;
 
 export class Statistics {
@@ -82,7 +82,7 @@ export class Statistics {
     this.#unclaimedFiles = [...init.outputFiles];
   }
 
-  /** For a node that has become a voter. Idempotent. */
+  /** Starts the host when this node becomes a voter. Idempotent. */
   start(): void {
     if (this.#link !== null) return this.#sendState();
     this.#connect(this.#init.statisticsPath);
@@ -114,7 +114,7 @@ export class Statistics {
     return async (swarm) => (await this.#link?.call('lookAtSearch', swarm).catch(this.#onCallFailed)) ?? null;
   }
 
-  /** For the coordinator of a run with a timetable. There is no answer when the host has ended. */
+  /** For the coordinator of a run with a fault schedule. The callback is not called if the host has ended. */
   judgeRecent(stretch: Stretch, answer: (judged: RecentJudgements) => void): void {
     if (this.#link === null) this.start();
     this.#link
@@ -123,10 +123,10 @@ export class Statistics {
       .catch(this.#onCallFailed);
   }
 
-  /** The end of the host was reported when it happened. */
+  /** If the host has ended, that was already reported. */
   readonly #onCallFailed = (error: unknown): void => (this.#link?.isAlive() ? this.#init.onFault(error) : undefined);
 
-  /** For a node that has fetched windows.bin from the coordinator: adds to the output files what they lack. */
+  /** Adds missing windows to the output files, after windows.bin was fetched from the coordinator. */
   async completeOutputFiles(): Promise<void> {
     const { outputFiles, runFolder } = this.#init;
     if (outputFiles.length === 0) return;
@@ -138,13 +138,13 @@ export class Statistics {
     this.#areFilesComplete = await files.complete(readWindows(runFolder.path)).finally(() => files.finish());
   }
 
-  /** A node without a host is no voter and holds no lease, so it may write on its main thread. */
+  /** A node without a host is not a voter and holds no lease, so it may write on its main thread. */
   #claimOutputFiles(): OutputFiles {
     const { clock, state, outputTypes: types } = this.#init;
     return new OutputFiles({ files: this.#unclaimedFiles.splice(0), types, clock, state, run: () => this.#run, note: this.#noteOutput });
   }
 
-  /** Also into this node's log, because the summary has only the notes of the node that writes it. */
+  /** Also write to this node's log, because the summary contains only the notes of the node that writes it. */
   readonly #noteOutput = (level: 'info' | 'warning', text: string): void => {
     this.#init.log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
     this.#init.notes.add({ kind: 'trouble', level, text });
@@ -157,7 +157,7 @@ export class Statistics {
     const coordinator = state.coordinator?.node ?? state.config.self;
     if (outputFiles.length === 0 || this.#run === null || this.#areFilesComplete || coordinator === state.config.self) return;
     const name = nodeName(state, coordinator);
-    this.#noteOutput('warning', `files of --out lack some of what ${name} counted as coordinator; the summary has all of it`);
+    this.#noteOutput('warning', `the --out files lack some of the data that ${name} counted as coordinator; the summary is complete`);
   }
 
   #connect(threadPath: string | undefined): StatisticsLink {
@@ -216,7 +216,7 @@ export class Statistics {
     });
   }
 
-  /** A node that carries load reports its pauses in its windows. */
+  /** Notes a pause of this process. Load nodes report their pauses in their windows instead. */
   #notePause(dueMs: number, lateMs: number): void {
     const { state, notes } = this.#init;
     if (state.config.role === 'load' || lateMs < STILL_MS_MIN || state.chain.phase !== 'running') return;
@@ -240,7 +240,7 @@ export class Statistics {
     }
   }
 
-  /** Of a host in a thread, they are as old as the last `refreshViews`, which this call keeps going for a while. */
+  /** If the host runs in a thread, the views date from the last `refreshViews`. This call keeps the refresh running for a while. */
   views(): LiveViews {
     const { state, clock } = this.#init;
     this.#viewsAskedMs = clock.nowMs();
@@ -267,7 +267,7 @@ export class Statistics {
     cancel();
   }
 
-  /** The run so far by the second, from `fromMs` after T0. Null while nothing is collected or T0 is not known. */
+  /** Returns the per-second timeline so far, starting `fromMs` after T0. Null while nothing is collected or T0 is unknown. */
   async timeline(fromMs?: number): Promise<TimelineAnswer | null> {
     const { state, notes } = this.#init;
     if (!this.#link?.isAlive()) return null;
@@ -289,7 +289,7 @@ export class Statistics {
     return written;
   }
 
-  /** Writes the report, and gives the core its verdict. */
+  /** Evaluates the run, writes the report, and passes the verdict to the core. */
   judge(input: JudgeInput): void {
     const { log, emit } = this.#init;
     if (this.#run === null) return emit({ type: 'judged', exit: 'setupFailed', message: input.message });
@@ -302,7 +302,7 @@ export class Statistics {
     );
   }
 
-  /** For a run that ended without a coordinator's report: writes a report of what this node has counted, and of `stored`. */
+  /** Writes a report from this node's counted windows and `stored`, for a run that ended without a coordinator's report. */
   async judgeAlone(
     input: Pick<JudgeInput, 'reason' | 'message' | 'sealedExit'>,
     stored: () => Promise<readonly WindowGroup[]>,
@@ -320,17 +320,17 @@ export class Statistics {
     return this.#report;
   }
 
-  /** Keeps the report that another coordinator wrote. */
+  /** Stores the report that another node wrote as coordinator. */
   adopt({ summary }: RunReport): void {
     this.#keep({ ...summary, files: filesOf(this.#init.runFolder.path) });
   }
 
-  /** Whether this node's windows.bin holds everything that the summary counts. */
+  /** Returns whether this node's windows.bin holds everything that the summary counts. */
   async hasWindowsOf({ nodes }: Summary): Promise<boolean> {
     return this.#link?.isAlive() === true && this.#link.call('hasWindowsOf', nodes);
   }
 
-  /** Takes windows.bin out of the files that the adopted report names, and adds a note. */
+  /** Removes windows.bin from the adopted report's file list, and adds a note. */
   noteWindowsAbsent(): void {
     if (this.#report === null) return;
     const { summary } = this.#report;
@@ -352,7 +352,7 @@ export class Statistics {
     runFolder.writeSummary(summary, this.#report.text);
   }
 
-  /** The counted windows are on disk afterward. The report and the last views stay. */
+  /** Writes the counted windows to disk and closes the host. The report and the last views remain available. */
   close(): Promise<void> {
     this.#cancelTimer();
     this.#closing ??= this.refreshViews()
