@@ -1,4 +1,4 @@
-// The example of "Write an endpoint" keeps what the page asks of every type, and the page shows the file as it is.
+// The example of "Add an endpoint type" keeps what the page asks of every type, and the page shows the file as it is.
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -14,7 +14,7 @@ endpointCompliance(endpointType as EndpointType<unknown>, {
   isConnectOnly: true,
 });
 
-it('is shown in the README as it is', () => {
-  const shown = /<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/.exec(read('README.md'));
+it('matches its listing in docs/extending.md', () => {
+  const shown = /<!-- example: (\S+) -->\n```ts\n([\s\S]*?)```/.exec(read('../../docs/extending.md'));
   expect(shown?.[2]).toBe(read(shown?.[1] ?? ''));
 });

@@ -9,7 +9,7 @@ import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
 import { refusalOf } from '../../node/scout/allowance.ts';
 import { faultOf, scoutFileOf } from '../support/fault-lab.ts';
 
-const manual = readFileSync(new URL('../../node/faults/TYPES.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../docs/fault-types.md', import.meta.url), 'utf8');
 const SENTENCE = /^(?!.*(undefined|NaN|\[object)).{5,200}$/;
 const ODD = [null, '', ' ', -1, 0, 1e99, true, [], [[]], {}, 'a\nb', '$(id)', '-1s', '200%'];
 
@@ -22,7 +22,7 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
     expect(type.summary).toMatch(SENTENCE);
     expect(type.describe(type.options.parse(example))).toMatch(SENTENCE);
     expect(z.toJSONSchema(type.options, { io: 'input' })).toHaveProperty('$schema');
-    expect(new RegExp(`\`${name}[\`:]`).test(manual), 'TYPES.md').toBe(true);
+    expect(new RegExp(`\`${name}[\`:]`).test(manual), 'docs/fault-types.md').toBe(true);
   });
 
   it('refuses an unknown key, and refuses or describes odd values', () => {

@@ -55,7 +55,7 @@ export async function startCrowd(behavior: object, count = 1, name = 'people', t
 
 /** The behaviour that the manual shows with this text in it, aimed at these targets. */
 export function behaviorOfManual(text: string, targets: Readonly<Record<string, string>>): object {
-  const manual = readFileSync(new URL('../../node/endpoints/webrtc/README.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../docs/endpoints/webrtc.md', import.meta.url), 'utf8');
   const block = blocksOf(manual).find((each) => each.text.includes(text))?.text ?? '';
   return parse(block.replace(/\$\{targets\.(\w+)\}/g, (_, name) => targets[name] ?? '')).behavior;
 }

@@ -27,7 +27,7 @@ function saved(name: string, content: string | Buffer): string {
 
 describe('reading', () => {
   it("takes the manual's example, also as Windows saves it", () => {
-    const manual = readFileSync(new URL('../../node/faults/README.md', import.meta.url), 'utf8');
+    const manual = readFileSync(new URL('../../docs/faults.md', import.meta.url), 'utf8');
     const text = /^# scout\.yaml\n[^`]*/m.exec(manual)?.[0] ?? '';
     const read = readScoutFile(saved('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
     expect(read).toMatchObject({ value: { allow: { atOnce: 2, longest: 120_000 } } });

@@ -188,7 +188,7 @@ it.each([
 ])('a limit for a host may be written %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
 
 it("the manual's table is the list of metrics", () => {
-  const manual = readFileSync(new URL('../../node/scout/README.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../docs/scouts.md', import.meta.url), 'utf8');
   expect(manual).toContain(metricRows([{ type: 'scout', metrics: HOST_METRICS }]).join('\n'));
 });
 
