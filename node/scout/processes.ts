@@ -1,18 +1,18 @@
-// Finds the processes that `scout.yaml` names, in /proc and without starting a program. A process is its number together
-// with the moment of its start, because numbers are given again. Never found: the scout itself, what it started to carry
-// out faults, and threads of the kernel.
+// Finds the processes that `scout.yaml` defines by reading /proc, without starting a program. A process is identified
+// by its PID and start time, because PIDs are reused. The scout itself, the processes that it started for faults, and
+// kernel threads are never matched.
 
 import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { startTicksOf } from '../programs/process-facts.ts';
 
-/** Exactly one of these. */
+/** Exactly one of these fields is set. */
 export interface Finder {
   readonly comm?: string | undefined;
-  /** Searched in the command line, whose words are joined by blanks. */
+  /** A regular expression, matched against the command line with its arguments joined by spaces. */
   readonly pattern?: string | undefined;
   readonly pidFile?: string | undefined;
   readonly unit?: string | undefined;
-  /** With all below it. */
+  /** Includes all descendant cgroups. */
   readonly cgroup?: string | undefined;
 }
 
@@ -21,16 +21,16 @@ export interface FoundProcess {
   readonly startTicks: string;
 }
 
-/** This variable has a fault's tag in its watchdog, and in all that is started to make the fault. */
+/** Environment variable that holds a fault's tag in its watchdog and in every process started to apply the fault. */
 export const MARK = 'QUILT_FAULT';
 
-/** The kernel cuts names there. */
+/** The kernel truncates process names to this length. */
 const COMM_LENGTH_MAX = 15;
 const MS_PER_TICK = 10;
-/** The time of boot is in whole seconds, and moves when the clock is set. */
+/** The boot time has a resolution of one second, and shifts when the clock is set. */
 const PID_FILE_SLACK_MS = 5000;
 
-/** Empty when it cannot be read: processes end at any moment. */
+/** Returns '' if the file cannot be read, because a process can exit at any time. */
 export function textOf(path: string): string {
   try {
     return readFileSync(path, 'utf8');
@@ -43,7 +43,7 @@ export const isRunning = ({ pid, startTicks }: FoundProcess): boolean => startTi
 
 export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: startTicksOf(pid) });
 
-/** A line of /proc/PID/status. */
+/** Returns one field of /proc/PID/status. */
 export const statusOf = (pid: number, field: string): string =>
   new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(textOf(`/proc/${pid}/status`))?.[1] ?? '';
 
@@ -51,7 +51,7 @@ export const isStopped = (found: FoundProcess): boolean => isRunning(found) && s
 
 export const softFileLimitOf = (pid: number): number => Number(/^Max open files\s+(\d+)/m.exec(textOf(`/proc/${pid}/limits`))?.[1]);
 
-/** False when it has ended; throws when it is not ours to signal. */
+/** Returns false if the process has exited. Throws if we lack permission to signal it. */
 export function maybeSignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
   try {
     return found.pid > 1 && isRunning(found) && process.kill(found.pid, signal);
@@ -61,7 +61,7 @@ export function maybeSignal(found: FoundProcess, signal: NodeJS.Signals | 0): bo
   }
 }
 
-/** As the process was started with it. */
+/** Returns a variable from the initial environment of a process. */
 export const variableOf = (pid: number, name: string): string | undefined =>
   textOf(`/proc/${pid}/environ`)
     .split('\0')
@@ -70,7 +70,10 @@ export const variableOf = (pid: number, name: string): string | undefined =>
 
 export const allPids = (): number[] => (process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : []);
 
-/** Oldest first. Reads one file for each process of the host: who asks often keeps the answer while it `isRunning`. */
+/**
+ * Returns the matching processes, oldest first. It reads one file per process on the host, so frequent callers should
+ * cache the result and check it with `isRunning`.
+ */
 export function findProcesses(finder: Finder): FoundProcess[] {
   return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile).flatMap(withWorkers))
     .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, MARK))
@@ -84,7 +87,7 @@ export const findMarked = (mark: string): FoundProcess[] =>
     .filter((pid) => pid !== process.pid && variableOf(pid, MARK) === mark)
     .map(processOf);
 
-/** The process, its parent, and so on up to the first of the host. */
+/** Returns the process and its ancestors, up to PID 1. */
 export function lineageOf(first: number): number[] {
   const pids: number[] = [];
   for (let pid = first; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
@@ -105,8 +108,8 @@ export function matcherOf({ comm, pattern, unit, cgroup }: Finder): (pid: number
 }
 
 /**
- * From the texts of /proc/PID/cgroup. Only slices stand between this host's systemd and its units: one of the same name
- * further down belongs to a container or to a user's own systemd.
+ * Takes the contents of /proc/PID/cgroup. Only slices lie between the host's systemd and its units; a unit with the
+ * same name deeper in the tree belongs to a container or to a user's systemd.
  */
 export function isInUnit(memberships: string, unit: string, ofInit: string): boolean {
   const root = /:(\/.*)\/init\.scope$/m.exec(ofInit)?.[1] ?? '';
@@ -117,8 +120,9 @@ export function isInUnit(memberships: string, unit: string, ofInit: string): boo
 }
 
 /**
- * A pid file names only a master, whose workers would go on serving and keep its ports. They are what it has started under
- * its own name. Of what has started the scout, such as sshd, they would be other people's sessions.
+ * A PID file names only the master, whose workers would keep serving on its ports. Workers are its descendants with the
+ * same name. If the master is an ancestor of the scout, such as sshd, they would be other users' sessions and are
+ * excluded.
  */
 function withWorkers(master: number): number[] {
   if (lineageOf(process.pid).includes(master)) return [master];
@@ -127,8 +131,9 @@ function withWorkers(master: number): number[] {
 }
 
 /**
- * A file that is older than the process was left by another one with that number. And a user who can write the file must
- * not be able to point it at the process of somebody else, nor put a link to another's file in its place.
+ * A PID file that is older than the process was left by an earlier process with that PID. The file and any symbolic
+ * links in its path must belong to root or to the process's owner, so that a user cannot point it at another user's
+ * process.
  */
 function pidsInFile(path: string): number[] {
   try {

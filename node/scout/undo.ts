@@ -1,6 +1,6 @@
-// Takes changes back, the last one first, and believes only the check: an undo that fails while the thing is gone has
-// healed, and one that succeeds while it is still there has not. One change that is stuck does not keep the others from
-// being undone. The same for the watchdog, for a scout that has lost it, and for `quilt-swarm heal`.
+// Undoes changes in reverse order and trusts only their checks: a change is healed if it is gone, even if its undo
+// failed, and stuck if it remains, even if its undo succeeded. A stuck change does not prevent the others from being
+// undone. The watchdog, a scout that has lost its watchdog, and `quilt-swarm heal` all use this code.
 
 import type { Change } from '../faults/fault.ts';
 import type { Outcome } from '../goblin/types.ts';
@@ -26,13 +26,13 @@ export async function undoAll(changes: readonly Change[], machine: Machine): Pro
   return reasons.length === 0 ? { is: 'healed' } : { is: 'stuck', why: reasons.join('; '), commands };
 }
 
-/** Why it is still there, or null. */
+/** Returns why the change could not be undone, or null on success. */
 async function undo(
   { undo: actions, isGone: check, isAlwaysUndone, isSlow, lookAgainMs }: Change,
   machine: Machine,
 ): Promise<string | null> {
   const { clock } = machine;
-  let doubt = 'it is not as before';
+  let doubt = 'the original state was not restored';
   const isGone = async (): Promise<boolean> => {
     try {
       if (check === null || !(await isMet(check, machine))) return false;
@@ -48,9 +48,9 @@ async function undo(
   for (let attempt = 1; ; attempt++) {
     const failures: string[] = [];
     for (const action of actions) await perform(action, machine).catch((error) => failures.push(messageOf(error)));
-    // What has succeeded is not done again: it might start a service twice.
+    // A successful undo is not repeated, because it might start a service twice.
     if (failures.length === 0)
-      return check === null || (await comesTrue(clock, isSlow ? SETTLE_MS_SLOW : SETTLE_MS, isGone)) ? null : `undone, but ${doubt}`;
+      return check === null || (await comesTrue(clock, isSlow ? SETTLE_MS_SLOW : SETTLE_MS, isGone)) ? null : `the undo ran, but ${doubt}`;
     if (await comesTrue(clock, AGAIN_AFTER_MS, isGone)) return null;
     if (attempt === ATTEMPTS) return failures.join(', ');
   }

@@ -1,6 +1,6 @@
-// What fault types for processes and disks share: from a name or path in a scenario to what may really be touched, and the
-// change that takes a service down and brings it back. Whatever `scout.yaml` says, the first process of the host, the scout
-// and what has started the scout are never among the victims.
+// Helpers for process and disk faults. They resolve a name or path in a scenario to what may be affected, and build the
+// change that stops and restarts a service. Regardless of `scout.yaml`, PID 1, the scout and the scout's ancestors are
+// never affected.
 
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { assert } from '../base/assert.ts';
@@ -15,13 +15,13 @@ export interface Victim {
   readonly named: NamedProcess;
   readonly oldest: FoundProcess;
   readonly all: readonly FoundProcess[];
-  /** "mixer (process 412 and 3 more)" */
+  /** Description, such as "mixer (process 412 and 3 more)". */
   readonly what: string;
 }
 
-/** Beyond it, a pattern that matches too much is likelier than a service. */
+/** More matches than this suggest an overly broad pattern rather than a service. */
 const PROCESSES_MAX = 512;
-/** systemd calls a simple service active as soon as it has forked, also one that fails at once. */
+/** systemd reports a simple service as active as soon as it has forked, even if it fails immediately. */
 const UNIT_STARTING_MS = 500;
 
 export const refuse = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_REFUSED', message, hint });
@@ -34,17 +34,17 @@ export async function lacksUtility(host: Host, program: string): Promise<string 
 
 export function victimOf(name: string, { file }: HostContext): Result<Victim> {
   const named = file.processes[name];
-  assert(named !== undefined, 'scout.yaml has been asked');
+  assert(named !== undefined, 'the process was checked against scout.yaml');
   const narrow = `check processes.${name} in scout.yaml`;
   if ((named.unit ?? named.cgroup) !== undefined && matcherOf(named)(process.pid))
-    return refuse(`the scout itself is a part of ${name}`, narrow);
+    return refuse(`the scout itself is part of ${name}`, narrow);
   const spared = lineageOf(process.pid);
   const found = findProcesses(named);
   const all = found.filter(({ pid }) => !spared.includes(pid));
   const [oldest] = all;
   if (oldest === undefined)
-    return refuse(found.length === 0 ? `${name} is not running` : `${name} is process 1 or has started the scout`, narrow);
-  if (all.length > PROCESSES_MAX) return refuse(`${name} is ${all.length} processes, and ${PROCESSES_MAX} are the limit`, narrow);
+    return refuse(found.length === 0 ? `${name} is not running` : `${name} is process 1 or an ancestor of the scout`, narrow);
+  if (all.length > PROCESSES_MAX) return refuse(`${name} matches ${all.length} processes, but the limit is ${PROCESSES_MAX}`, narrow);
   try {
     for (const each of all) maybeSignal(each, 0);
   } catch {
@@ -64,16 +64,17 @@ export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', con
       { ...common, make: [{ signal, to: all }], undo: [{ start, after: all, unless: named }], isGone: { runs: named, after: all } },
     ]);
   if (unit === undefined)
-    return refuse(`nothing would start ${name} again`, `give processes.${name} a start command in scout.yaml, or name its unit`);
+    return refuse(`there is no way to restart ${name}`, `give processes.${name} a start command in scout.yaml, or identify it by its unit`);
   const systemctl = (...args: string[]) => ({ run: ['systemctl', '--no-ask-password', ...args, unit] });
   const isActive = systemctl('is-active');
-  if ((await context.host.ask(isActive)).code !== 0) return refuse(`systemd does not call ${unit} active`, `see systemctl status ${unit}`);
+  if ((await context.host.ask(isActive)).code !== 0)
+    return refuse(`${unit} is not active according to systemd`, `see systemctl status ${unit}`);
   const why = await whyNotDown(unit, signal, context.host);
-  if (why !== null) return refuse(why, 'pause it instead, or write a command with its undo into allow.commands');
-  // Also the killing goes through systemd: who may not do that could not start it either.
+  if (why !== null) return refuse(why, 'use pause instead, or define a command with its undo in allow.commands');
+  // The kill also goes through systemd, because a user without permission for that could not restart the unit either.
   const make = signal === 'SIGKILL' ? systemctl('kill', '--signal=KILL') : systemctl('stop', '--no-block');
-  // After some crashes systemd refuses to start a unit, until it is told to forget them. And a reboot starts only
-  // units that are enabled.
+  // After repeated crashes, systemd refuses to start a unit until reset-failed. The change outlives a reboot, because
+  // only enabled units start at boot.
   return ok([
     {
       ...common,
@@ -86,12 +87,12 @@ export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', con
   ]);
 }
 
-/** Without links, which might lead out of what is allowed. */
+/** Resolves symbolic links, which might lead outside the allowed paths. */
 export function realFolderOf(path: string, { file }: HostContext): Result<string> {
-  if (!existsSync(path) || !statSync(path).isDirectory()) return refuse(`there is no folder ${path}`, 'name a folder on that disk');
+  if (!existsSync(path) || !statSync(path).isDirectory()) return refuse(`folder ${path} does not exist`, 'choose a folder on that disk');
   const real = realpathSync(path);
   const allowed = file.allow.paths.filter((each) => existsSync(each)).map((each) => realpathSync(each));
   return isBelowAny(real, allowed)
     ? ok(real)
-    : refuse(`${path} leads to ${real}, which scout.yaml does not allow`, 'add it to allow.paths');
+    : refuse(`${path} resolves to ${real}, which scout.yaml does not allow`, 'add it to allow.paths');
 }

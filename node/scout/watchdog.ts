@@ -1,6 +1,7 @@
-// The process that has one fault in its keeping, in a session of its own. It makes the changes as well as undoing them, one
-// after the other, so an undo cannot overtake a make. It needs nobody to heal: the fault's time, the lease, the end of the
-// scout's pipe, a signal and its own time to live each end the fault. It knows no fault type and loads no package.
+// The watchdog: a process in its own session that owns one fault. It both applies and undoes the changes, in sequence,
+// so an undo cannot overtake an apply. It heals without outside help when the fault's time is up, the lease expires,
+// the scout's pipe closes, a signal arrives, or its own time to live ends. It does not depend on fault types or
+// packages.
 
 import { writeFileSync } from 'node:fs';
 import type { Action, Change } from '../faults/fault.ts';
@@ -12,7 +13,10 @@ import { type Machine, marked, messageOf } from './machine.ts';
 import { isRunning, textOf } from './processes.ts';
 import { type Healing, undoAll } from './undo.ts';
 
-/** Its changes are in the journal. Moments are on the monotonic clock, which all processes of a host share. */
+/**
+ * One on-period of a fault, whose changes are already in the journal. Times are on the monotonic clock, which all
+ * processes of a host share.
+ */
 export interface Turn {
   readonly changes: readonly Change[];
   readonly atMs: number;
@@ -24,7 +28,7 @@ export type Order = { readonly turn: Turn } | { readonly leaseUntilMs: number } 
 
 export type Ending = Exclude<Outcome, { is: 'applied' }>;
 
-/** idle: nothing is broken, and it waits for a turn. */
+/** `idle`: no changes are applied, and the watchdog is waiting for a cycle. */
 export type Word =
   | { readonly is: 'idle' }
   | { readonly is: 'made'; readonly atMs: number }
@@ -41,7 +45,7 @@ export interface WatchdogInit {
 const LEASE_LAPSED = "the scout's lease was not renewed";
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
-/** Lowering it takes a right that not every scout has. */
+/** Lowering the score needs a privilege that not every scout has. */
 function maybeSetOomScore(score: string): boolean {
   try {
     writeFileSync(OOM_SCORE, score);
@@ -58,7 +62,7 @@ export class Watchdog {
   #leaseUntilMs = 0;
   #cancelLapse: () => void = () => undefined;
   #wasMade = false;
-  /** Null when it ends because its time is over. */
+  /** Why the fault ended early, or null if its time was up. */
   #why: string | null = null;
 
   constructor(init: WatchdogInit) {
@@ -76,7 +80,7 @@ export class Watchdog {
     }
   }
 
-  /** The first reason counts. */
+  /** Ends the fault. Only the first reason is kept. */
   end(why: string | null): void {
     if (this.#ending.signal.aborted) return;
     this.#why = why;
@@ -87,7 +91,7 @@ export class Watchdog {
 
   async keep(): Promise<void> {
     const { tag, liveUntilMs, journal, machine, say } = this.#init;
-    void machine.clock.until(liveUntilMs, this.#ending.signal).then(() => this.end("the watchdog's time to live was over"));
+    void machine.clock.until(liveUntilMs, this.#ending.signal).then(() => this.end("the watchdog's time to live expired"));
     let healing: Healing = { is: 'healed' };
     while (healing.is === 'healed' && !this.#ending.signal.aborted) {
       journal.setBegun(tag, false);
@@ -125,7 +129,7 @@ export class Watchdog {
           signal.throwIfAborted();
         }
       }
-      if (begun.length === 0) throw new Error('there is nothing left to break');
+      if (begun.length === 0) throw new Error('all target processes have already exited');
       this.#wasMade = true;
       say({ is: 'made', atMs: clock.nowMs() });
       await this.#hold(fromMs + forMs);
@@ -138,12 +142,11 @@ export class Watchdog {
 
   async #prepare(action: Action): Promise<() => void | Promise<void>> {
     const machine = { ...marked(this.#init.machine, this.#init.tag), signal: this.#ending.signal };
-    if ('hog' in action)
-      return prepareHog(action, machine, () => this.end('its process was killed, as the kernel does when memory runs out'));
+    if ('hog' in action) return prepareHog(action, machine, () => this.end('the hog process was killed, possibly by the OOM killer'));
     return () => perform(action, machine);
   }
 
-  /** Spared when memory runs out, but only while it starts nothing: a service would inherit that. */
+  /** The watchdog is exempt from the OOM killer only while it starts nothing, because a restarted service would inherit the exemption. */
   async #hold(untilMs: number): Promise<void> {
     const score = textOf(OOM_SCORE);
     const isSpared = maybeSetOomScore('-1000');

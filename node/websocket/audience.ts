@@ -1,18 +1,19 @@
-// How many of an audience heard each message, for groups in which everybody is meant to. A message is owed to who had got
-// in when it was sent, also while that one's connection is lost; each counts once. Of a message that nobody heard a worker
-// knows by the gap in its sender's numbers, and of those after the last one heard only by the silence. A worker counts its
-// own listeners, and the report adds them up over all workers and nodes.
+// Measures the delivery rate of broadcast messages, for groups in which every listener should receive each one. A
+// message is expected by every listener that had joined when it was sent, even during a lost connection, and counts
+// once per listener. A message that no listener received is inferred from a gap in its sender's sequence numbers;
+// losses after the last received message show only as silence. Each worker counts its own listeners, and the report
+// sums the counts.
 
 import { SentIds } from './gaps.ts';
 import type { WebsocketSeries } from './metrics.ts';
 
-/** After a worker learnt of a message: later is as bad as never. */
+/** Time after a worker first learns of a message within which it must be delivered. A later delivery counts as missed. */
 const PATIENCE_MS = 10_000;
-/** Who leaves so soon after the last of the others heard a message may have had it on its way. */
+/** A listener that leaves within this time after the last delivery may have had the message in flight. */
 const ON_ITS_WAY_MS = 1_000;
-/** Messages that are waited for, with a bit for each seat; beyond them the oldest are judged early. */
+/** Maximum pending messages, each with one bit per slot. Beyond it, the oldest are evaluated early. */
 const MESSAGES_MAX = 4_096;
-/** Judged messages and senders that are remembered. A forgotten message that comes again is taken for a new one. */
+/** Maximum remembered messages and senders. A forgotten message that arrives again counts as new. */
 const REMEMBERED_MAX = 16_384;
 
 interface Message {
@@ -20,26 +21,26 @@ interface Message {
   sentMs: number;
   readonly knownMs: number;
   lastHeardMs: number;
-  /** A bit for each seat: nothing is owed there any more. */
+  /** One bit per slot, set when the message is no longer expected there. */
   readonly served: Uint8Array;
   count: number;
 }
 
 export class Audience {
   readonly #series: Pick<WebsocketSeries, 'audience' | 'silence'>;
-  /** By seat: when its listener got in, and when it left (Infinity: it has not). */
+  /** By slot: when its listener joined, and when it left (Infinity if it has not). */
   readonly #sinceMs: number[] = [];
   readonly #untilMs: number[] = [];
-  /** Seats whose listeners left, in that order, and may still be owed something. */
+  /** Slots of departed listeners that may still have pending messages, in order of departure. */
   readonly #left = new Set<number>();
   readonly #free: number[] = [];
   #listeners = 0;
   readonly #messages = new Map<string, Message>();
   readonly #judged = new Set<string>();
   readonly #ids = new SentIds();
-  /** The highest message of each sender. */
+  /** The highest-numbered message of each sender. */
   readonly #senders = new Map<string, { readonly number: number; readonly sentMs: number }>();
-  /** The seats of senders who listen here. */
+  /** The slots of senders that also listen in this worker. */
   readonly #speakers = new Map<string, number>();
   #latest: Message | null = null;
   #silentSinceMs = 0;
@@ -48,7 +49,7 @@ export class Audience {
     this.#series = series;
   }
 
-  /** The listener's seat. All times are the clock's. */
+  /** Adds a listener and returns its slot. All times are clock times. */
   enter(nowMs: number): number {
     if (this.#listeners++ === 0) this.#silentSinceMs = nowMs;
     const seat = this.#free.pop() ?? this.#sinceMs.length;
@@ -65,20 +66,20 @@ export class Audience {
     this.settle(Number.POSITIVE_INFINITY);
   }
 
-  /** False for what was sent before the listener came: history that a server tells newcomers. */
+  /** Returns false for a message sent before the listener joined, such as history that a server replays. */
   isOwed(seat: number, sentMs: number): boolean {
     return (this.#sinceMs[seat] as number) <= sentMs;
   }
 
-  /** This listener numbers messages, as `sender`: nobody is owed its own. */
+  /** Registers this listener as `sender`, so that it is not expected to receive its own messages. */
   speakAs(seat: number, sender: string): void {
     this.#speakers.set(sender, seat);
     forgetOldest(this.#speakers);
   }
 
-  /** Of a message that is owed. */
+  /** Records the delivery of an expected message. */
   hear(seat: number, id: string, sentMs: number, nowMs: number): void {
-    // All hear the same one after the other.
+    // Consecutive calls are usually for the same message.
     if (this.#latest?.id !== id) this.#latest = this.#find(id, sentMs, nowMs);
     const message = this.#latest;
     if (message === null || !maybeServe(message, seat)) return;
@@ -88,7 +89,7 @@ export class Audience {
     this.#endSilence(nowMs);
   }
 
-  /** Judges what nobody is waited for any more. */
+  /** Evaluates the messages whose delivery timeout has passed. */
   settle(nowMs: number): void {
     for (const message of this.#messages.values()) {
       if (nowMs - message.knownMs < PATIENCE_MS) break;
@@ -106,7 +107,7 @@ export class Audience {
     this.#silentSinceMs = nowMs;
   }
 
-  /** Null when it has been judged. */
+  /** Returns null if the message has already been evaluated. */
   #find(id: string, sentMs: number, nowMs: number): Message | null {
     if (this.#judged.has(id)) return null;
     const known = this.#messages.get(id);
@@ -115,14 +116,14 @@ export class Audience {
     return this.#expect(id, sentMs, nowMs);
   }
 
-  /** Those between a sender's last message and this one, taken to have been sent at even distances. */
+  /** Adds the messages between a sender's last one and this one, assuming that they were sent at equal intervals. */
   #expectSkipped(id: string, sentMs: number, nowMs: number): void {
     const { sender, number } = this.#ids.read(id);
     const last = this.#senders.get(sender);
     if (number <= (last?.number ?? -1)) return;
     this.#senders.set(sender, { number, sentMs });
     forgetOldest(this.#senders);
-    // Numbers that jump further do not count messages.
+    // A larger jump means that the numbers are not sequence numbers.
     if (last === undefined || number - last.number > MESSAGES_MAX) return;
     const steps = number - last.number;
     for (let step = 1; step < steps; step++)
@@ -155,7 +156,7 @@ export class Audience {
   }
 }
 
-/** False when the seat has been served, or is younger than the message. */
+/** Marks the slot as served. Returns false if it already was, or if the slot is newer than the message. */
 function maybeServe({ served }: Message, seat: number): boolean {
   const byte = served[seat >> 3];
   const bit = 1 << (seat & 7);

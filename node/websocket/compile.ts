@@ -1,6 +1,6 @@
-// From options to what endpoints use, once a group: templates of URL, headers and messages, and conditions on what
-// comes in. Own names while sending are message.id, message.seq, message.sentAtMs and message.padding; the two numbers
-// stand bare in JSON.
+// Compiles the WebSocket options once per group: the templates for the URL, headers and messages, and the conditions on
+// incoming messages. Outgoing messages can use the variables message.id, message.seq, message.sentAtMs and
+// message.padding. The two numeric ones are unquoted in JSON.
 
 import { type JsonPath, jsonText, lookUp, parseJsonPath } from '../base/json-path.ts';
 import { LongestAnswer } from '../http/longest-answer.ts';
@@ -19,18 +19,18 @@ export type Matcher = (message: Incoming, values: Values, captured: Values) => b
 const areNamed = (conditions: readonly (Condition | undefined)[]): boolean =>
   conditions.some((condition) => [condition?.equals, condition?.not].some((wanted) => String(wanted ?? '').includes('${')));
 
-/** A message that goes out. */
+/** An outgoing message. */
 export interface Message {
   readonly template: Template;
-  /** Its text is the base64 of what is sent. */
+  /** True if the template renders to the base64 encoding of a binary message. */
   readonly isBinary: boolean;
-  /** It has names of MESSAGE_NAMES. */
+  /** True if the template uses any of MESSAGE_NAMES. */
   readonly isNumbered: boolean;
 }
 
 export interface Reply {
   readonly when: Matcher;
-  /** Null: something is kept, and nothing said. */
+  /** Null if the reply only captures values and sends nothing. */
   readonly message: Message | null;
   readonly captures: readonly (readonly [string, JsonPath])[];
   readonly after: Think | null;
@@ -40,23 +40,23 @@ export interface CompiledWebsocket {
   readonly url: Template;
   readonly headers: readonly (readonly [string, Template])[];
   readonly subprotocols: readonly string[];
-  /** When the connection is open, and when the endpoint is in. */
+  /** Messages sent when the connection opens, and after the endpoint has joined. */
   readonly hello: readonly Message[];
   readonly helloInside: readonly Message[];
   readonly goodbye: readonly Message[];
   readonly replies: readonly Reply[];
-  /** What stands before the JSON of messages. */
+  /** Prefix that precedes the JSON in messages. */
   readonly jsonAfter: string;
-  /** Conditions refer to values of the endpoint, which are made only then. */
+  /** True if conditions refer to the endpoint's values, which are otherwise not created. */
   readonly needsValues: boolean;
-  /** Some message needs an id. */
+  /** True if any message needs an ID. */
   readonly needsIds: boolean;
-  /** By this text a server ends the session and leaves the connection open. */
+  /** The message with which a server ends the session while leaving the connection open. */
   readonly dismissal: string | null;
   readonly joinedWhen: Matcher | null;
   readonly failWhen: Matcher | null;
   readonly send: { readonly message: Message; readonly size: number; readonly intervalMs: number } | null;
-  /** `longest`: of whoever sent. */
+  /** `longest` is shared by all senders of the group. */
   readonly roundTrip: { readonly when: Matcher; readonly id: JsonPath | null; readonly longest: LongestAnswer } | null;
   readonly delivery: { readonly when: Matcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
 }
@@ -116,10 +116,10 @@ function messageOf(payload: Payload, jsonAfter: string): Message {
   return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonAfter), isBinary: false, isNumbered };
 }
 
-/** All parts that are given must hold. `json` alone asks whether something is there. */
+/** All given fields must match. `json` alone tests whether the path exists. */
 function compileCondition({ json, equals, not, contains, startsWith }: Condition): Matcher {
   const path = json === undefined ? null : pathOf(json);
-  // A whole message is text.
+  // Without a path, the whole message is compared as text.
   const compile = (wanted: Scalar): Comparison => compileComparison(path === null ? String(wanted) : wanted);
   const isWanted = equals === undefined ? null : compile(equals);
   const isUnwanted = not === undefined ? null : compile(not);

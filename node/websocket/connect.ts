@@ -1,5 +1,6 @@
-// Which connection a group gets: a thin one for who listens and at most answers, the one on `ws` for who sends at a rate,
-// compresses or goes through a proxy. The thin ones of a worker share a loop and a buffer, and so do the prompt ones.
+// Selects the WebSocket client for a group. Endpoints that only receive and reply use the lightweight client; those
+// that send at a rate, use compression or connect through a proxy use the `ws` package. All lightweight connections of
+// one mode in a worker share an event loop and a buffer.
 
 import type { Clock } from '../base/clock.ts';
 import { linuxCalls } from '../media/udp-linux-calls.ts';
@@ -14,10 +15,13 @@ import { ThinConnection } from './thin-connection.ts';
 import { tracedConnect } from './trace.ts';
 import { WsConnection } from './ws-connection.ts';
 
-/** What unfinished messages of a whole worker may take: four of the largest that a scenario can allow. */
+/** Memory limit for the incomplete messages of a whole worker: four times the largest message that a scenario can allow. */
 const ROOM_BYTES = 256 * 1024 * 1024;
 
-/** `prompt`: a thin one that reads at once and not in batches, at the price of a waking up for each message. */
+/**
+ * `thin`: the lightweight client, which reads in batches. `prompt`: the same client, but it reads immediately, at the
+ * cost of one wake-up per message.
+ */
 export type Carrier = 'thin' | 'prompt' | 'ws';
 
 export const carrierFor = ({
@@ -33,7 +37,7 @@ interface Shared {
   readonly room: Room;
 }
 
-/** By the worker's clock, because tests run several workers in one process. */
+/** Keyed by the worker's clock, because tests run several workers in one process. */
 const shared = new WeakMap<Clock, Shared>();
 
 function sharedBy(clock: Clock): Shared {

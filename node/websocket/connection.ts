@@ -1,7 +1,7 @@
-// One WebSocket as a participant holds it: opened or refused with a cause, text out, bytes in, closed once. There are two:
-// on the `ws` package (ws-connection.ts), which can everything, and a thin one (thin-connection.ts) for those who mostly
-// listen. Which one a group gets is decided once, in connect.ts; what comes of a target is the same with both, and the
-// words for it are here.
+// The interface of one WebSocket connection, and the error messages that its implementations share. There are two
+// implementations: a full client on the `ws` package (ws-connection.ts), and a lightweight one (thin-connection.ts) for
+// endpoints that mostly receive. connect.ts selects one per group. Both report the same errors for the same target
+// behavior.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../base/clock.ts';
@@ -15,7 +15,7 @@ import { retryAfterMs } from '../http/retry-after.ts';
 import { withLogin } from '../http/url.ts';
 import type { ConnectionOptions } from './options.ts';
 
-/** What all connections of a group have in common. */
+/** Settings shared by all connections of a group. */
 export interface ConnectionGroup {
   readonly options: Pick<ConnectionOptions, 'connectTimeout' | 'messageBytesMax' | 'compression'>;
   readonly link: Link;
@@ -25,20 +25,21 @@ export interface ConnectionGroup {
 }
 
 export interface ConnectionInit {
-  /** ws:// or wss://, admitted by the caller. */
+  /** A ws:// or wss:// URL that the caller has checked against the target allowlist. */
   readonly url: string;
-  /** Of the upgrade: names and values alternately, as in an HttpRequest. */
+  /** Headers of the upgrade request, as alternating names and values. */
   readonly headers: readonly string[];
 }
 
 /**
- * Hears from the connection: onOpen and then, once, onClosed; or onRefused alone. Nothing while it is being made, and
- * nothing after destroy(). `atMs`: when it came to this machine, in the clock's time.
+ * Receives the events of a connection: either onOpen and later one onClosed, or only onRefused. No event is delivered
+ * synchronously during construction, or after destroy(). `atMs` is the clock time at which the data reached this
+ * machine.
  */
 export interface ConnectionListener {
   readonly onOpen: (atMs: number, answer: CookieFields) => void;
   readonly onRefused: (refusal: Refusal) => void;
-  /** `data` is valid during the call only. */
+  /** `data` is valid only during the call. */
   readonly onMessage: (data: Buffer, atMs: number) => void;
   readonly onPong: (data: Buffer, atMs: number) => void;
   readonly onClosed: (closed: Closed) => void;
@@ -49,7 +50,7 @@ export interface Refusal {
   readonly cause: string;
   readonly example: string;
   readonly fields?: ErrorFields;
-  /** How long the target asks to wait before another attempt; 0 when it does not. */
+  /** The wait that the target requested with Retry-After, or 0. */
   readonly retryAfterMs?: number;
   /** The HTTP response, if the target rejected the upgrade. */
   readonly response?: RefusedHandshake;
@@ -59,7 +60,7 @@ export interface Closed {
   readonly code: number;
   readonly example: string;
   readonly fields?: ErrorFields;
-  /** The generator gave up, and the target did nothing wrong. */
+  /** Set if the generator closed the connection because it reached its memory limit. The target is not at fault. */
   readonly isOutOfRoom?: true;
 }
 
@@ -67,20 +68,20 @@ export interface Connection {
   readonly pending: Pending;
   readonly isConnecting: boolean;
   readonly isOpen: boolean;
-  /** Sent, and not taken by the network yet. */
+  /** Bytes queued for sending that the network has not accepted yet. */
   readonly bufferedBytes: number;
-  /** Text, or bytes as a binary message. */
+  /** Sends a string as a text message, or a buffer as a binary message. */
   readonly send: (data: string | Buffer) => void;
   readonly ping: (data: Buffer) => void;
-  /** Politely; `onClosed` tells when the other side has agreed. */
+  /** Starts the closing handshake. `onClosed` is called when the peer has responded. */
   readonly close: (code: number) => void;
   readonly destroy: () => void;
 }
 
-/** Begins to connect. Throws for what is no WebSocket URL and for headers that cannot be sent. */
+/** Starts connecting. Throws for an invalid WebSocket URL or invalid headers. */
 export type Connect = (init: ConnectionInit, listener: ConnectionListener) => Connection;
 
-/** The part of the handshake that is not complete yet. */
+/** The stage of the handshake that is in progress. */
 export interface Pending {
   readonly stage: 'connect' | 'upgrade';
   readonly address: string;
@@ -130,7 +131,7 @@ export function statusRefusal(init: ConnectionInit, address: string, { status, h
 
 export const CLOSED_EARLY: Refusal = { side: 'target', cause: 'reset', example: 'closed during the handshake' };
 
-/** `why`: what the target or the system said. */
+/** `why` is the reason given by the target or the operating system. */
 export function closedByTarget(host: string, code: number, why: string): Closed {
   const what = code === 1006 ? 'connection lost without a close frame' : `closed by the target with code ${code}`;
   return { code, example: `at ${host}: ${what}${why === '' ? '' : ` (${why})`}`, fields: { address: host } };

@@ -1,6 +1,6 @@
-// Making one TCP connection by system calls, without waiting for it: the socket with its options, an address of this
-// machine with a port left, and the kernel on its way. Errors look like those of Node's own sockets; a descriptor never
-// leaks.
+// Starts a non-blocking TCP connection with direct system calls. It creates the socket, sets its options and binds a
+// source address that has a free port. Errors look like those of Node's own sockets, and descriptors are closed on
+// every error path.
 
 import { type Arena, createArena } from '../media/arena.ts';
 import { type AddressTable, createAddressTable } from '../media/udp-addresses.ts';
@@ -22,12 +22,12 @@ import {
 import { writeSockaddr } from '../media/udp-linux-sockaddr.ts';
 import { addressesToward, isLoopback, loopbackAddresses, SourceAddresses } from './source-addresses.ts';
 
-/** A connection that is there or on its way. */
+/** A socket that is connected or connecting. */
 export interface Way {
   readonly fd: number;
   readonly address: string;
   readonly port: number;
-  /** To be tried when this one does not answer. */
+  /** Fallback addresses to try if this one fails. */
   readonly others: readonly string[];
   readonly sources: SourceAddresses;
   readonly source: number;
@@ -35,7 +35,7 @@ export interface Way {
 
 interface Sources {
   readonly sources: SourceAddresses;
-  /** All addresses are among them. */
+  /** Resolves when all source addresses have been discovered. */
   readonly found: Promise<void>;
 }
 
@@ -69,7 +69,7 @@ export class Dialler {
     }
   }
 
-  /** For who needs more than the usual address from its first connection on. */
+  /** Discovers the additional source addresses, for callers that need them from their first connection. */
   findSources(address: string, port: number): Promise<void> {
     return this.#sourcesToward(address, port).found;
   }
@@ -91,7 +91,7 @@ export class Dialler {
     const sources = new SourceAddresses();
     let found = Promise.resolve();
     if (isLoopback(address)) sources.add(address === '::1' ? [] : loopbackAddresses(process.pid));
-    // The first is the one that is used anyway; where there is no route, connecting says so.
+    // The first address is the default one. If there is no route, connect() reports it.
     else
       found = addressesToward(address, port).then(
         ([, ...others]) => sources.add(others),
@@ -101,7 +101,7 @@ export class Dialler {
     return { sources, found };
   }
 
-  /** The descriptor, or why there is none. */
+  /** Returns the descriptor, or an error. */
   #connect(address: string, port: number, from: string | null): number | (Error & { code?: string }) {
     const calls = this.#calls;
     const place = this.#addresses.intern(address, port);

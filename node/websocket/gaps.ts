@@ -1,21 +1,21 @@
-// Finds messages that did not arrive, by the numbers at the end of their ids: each sender counts its messages, so a
-// jump tells how many are missing. What was sent before this receiver first heard a sender is not counted, and order
-// within one connection is kept by TCP. Most of a large audience hear one sender: only a second one needs a table.
+// Detects lost messages from gaps in the sequence numbers at the end of their IDs. Messages sent before a receiver's
+// first message from a sender are not counted, and TCP preserves the order within a connection. Most receivers in a
+// large audience have one sender, so a table is allocated only for a second one.
 
 import type { Recorder } from '../report/stats-types.ts';
 
-/** Senders remembered by one receiver; beyond them arrivals are counted without looking for gaps. */
+/** Maximum senders tracked per receiver. Messages from additional senders are counted without gap detection. */
 const SENDERS_MAX = 512;
 
-/** Ids are `<sender>.<number>`. */
+/** A parsed message ID of the form `<sender>.<number>`. */
 interface Id {
   readonly text: string;
   readonly sender: string;
-  /** Negative when it has none. */
+  /** Negative if the ID has no sequence number. */
   readonly number: number;
 }
 
-/** What all receivers of a group share: the same message is heard by thousands, one after the other. */
+/** Parses message IDs and caches the last one, because thousands of receivers in a group get the same message in a row. */
 export class SentIds {
   #last: Id = { text: '', sender: '', number: -1 };
 
@@ -42,7 +42,7 @@ export class Gaps {
     this.#ratio = ratio;
   }
 
-  /** A message with this id arrived. */
+  /** Records the arrival of a message with this ID. */
   note(text: string): void {
     this.#ratio.add(true);
     const { sender, number } = this.#ids.read(text);
@@ -61,7 +61,7 @@ export class Gaps {
     else if (this.#others.size < SENDERS_MAX - 1) this.#others.set(sender, number);
   }
 
-  /** The highest number heard. */
+  /** Counts any gap, and returns the highest number received. */
   #count(last: number, number: number): number {
     if (number > last + 1) this.#ratio.add(false, number - last - 1);
     return Math.max(last, number);

@@ -1,4 +1,5 @@
-// The client's half of a WebSocket's opening (RFC 6455, 4.1), without I/O: the request, and whether an answer agrees to it.
+// The client side of the WebSocket opening handshake (RFC 6455, 4.1), without I/O: builds the request and validates the
+// response.
 
 import { hash, randomBytes } from 'node:crypto';
 import { networkDetail } from '../base/network-cause.ts';
@@ -13,14 +14,14 @@ export interface Upgrade {
   readonly isSecure: boolean;
   readonly hostname: string;
   readonly port: number;
-  /** As messages name the place. */
+  /** host[:port], as shown in messages. */
   readonly host: string;
   readonly head: Buffer;
-  /** What the answer must carry. */
+  /** The expected value of Sec-WebSocket-Accept. */
   readonly accept: string;
 }
 
-/** Throws for what is no WebSocket URL and for headers that cannot be sent. */
+/** Throws for an invalid WebSocket URL or invalid headers. */
 export function upgradeTo({ url, headers }: ConnectionInit, subprotocols: readonly string[]): Upgrade {
   const web = url.replace(/^ws/i, 'http');
   const place = /^wss?:/i.test(url) ? splitUrl(web) : undefined;
@@ -32,7 +33,7 @@ export function upgradeTo({ url, headers }: ConnectionInit, subprotocols: readon
   const wanted = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
   const fields = [...own, ...(withLogin(headers, web) ?? []), ...wanted];
   const head = requestHead({ method: 'GET', path: place.path, host, fields, bodyBytes: null });
-  if (head === null) throw new TypeError(`cannot be sent: a header or the path of ${url}`);
+  if (head === null) throw new TypeError(`invalid character in a header or in the path of ${url}`);
   return {
     isSecure,
     hostname: hostname.replace(/^\[|\]$/g, ''),
@@ -50,7 +51,7 @@ const garbage = (host: string, what: string): Refusal => ({
   fields: { stage: 'upgrade', address: host },
 });
 
-/** A response with another status than 101. `bytes` are all that arrived; of a chunked body the first chunk is taken. */
+/** Parses a response whose status is not 101. `bytes` is everything received so far; of a chunked body, only the first chunk is used. */
 export function refusedHandshake(
   { status, fields, length }: UpgradeAnswer,
   bytes: Buffer,
@@ -64,7 +65,7 @@ export function refusedHandshake(
   return { status, headers, body: rest.subarray(start, start + size), isBodyDue: start === 0 || (size > 0 && start === rest.length) };
 }
 
-/** Checks a 101 response, or the problem that upgradeAnswer() found instead. Null when the connection is open. */
+/** Validates a 101 response, or converts a parse error. Returns null if the connection is open. */
 export function refusalOf(answer: UpgradeAnswer | string, host: string, accept: string, subprotocols: readonly string[]): Refusal | null {
   if (typeof answer === 'string') return garbage(host, answer);
   const fields = answer.fields.all();

@@ -1,12 +1,12 @@
-// What a host's name stands for, asked once for the thousands who connect to it: each question takes a thread of the
-// process. Who comes next begins with the next address, so that a name of several servers loads them alike.
+// A DNS cache, so that thousands of connections to a host need only one lookup; each lookup occupies a thread of the
+// process. The addresses are rotated round-robin, so that the servers behind a name are loaded evenly.
 
 import { lookup } from 'node:dns';
 import { isIP } from 'node:net';
 
 type Answered = (addresses: readonly string[], error: (Error & { code?: string }) | null) => void;
 
-/** As browsers do; a target that moves is found again. */
+/** Cache lifetime, as in browsers, so that a target whose address changes is found again. */
 const KEPT_MS = 30_000;
 const NAMES_MAX = 1_000;
 
@@ -25,7 +25,7 @@ export class HostAddresses {
     this.#nowMs = nowMs;
   }
 
-  /** Answers at once or later: the addresses to try, in their order. */
+  /** Calls back, synchronously or later, with the addresses in the order in which to try them. */
   find(host: string, answered: Answered): void {
     if (isIP(host) !== 0) return answered([host], null);
     let known = this.#known.get(host);

@@ -1,15 +1,15 @@
-// What came, as conditions look at it: text, and JSON when that is asked for. One message is often heard by thousands on
-// the same worker, so the last one is kept, and read once for all who hear it in a row.
+// Decodes incoming messages to text, and to JSON on demand. Thousands of endpoints in a worker often receive the same
+// message in a row, so the last one is cached and decoded only once.
 
 import { parseJson } from '../base/json-path.ts';
 
-/** An incoming message: its text, and its JSON when that was asked for. */
+/** An incoming message: its text, and its lazily parsed JSON. */
 export interface Incoming {
   readonly text: string;
   readonly json: () => unknown;
 }
 
-/** Longer ones are read anew: comparing them would cost as much. */
+/** Longer messages are not cached, because comparing them costs as much as decoding them. */
 const KEPT_BYTES_MAX = 16_384;
 
 export class MessageReader {
@@ -18,7 +18,7 @@ export class MessageReader {
   #length = -1;
   #last: Incoming | null = null;
 
-  /** Protocols write numbers before their JSON: what kind of message it is, and which one it answers. */
+  /** Some protocols put numbers before the JSON, for the packet type and the acknowledgment ID. */
   constructor(jsonAfter: string) {
     this.#jsonAfter = jsonAfter;
   }

@@ -1,5 +1,6 @@
-// What the websocket type measures, and its series resolved once a group. Times count from when a thing was due (P8): a
-// connection from the life's start or the end of the reconnect wait, a message from its place in the send schedule.
+// Metrics of the `websocket` endpoint type. The series are resolved once per group. To avoid coordinated omission (P8),
+// times are measured from the scheduled start: the session's start or the end of the reconnect wait for a connection,
+// and the slot in the send schedule for a message.
 
 import type { MetricDeclaration, Recorder } from '../report/stats-types.ts';
 
@@ -8,14 +9,19 @@ export const websocketMetrics = [
     name: 'ws_connecting',
     kind: 'trend',
     unit: 'ms',
-    help: 'from when a connection was due until it was open',
+    help: 'time from the scheduled start of a connection until it was open',
     requests: { name: 'connect', failed: 'ws_connect_failed' },
   },
-  { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'share of connections that did not come about' },
+  { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
   { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
-  { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'how long connections were open' },
+  { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'time for which connections were open' },
   { name: 'ws_msgs_sent', kind: 'counter', unit: 'count', help: 'messages sent' },
-  { name: 'ws_msgs_skipped', kind: 'counter', unit: 'count', help: 'messages not sent: too late, or the target does not read' },
+  {
+    name: 'ws_msgs_skipped',
+    kind: 'counter',
+    unit: 'count',
+    help: 'messages skipped because they were too late or the target was not reading',
+  },
   { name: 'ws_msgs_received', kind: 'counter', unit: 'count', help: 'messages received' },
   {
     name: 'ws_rtt',
@@ -24,12 +30,12 @@ export const websocketMetrics = [
     help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
     requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
   },
-  { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'share of own messages that were answered in time' },
+  { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'fraction of sent messages that got a response in time' },
   {
     name: 'ws_delivery',
     kind: 'trend',
     unit: 'ms',
-    help: "from when another endpoint's message was due until it arrived here",
+    help: "time from the scheduled sending of another endpoint's message until it arrived",
     isBetweenNodes: true,
     requests: { name: 'delivery', passed: 'ws_delivery_ratio' },
   },
@@ -37,22 +43,22 @@ export const websocketMetrics = [
     name: 'ws_delivery_ratio',
     kind: 'rate',
     unit: 'percent',
-    help: 'share that arrived of the messages of each sender, by gaps in their numbers',
+    help: "fraction of each sender's messages that arrived, based on gaps in their sequence numbers",
   },
   {
     name: 'ws_audience',
     kind: 'rate',
     unit: 'percent',
-    help: 'share that heard a message, of the listeners who had got in when it was sent',
+    help: 'fraction of the listeners that received a message, among those that had joined when it was sent',
   },
-  { name: 'ws_silence', kind: 'trend', unit: 'ms', help: "how long none of a worker's audience heard a new message" },
-  { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'from when a WebSocket ping was due until its pong' },
-  { name: 'ws_errors', kind: 'counter', unit: 'count', help: 'connections and messages that went wrong', tags: ['cause'] },
+  { name: 'ws_silence', kind: 'trend', unit: 'ms', help: 'time for which no listener in a worker received a new message' },
+  { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'time from the scheduled sending of a WebSocket ping until its pong' },
+  { name: 'ws_errors', kind: 'counter', unit: 'count', help: 'connection and message errors, by cause', tags: ['cause'] },
   {
     name: 'ws_http_req_duration',
     kind: 'trend',
     unit: 'ms',
-    help: 'calls before and after: from due to the end of the answer',
+    help: 'duration of the `before` and `after` requests, from the scheduled start to the end of the response',
     tags: ['name'],
     requests: { by: 'name' },
   },

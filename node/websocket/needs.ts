@@ -1,14 +1,13 @@
-// What a socket needs before a run, whichever endpoint type holds it: options that fit together, and so much of a core and
-// of the line.
+// Validates WebSocket options and estimates their CPU and bandwidth cost, for every endpoint type that holds a socket.
 
 import type { Problem } from '../base/errors.ts';
 import type { ConnectionOptions, SessionOptions } from './options.ts';
 
-/** Measured on one core of an AMD EPYC: thousandths of a core for one message a second sent or received. */
+/** Millicores per message per second, sent or received. Measured on one core of an AMD EPYC. */
 const MILLICORES_PER_MESSAGE = 0.03;
-/** How many others are taken to hear a message when nobody says: a room of ten. */
+/** Assumed number of receivers of each message: a room of ten. */
 const LISTENERS_ASSUMED = 10;
-/** For what traffic costs: a message without a size of its own, and the headers of TCP/IP, TLS and the frame. */
+/** For the traffic cost estimate: the assumed size of a message without `size`, and the TCP/IP, TLS and frame headers. */
 const MESSAGE_BYTES = 500;
 const HEADER_BYTES = 100;
 
@@ -23,8 +22,8 @@ export function socketProblems({ url, send }: ConnectionOptions & SessionOptions
     problems.push({ code: 'QUILT_WEBSOCKET_URL', message: `not a ws:// or wss:// URL: ${url}`, key: 'url' });
   }
   if (send?.size !== undefined && !JSON.stringify(send.json ?? send.text ?? '').includes('${message.padding}')) {
-    const hint = 'put ${message.padding} into the message, or leave size out';
-    problems.push({ code: 'QUILT_WEBSOCKET_SIZE', message: 'size needs a place for the padding', hint, key: 'send.size' });
+    const hint = 'add ${message.padding} to the message, or remove size';
+    problems.push({ code: 'QUILT_WEBSOCKET_SIZE', message: 'size needs a padding placeholder in the message', hint, key: 'send.size' });
   }
   return problems;
 }

@@ -1,59 +1,65 @@
-// What a scenario may say about a WebSocket: the connection, and what a participant does and measures on it. Endpoint
-// types that hold one build their own options from these keys. Nothing here knows a particular server: how it greets,
-// echoes, and marks messages is said by conditions and paths. Names for templates while sending: ${message.id},
-// ${message.seq}, ${message.sentAtMs} (when the message was due, ms from T0), ${message.padding}.
+// Scenario options for a WebSocket: the connection, and what an endpoint sends and measures on it. Endpoint types that
+// hold a socket include these fields in their own schemas. Nothing here is specific to a server; its greeting, echoes
+// and message IDs are described by conditions and JSON paths. Outgoing messages can use ${message.id}, ${message.seq},
+// ${message.sentAtMs} (the scheduled send time, in milliseconds from T0) and ${message.padding}.
 
 import { z } from 'zod';
 import { linkFields } from '../plan/call-shape.ts';
 import { durationShape, headersShape, jsonPathShape, jsonShape, nameShape, thinkShape } from '../plan/option-shapes.ts';
 import { isCloseCode } from '../wire/websocket.ts';
 
-/** Which incoming messages are meant; all given parts must hold. */
+/** Selects incoming messages. All given fields must match. */
 export const conditionShape = z
   .strictObject({
     json: jsonPathShape.optional(),
     equals: z
       .union([z.string(), z.number(), z.boolean()])
       .optional()
-      .describe('The value at `json`, or the whole message; text may hold ${...}.'),
-    not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('The same, and it is another one.'),
+      .describe('Expected value at `json`, or of the whole message. A string may contain ${...}.'),
+    not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('Like `equals`, but the value must be different.'),
     contains: z.string().optional().describe('Text that the message contains.'),
     startsWith: z.string().optional().describe('Text that the message begins with.'),
   })
-  .refine((condition) => Object.keys(condition).length > 0, { message: 'say json, equals, not, contains or startsWith' });
+  .refine((condition) => Object.keys(condition).length > 0, { message: 'specify json, equals, not, contains or startsWith' });
 
 const payloadFields = {
   json: jsonShape.optional(),
   text: z.string().optional(),
-  base64: z.string().optional().describe('A binary message; may hold ${...}.'),
+  base64: z.string().optional().describe('A binary message, base64-encoded. May contain ${...}.'),
 };
 
 const payloadsIn = (written: object): number => Object.keys(payloadFields).filter((name) => name in written).length;
 const isPayload = (written: object): boolean => payloadsIn(written) === 1;
-const NO_PAYLOAD = { message: 'a message is json, text or base64' };
+const NO_PAYLOAD = { message: 'a message needs exactly one of json, text or base64' };
 
 const payloadShape = z.strictObject(payloadFields).refine(isPayload, NO_PAYLOAD);
 
 const replyShape = z
   .strictObject({
     ...payloadFields,
-    when: conditionShape.describe('Answers every message of which this holds.'),
-    after: thinkShape.optional().describe('It takes so long to answer.'),
-    captures: z.record(nameShape, jsonPathShape).optional().describe('NAME: path into that message; becomes ${captured.NAME}.'),
+    when: conditionShape.describe('Replies to every message that matches this condition.'),
+    after: thinkShape.optional().describe('Delay before the reply is sent.'),
+    captures: z
+      .record(nameShape, jsonPathShape)
+      .optional()
+      .describe('NAME: JSON path into the matched message. The value becomes ${captured.NAME}.'),
   })
   .refine((reply) => payloadsIn(reply) === 1 || (payloadsIn(reply) === 0 && reply.captures !== undefined), {
-    message: 'a reply sends json, text or base64, or keeps captures',
+    message: 'a reply needs one of json, text or base64, or captures',
   });
 
 export const connectionFields = {
-  url: z.string().min(1).describe('ws:// or wss://; may hold ${...}.'),
+  url: z.string().min(1).describe('A ws:// or wss:// URL. May contain ${...}.'),
   headers: headersShape
     .refine((headers) => !Object.keys(headers).some((name) => name.toLowerCase() === 'sec-websocket-protocol'), {
-      message: 'name subprotocols under subprotocols',
+      message: 'list subprotocols under subprotocols, not as a header',
     })
     .default({}),
-  protocol: z.enum(['socket.io', 'graphql-ws']).optional().describe('Gets in and stays in as a client of that protocol does.'),
-  compression: z.boolean().optional().describe('Offer permessage-deflate, as browsers do; costs the generator memory.'),
+  protocol: z.enum(['socket.io', 'graphql-ws']).optional().describe('Performs the handshake and keep-alive of this protocol.'),
+  compression: z
+    .boolean()
+    .optional()
+    .describe('Offers permessage-deflate, as browsers do. This increases the memory use of the generator.'),
   subprotocols: z.array(z.string()).max(10).default([]),
   ...linkFields,
   insecureTls: z.boolean().default(false),
@@ -63,12 +69,12 @@ export const connectionFields = {
     .min(125)
     .max(64 * 1024 * 1024)
     .default(1024 * 1024)
-    .describe('A larger incoming message is an error.'),
+    .describe('Maximum size of an incoming message. A larger one is an error.'),
   closeCode: z.int().refine(isCloseCode, { message: 'must be 1000 to 1003, 1007 to 1014 or 3000 to 4999' }).default(1000),
   peerClose: z
     .enum(['ok', 'fail'])
     .optional()
-    .describe('What it is when the target closes with 1000 or 1001: the end of the meeting, or a failure (default).'),
+    .describe('Meaning of a close by the target with code 1000 or 1001. ok: the meeting has ended; fail (default): an error.'),
 };
 
 export const sessionFields = {
@@ -76,11 +82,15 @@ export const sessionFields = {
     .array(payloadShape)
     .max(20)
     .default([])
-    .describe('Sent right after the connection opened, or where `protocol` has its own words for that, after those: log in, subscribe.'),
-  failWhen: conditionShape.optional().describe('A message that says that something went wrong.'),
-  joinedWhen: conditionShape.optional().describe('The endpoint is in when this message came; default: when the connection opened.'),
-  jsonAfter: z.string().min(1).max(100).optional().describe('What stands before the JSON of messages, as 42 in Socket.IO.'),
-  replies: z.array(replyShape).max(50).optional().describe('When such a message comes, this is sent.'),
+    .describe(
+      "Messages to send when the connection opens, for example to log in or subscribe. With `protocol`, they follow the protocol's handshake.",
+    ),
+  failWhen: conditionShape.optional().describe('A message that matches this condition counts as an error.'),
+  joinedWhen: conditionShape
+    .optional()
+    .describe('The endpoint has joined when a matching message arrives. By default, it joins when the connection opens.'),
+  jsonAfter: z.string().min(1).max(100).optional().describe('Prefix that precedes the JSON in messages, such as 42 in Socket.IO.'),
+  replies: z.array(replyShape).max(50).optional().describe('Automatic replies to matching incoming messages.'),
   joinTimeout: durationShape.default(10_000),
   send: z
     .strictObject({
@@ -88,7 +98,7 @@ export const sessionFields = {
         .number()
         .positive()
         .max(10_000)
-        .describe('Messages per second and endpoint, sent on schedule whatever comes back (open model).'),
+        .describe('Messages per second per endpoint, sent on schedule regardless of responses (open model).'),
       arrivals: z.enum(['even', 'poisson']).default('even'),
       ...payloadFields,
       size: z
@@ -96,42 +106,47 @@ export const sessionFields = {
         .min(1)
         .max(1024 * 1024)
         .optional()
-        .describe('Bytes of the whole message, reached through ${message.padding}.'),
-      behindMax: durationShape.default(5_000).describe('Messages that are later than this are skipped and counted.'),
+        .describe('Total message size in bytes, reached by filling ${message.padding}.'),
+      behindMax: durationShape.default(5_000).describe('Messages that are more than this behind schedule are skipped and counted.'),
     })
     .refine(isPayload, NO_PAYLOAD)
     .optional(),
   roundTrip: z
     .strictObject({
-      when: conditionShape.describe('The answer to an own message, or its echo.'),
-      id: jsonPathShape.optional().describe('Where that answer carries ${message.id}; default: answers come in order.'),
+      when: conditionShape.describe('Matches the response to a sent message, or its echo.'),
+      id: jsonPathShape.optional().describe('JSON path of ${message.id} in the response. By default, responses are matched in order.'),
       timeout: durationShape.default(10_000),
     })
     .optional()
-    .describe('Measures ws_rtt: from when an own message was due until its answer or echo came.'),
+    .describe('Measures ws_rtt: the time from the scheduled sending of a message until its response or echo arrives.'),
   delivery: z
     .strictObject({
-      when: conditionShape.describe('A message that another endpoint sent.'),
-      id: jsonPathShape.optional().describe('Where it carries ${message.id}; needed to leave out own ones and to find gaps.'),
-      sentAt: jsonPathShape.describe('Where it carries ${message.sentAtMs}.'),
-      toAll: z.boolean().optional().describe('Everybody in the group is meant to hear each message: ws_audience tells how many did.'),
+      when: conditionShape.describe('Matches a message that another endpoint sent.'),
+      id: jsonPathShape
+        .optional()
+        .describe("JSON path of ${message.id}. Needed to exclude the endpoint's own messages and to detect gaps."),
+      sentAt: jsonPathShape.describe('JSON path of ${message.sentAtMs}.'),
+      toAll: z
+        .boolean()
+        .optional()
+        .describe('Every endpoint in the group should receive each message. ws_audience reports the fraction that did.'),
     })
-    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'toAll needs id, to tell messages apart' })
+    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'toAll needs id to identify messages' })
     .optional()
-    .describe('Measures ws_delivery: from when another endpoint was due to send until it arrived here.'),
-  ping: durationShape.optional().describe('WebSocket ping at this period; ws_ping measures the answer.'),
-  silenceMax: durationShape.optional().describe('Without a message or pong for so long, the connection is given up as lost.'),
-  goodbye: z.array(payloadShape).max(20).default([]).describe('Sent before leaving.'),
+    .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
+  ping: durationShape.optional().describe('Interval between WebSocket pings. ws_ping measures the time until the pong.'),
+  silenceMax: durationShape.optional().describe('The connection counts as lost after this time without a message or pong.'),
+  goodbye: z.array(payloadShape).max(20).default([]).describe('Messages to send before closing the connection.'),
 };
 
-/** How somebody comes back whose connection was lost. */
+/** Reconnection with exponential backoff after a lost connection. */
 export const reconnectShape = z.strictObject({
   attempts: z.int().min(0).max(1000).default(3),
   wait: thinkShape,
   factor: z.number().min(1).max(10).default(2),
-  max: durationShape.optional().describe('No wait is longer.'),
-  jitter: z.number().min(0).max(1).optional().describe('Each wait is longer or shorter by up to this share, at random.'),
-  resets: z.boolean().optional().describe('After a connection that opened, attempts and waits begin anew.'),
+  max: durationShape.optional().describe('Maximum wait between attempts.'),
+  jitter: z.number().min(0).max(1).optional().describe('Varies each wait randomly by up to this fraction.'),
+  resets: z.boolean().optional().describe('Resets the attempt count and the backoff after a connection has opened.'),
 });
 
 export type ReconnectOptions = z.output<typeof reconnectShape>;

@@ -1,6 +1,6 @@
-// What a client of a well-known protocol has to say, by the protocol's name: the words that get it in, and the answers
-// without which the server drops it. Each is written in the options that everybody has, and what a scenario says itself
-// wins.
+// Presets for well-known protocols on top of WebSocket: the handshake messages, and the keep-alive replies without
+// which the server disconnects. Each preset is expressed in the ordinary options, and the scenario's own settings take
+// precedence.
 
 import type { ConnectionOptions, Payload, SessionOptions } from './options.ts';
 
@@ -8,13 +8,13 @@ type Options = ConnectionOptions & SessionOptions;
 type Known = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
   readonly subprotocols?: Options['subprotocols'];
   readonly replies: NonNullable<Options['replies']>;
-  /** Gets a client in; one of the scenario's own, with a token in it, takes its place. */
+  /** The default handshake message. One from the scenario, for example with a token, replaces it. */
   readonly opening: Payload;
   readonly isOpening: (message: Payload) => boolean;
   readonly dismissal?: string;
 };
 
-/** Engine.IO wants to be told which of its transports this is. */
+/** Engine.IO requires its version and the transport in the query. */
 function socketIoUrl(url: string): string {
   if (/[?&]EIO=/.test(url)) return url;
   const [place = '', query] = url.split('?');
@@ -22,11 +22,11 @@ function socketIoUrl(url: string): string {
   return `${path}?${query === undefined ? '' : `${query}&`}EIO=4&transport=websocket`;
 }
 
-/** Every packet of a namespace names it after its kind, as the opening does: `40/live,`. */
+/** Every packet of a namespace names it after the packet type, as in the handshake `40/live,`. */
 function socketIo({ hello }: Options): Known {
   const isOpening = ({ text = '' }: Payload): boolean => text.startsWith('40');
   const name = /^40(\/[^,]+)/.exec(hello.find(isOpening)?.text ?? '')?.[1];
-  // One that differs between endpoints is the scenario's to write into its messages.
+  // A namespace that varies by endpoint must be written into the scenario's messages.
   const namespace = name === undefined || name.includes('${') ? '' : `${name},`;
   return {
     jsonAfter: `42${namespace}`,
@@ -52,12 +52,12 @@ const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Opt
 };
 
 export type WithProtocol<T> = T & {
-  /** Said when the endpoint is in. */
+  /** Messages sent after the endpoint has joined. */
   readonly helloInside: Options['hello'];
   readonly dismissal: string | null;
 };
 
-/** The options with what the protocol adds to them. */
+/** Returns the options merged with the protocol's preset. */
 export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
   if (options.protocol === undefined) return { ...options, helloInside: [], dismissal: null };
   const known = protocols[options.protocol](options);

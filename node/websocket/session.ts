@@ -1,7 +1,6 @@
-// One open connection of a participant: what it sends on schedule, and what it makes of what comes in - the join, the
-// answers to its own messages, the messages of others, pongs. Sending is an open loop: the schedule says when a message
-// is due, whatever came back. A session ends when its connection closes or its participant leaves; loops that wait at
-// that moment see it and end.
+// The messaging on one open WebSocket connection. It sends messages on schedule and processes incoming ones: the join
+// message, responses, messages from other endpoints, and pongs. Sending is open-loop, so the schedule does not depend
+// on responses. The session ends when its connection closes or its endpoint leaves, and any waiting loops then exit.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type JsonPath, jsonText, lookUp } from '../base/json-path.ts';
@@ -20,7 +19,7 @@ import type { Incoming, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
 import type { SessionOptions } from './options.ts';
 
-/** What all sessions of a group share. */
+/** State shared by all sessions of a group. */
 export interface SessionGroup {
   readonly options: SessionOptions;
   readonly compiled: CompiledWebsocket;
@@ -28,12 +27,12 @@ export interface SessionGroup {
   readonly clock: Clock;
   readonly reader: MessageReader;
   readonly sentIds: SentIds;
-  /** Null unless all are meant to hear each message. */
+  /** Null unless `delivery.toAll` is set. */
   readonly audience: Audience | null;
   readonly trace?: Trace | undefined;
 }
 
-/** What a participant's endpoint is to its connection. */
+/** The part of an endpoint's context that a WebSocket session needs. */
 export type SessionContext = Pick<
   EndpointContext,
   'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'broken' | 'joined' | 'session'
@@ -41,25 +40,25 @@ export type SessionContext = Pick<
 
 export interface SessionInit {
   readonly context: SessionContext;
-  /** What templates know besides the context's values. */
+  /** Template values in addition to those of the context. */
   readonly captured: Values;
-  /** When the connection was due to be made. */
+  /** Scheduled start of the connection. */
   readonly dueMs: number;
-  /** Prefix of this session's message ids, unlike any other session's of the run; null for who sends none. */
+  /** Prefix of this session's message IDs, unique within the run. Null if no message needs an ID. */
   readonly idPrefix: string | null;
-  /** Who has this session, and had those before it. */
+  /** The endpoint's slot in the delivery tracker, which persists across reconnections. */
   readonly listener: { seat: number };
 }
 
-/** More bytes waiting for a target that does not read would only measure the generator's memory. */
+/** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
-/** A ping carries when it was due, and its pong brings that back (RFC 6455, 5.5.3): it may come after the next ping. */
+/** A ping carries its scheduled time, which the pong echoes (RFC 6455, 5.5.3), because a pong may arrive after the next ping. */
 const STAMP_BYTES = 8;
-/** Own messages without an answer that are remembered; the oldest count as unanswered. */
+/** Maximum messages awaiting a response. Beyond it, the oldest count as unanswered. */
 const PENDING_MAX = 1000;
-/** No two nodes disagree by so much: a time further ahead does not count from T0. */
+/** Node clocks never differ by this much, so a timestamp further ahead is not relative to T0. */
 const AHEAD_MS_MAX = 60_000;
-/** Of who is not, or not yet, one of an audience. */
+/** The slot of an endpoint that is not registered with the delivery tracker. */
 export const NO_SEAT = -1;
 const NO_VALUES: Values = {};
 const NONE_PENDING: ReadonlyMap<number, number> = new Map();
@@ -68,11 +67,11 @@ export class Session {
   readonly #group: SessionGroup;
   readonly #init: SessionInit;
   readonly #connection: Connection;
-  /** Own messages that wait for their answer; made with the first. */
+  /** Sent messages that await a response. Created on first use. */
   #pending: Map<number, number> | null = null;
-  /** Made with the first message of somebody else. */
+  /** Created with the first message from another endpoint. */
   #gaps: Gaps | null = null;
-  /** What calls before have captured, and replies since. */
+  /** Values captured by the `before` requests and by replies. */
   #captured: Values;
   readonly #openMs: number;
   #isJoined = false;
@@ -80,11 +79,11 @@ export class Session {
   #beforeJoin: { readonly count: number; readonly last: string } | null = null;
   #hasToldNoTime = false;
   #sequence = 0;
-  /** Messages outside the schedule are counted apart, and so leave no gaps in its numbers. */
+  /** Unscheduled messages have their own counter, so that they leave no gaps in the sequence numbers. */
   #asides = 0;
   #pingDueMs = Number.NaN;
   #nextPing: TimerEntry | null = null;
-  /** When the last answer to an own message came. */
+  /** Arrival time of the last response. */
   #answeredMs = Number.NEGATIVE_INFINITY;
 
   /** The connection opened at `openMs`. */
@@ -100,7 +99,7 @@ export class Session {
     return this.#connection.isOpen && this.#init.context.leaving === null;
   }
 
-  /** Introduces itself. */
+  /** Records the connection and sends the opening messages. */
   begin(): void {
     const { series, compiled, options } = this.#group;
     series.connecting.record(this.#openMs - this.#init.dueMs);
@@ -115,8 +114,8 @@ export class Session {
   }
 
   /**
-   * The session is over: what was not answered by now will not be. Who leaves by itself may have sent only just now, and
-   * counts what waited longer than answers take.
+   * Ends the session and counts the pending messages as unanswered. If the endpoint left voluntarily, only overdue
+   * messages count, because the others may have just been sent.
    */
   close(hasLeft: boolean): void {
     const { series, clock, compiled, options } = this.#group;
@@ -128,7 +127,7 @@ export class Session {
     for (const sentMs of waiting) this.#unanswered(nowMs - sentMs);
     this.#pending = null;
     if (!hasLeft) return;
-    // Who was answered since then has lost a message; the target is still there.
+    // If later messages got responses, the target is alive and the earlier ones were lost.
     for (const sentMs of waiting.filter((each) => each < this.#answeredMs))
       this.#fail('no-answer', `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`);
     const silentSinceMs = waiting.find((sentMs) => sentMs >= this.#answeredMs);
@@ -147,7 +146,7 @@ export class Session {
     if (text !== undefined) this.#transmit(text, message.isBinary);
   }
 
-  /** The text of a greeting, reply or goodbye. */
+  /** Renders an unscheduled message: a hello, reply or goodbye. */
   #asideOf(message: Message, dueMs: number): string | undefined {
     if (!message.isNumbered) return this.#textOf(message, this.#captured);
     const sequence = this.#asides++;
@@ -165,12 +164,12 @@ export class Session {
     };
   }
 
-  /** Undefined, and told, when a name in it has no value. */
+  /** Reports an error and returns undefined if a variable has no value. */
   #textOf({ template }: Message, local: Values): string | undefined {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
     const text = template.render(context.values, local);
-    if (text === undefined) context.broken('cannot-render', `a name has no value in ${template.source.slice(0, 100)}`);
+    if (text === undefined) context.broken('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
     return text;
   }
 
@@ -200,7 +199,7 @@ export class Session {
     const { context } = this.#init;
     const isPoisson = options.send?.arrivals === 'poisson';
     const { float } = context.rng;
-    // The first message at a random place of the interval: endpoints that joined together must not send together.
+    // Start at a random offset in the interval, so that endpoints that joined together do not send together.
     let dueMs = clock.nowMs() + float() * send.intervalMs;
     while ((await clock.until(dueMs, context.signal)) === 'due' && this.isOpen) {
       this.#sendDue(send, dueMs);
@@ -214,7 +213,7 @@ export class Session {
     const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
     if (isLate || isBlocked) {
       series.skipped.add(1);
-      if (isBlocked) this.#fail('send-blocked', 'the target does not read what was sent');
+      if (isBlocked) this.#fail('send-blocked', 'the target is not reading the sent data');
       return;
     }
     const sequence = this.#sequence++;
@@ -234,7 +233,7 @@ export class Session {
     this.#pending ??= new Map();
     this.#pending.set(sequence, dueMs);
     const oldestMs = clock.nowMs() - (options.roundTrip?.timeout ?? 0);
-    // Insertion order is the order of due times, so the overdue ones come first.
+    // The map is ordered by scheduled time, so overdue messages come first.
     for (const [pending, pendingDueMs] of this.#pending) {
       if (pendingDueMs >= oldestMs && this.#pending.size <= PENDING_MAX) break;
       this.#pending.delete(pending);
@@ -255,7 +254,7 @@ export class Session {
     });
   }
 
-  /** `atMs`: when it came, here and below. */
+  /** Here and below, `atMs` is the arrival time. */
   pong(data: Buffer, atMs: number): void {
     if (Number.isNaN(this.#pingDueMs)) return;
     const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
@@ -285,7 +284,7 @@ export class Session {
     if (delivery?.when(message, values, this.#captured)) this.#delivered(message, atMs);
   }
 
-  /** What arrived instead of the message that `joinedWhen` waits for. */
+  /** Describes what arrived instead of the message that `joinedWhen` waits for. */
   describeReceived(): string {
     if (this.#beforeJoin === null) return 'no message arrived';
     const { count, last } = this.#beforeJoin;
@@ -344,7 +343,7 @@ export class Session {
     this.#group.compiled.roundTrip?.longest.note(nowMs - dueMs, nowMs);
   }
 
-  /** Of an own message, by its id. */
+  /** Returns the sequence number if the ID belongs to a message of this session. */
   #ownNumber(id: unknown): number | undefined {
     const { idPrefix } = this.#init;
     const text = id === undefined ? '' : jsonText(id);
@@ -360,12 +359,11 @@ export class Session {
     const idText = id === undefined ? '' : jsonText(id);
     if (idPrefix !== null && idText.startsWith(idPrefix)) return;
     const sentMs = context.runStartMs + Number(lookUp(message.json(), delivery.sentAt) ?? Number.NaN);
-    // Without `toAll`, `when` may be meant loosely, and hold of messages that carry no time.
+    // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
     if (!Number.isFinite(sentMs) && audience === null) return;
     if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#tellNoTime(message);
     if (audience !== null && (listener.seat === NO_SEAT || !audience.isOwed(listener.seat, sentMs))) return;
-    // Between machines the two clocks differ by the error of the swarm time estimate, which may make a fast delivery
-    // look negative.
+    // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
     series.delivery.record(Math.max(0, nowMs - sentMs));
     if (idText === '') return;
     audience?.hear(listener.seat, idText, sentMs, nowMs);
@@ -376,7 +374,7 @@ export class Session {
   #tellNoTime({ text }: Incoming): void {
     if (this.#hasToldNoTime) return;
     this.#hasToldNoTime = true;
-    this.#fail('no-time', `delivery.sentAt finds no \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
+    this.#fail('no-time', `delivery.sentAt did not find a \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
   }
 
   #fail(cause: string, example: string): void {
@@ -391,7 +389,7 @@ function paddingOf(length: number): string {
   let padding = paddings.get(length);
   if (padding === undefined) {
     padding = 'x'.repeat(length);
-    // Lengths vary only with the digits of numbers and names; more different ones are not worth keeping.
+    // Lengths vary only with the length of numbers and names, so a small cache is enough.
     if (paddings.size < 256) paddings.set(length, padding);
   }
   return padding;

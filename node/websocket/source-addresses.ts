@@ -1,6 +1,7 @@
-// From which addresses of this machine connections go out. One address has some 28,000 ports towards one address and port
-// of a target; beyond that further addresses are needed. Loopback has sixteen million, and each process takes some of its
-// own; elsewhere there are those of the interface that leads to the target. Few connections go out as any program's do.
+// Allocates source addresses for outgoing connections. One source address has about 28,000 ephemeral ports per target
+// address and port, so more connections need more addresses. For loopback targets each process uses its own part of
+// 127.0.0.0/8; otherwise the addresses of the interface that leads to the target are used. With few connections, the
+// kernel's default address is used.
 
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
@@ -8,18 +9,18 @@ import { networkInterfaces } from 'node:os';
 import { localAddressToward } from '../media/local-address.ts';
 
 /**
- * Of one address, before the next is taken: several processes share them, and when half of an address's ports are in use
- * the kernel looks for a free one through thousands.
+ * Connections per address before the next address is used. Several processes share an address, and the kernel's search
+ * for a free port becomes slow once half of the ports are in use.
  */
 const PORTS_EACH = 2_000;
 const LOOPBACK_EACH = 8;
 const PORTS_FILE = '/proc/sys/net/ipv4/ip_local_port_range';
-/** Linux's own default. */
+/** The Linux default. */
 const PORTS_DEFAULT = 28_232;
 
 export const isLoopback = (host: string): boolean => /^(127\.\d+\.\d+\.\d+|::1)$/.test(host);
 
-/** How many connections one address of this machine can have to one address and port. */
+/** Returns how many connections one local address can have to one remote address and port. */
 export function portsPerAddress(): number {
   try {
     const [first = 0, last = -1] = readFileSync(PORTS_FILE, 'utf8').trim().split(/\s+/).map(Number);
@@ -29,7 +30,7 @@ export function portsPerAddress(): number {
   }
 }
 
-/** The addresses of the interface that leads to an IP literal, the one first that the kernel would take. */
+/** Returns the addresses of the interface that leads to an IP literal, starting with the one that the kernel would choose. */
 export async function addressesToward(host: string, port: number): Promise<string[]> {
   const usual = await localAddressToward(host, port);
   const family = isIPv6(host) ? 'IPv6' : 'IPv4';
@@ -38,15 +39,15 @@ export async function addressesToward(host: string, port: number): Promise<strin
   return [usual, ...others.map(({ address }) => address)];
 }
 
-/** Of 127.0.0.0/8, unlike those of other processes with the next thousands of numbers. */
+/** Returns addresses in 127.0.0.0/8 that differ from those of processes with nearby PIDs. */
 export function loopbackAddresses(processId: number): string[] {
   const net = `127.${64 + (processId & 63)}.${(processId >> 6) & 255}`;
   return Array.from({ length: LOOPBACK_EACH }, (_, index) => `${net}.${index + 1}`);
 }
 
-/** Those towards one address and port. */
+/** The source addresses for one remote address and port. */
 export class SourceAddresses {
-  /** Null: the kernel chooses. */
+  /** Null lets the kernel choose. */
   readonly #addresses: (string | null)[] = [null];
   readonly #used: number[] = [0];
   readonly #isFull: boolean[] = [false];
@@ -60,7 +61,7 @@ export class SourceAddresses {
     }
   }
 
-  /** The place of one with ports left, to be given back; -1 when there is none. */
+  /** Reserves an address with free ports and returns its index, which must be released later. Returns -1 if all are exhausted. */
   take(): number {
     if (this.#isFull.every(Boolean)) return -1;
     for (;;) {
@@ -77,12 +78,12 @@ export class SourceAddresses {
     return this.#addresses[place] ?? null;
   }
 
-  /** The kernel has no port left there. */
+  /** Marks an address as having no free ports. */
   noteFull(place: number): void {
     this.#isFull[place] = true;
   }
 
-  /** Other processes give ports back too, and nobody tells. */
+  /** Clears the marks, because other processes release ports without notice. */
   forgetFull(): void {
     this.#isFull.fill(false);
   }

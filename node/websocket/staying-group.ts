@@ -1,4 +1,4 @@
-// What all who stay on a WebSocket by the same options share in one worker.
+// Creates the state that all WebSocket endpoints with the same options share in one worker.
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';

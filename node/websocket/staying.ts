@@ -1,5 +1,5 @@
-// Somebody who stays on a WebSocket: one connection after the other, as the scenario says of those that are lost, until
-// it leaves or there is nothing to come back to.
+// An endpoint's WebSocket across reconnections. It opens a new connection after each loss, as the `reconnect` options
+// specify, until the endpoint leaves or the attempts are exhausted.
 
 import type { TimerEntry } from '../base/clock.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
@@ -10,33 +10,33 @@ import { NO_SEAT, type SessionContext } from './session.ts';
 import { Visit, type VisitEnd, type VisitGroup, type VisitHost } from './visit.ts';
 
 export interface StayingGroup extends VisitGroup {
-  /** Undefined: nobody comes back. */
+  /** Undefined if endpoints do not reconnect. */
   readonly reconnect: ReconnectOptions | undefined;
 }
 
 export interface StayingInit {
   readonly context: SessionContext;
-  /** What calls before have got. */
+  /** Values captured by the `before` requests. */
   readonly captured: Values;
   readonly cookies: CookieJar | null;
-  /** Of message ids: unlike any other participant's of the run. */
+  /** Returns the prefix of message IDs, which is unique within the run. */
   readonly idPrefix: () => string;
-  /** It is over, for good; `isThrownOut`: against the participant's will. Once. */
+  /** Called once when the socket has ended for good. The argument is true if the endpoint did not end it voluntarily. */
   readonly onOver: (isThrownOut: boolean) => void;
 }
 
-/** A class without promises: tens of thousands of these wait for something to happen. */
+/** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
 export class Staying implements VisitHost {
   readonly #group: StayingGroup;
   readonly #init: StayingInit;
   #cookies: CookieJar | null;
   #visit: Visit | null = null;
   #visits = 0;
-  /** Connections lost or refused, one after the other. */
+  /** Number of consecutive lost or rejected connections. */
   #lost = 0;
-  /** The next visit, while it is waited for. */
+  /** Timer of the next connection attempt. */
   #next: TimerEntry | null = null;
-  /** In the group's audience: taken by the first session that gets in, and kept while connections are lost. */
+  /** The slot in the group's delivery tracker. It is taken on the first join and kept across reconnections. */
   seat = NO_SEAT;
 
   constructor(group: StayingGroup, init: StayingInit) {
@@ -59,7 +59,7 @@ export class Staying implements VisitHost {
     });
   }
 
-  /** To be called when the endpoint is asked to leave. */
+  /** Call this when the endpoint is asked to leave. */
   leave(): void {
     this.leaveAudience();
     if (this.#next === null) return this.#visit?.leave();
@@ -72,7 +72,7 @@ export class Staying implements VisitHost {
     this.#visit?.cut();
   }
 
-  /** No more messages are owed. To be called when the endpoint's life ends without leave(). */
+  /** Stops expecting messages. Call this if the endpoint's session ends without leave(). */
   leaveAudience(): void {
     if (this.seat !== NO_SEAT) this.#group.audience?.leave(this.seat, this.#group.clock.nowMs());
     this.seat = NO_SEAT;

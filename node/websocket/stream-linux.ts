@@ -1,7 +1,7 @@
-// Streams by system calls: one epoll instance, one buffer and one loop for all connections of a worker. A silent
-// connection is a small object here and nothing else outside the kernel. While data comes, the loop rests between two
-// looks, so that one waking up serves many; times are the kernel's own, and do not suffer from that. A prompt loop
-// never rests: it is for those whose next request waits for an answer.
+// TCP streams on direct Linux system calls, with one epoll instance, one buffer and one loop for all connections of a
+// worker. An idle connection costs only a small object outside the kernel. While data is arriving, the loop sleeps
+// between polls so that one wake-up serves many connections; timestamps come from the kernel and are not affected. A
+// `prompt` loop never sleeps, and is for endpoints whose next request depends on a response.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type Arena, createArena, writePointer } from '../media/arena.ts';
@@ -35,17 +35,17 @@ import { Dialler, type Way } from './dial-linux.ts';
 import { HostAddresses } from './host-addresses.ts';
 import type { Stream, StreamInit, StreamListener, Streams } from './stream.ts';
 
-/** Connections looked at in one call, and in one turn: some 10 ms of work before others get theirs. */
+/** Events per epoll call, and per turn of the loop. A turn is about 10 ms of work before yielding. */
 const EVENTS = 256;
 const EVENTS_A_TURN = 2_048;
-/** Between two looks; answers to the target are so late at most. */
+/** Sleep between polls, which is also the maximum delay of a reply to the target. */
 export const REST_MS = 20;
-/** While somebody waits to get in. */
+/** A shorter sleep while connections are opening. */
 const REST_MS_OPENING = 2;
 const BUFFER_BYTES = 65_536;
 
 const EVENTS_AT = 0;
-/** One event, for what is asked of epoll while others are worked through. */
+/** A separate event structure for epoll_ctl, which may be called while the ready list is being processed. */
 const WANTED_AT = EVENTS * EPOLL_EVENT_BYTES;
 const HEADER_AT = WANTED_AT + 16;
 const IOVEC_AT = HEADER_AT + MMSGHDR_BYTES;
@@ -56,13 +56,13 @@ const OUT_AT = IN_AT + BUFFER_BYTES;
 class LinuxStream implements Stream {
   readonly listener: StreamListener;
   readonly #streams: LinuxStreams;
-  /** Null before there is a descriptor, and after it was closed. */
+  /** Null before the socket is created and after it is closed. */
   way: Way | null = null;
   isConnected = false;
-  /** Nothing has been heard yet. */
+  /** True until the first bytes are received. */
   isOpening = true;
   isOver = false;
-  /** What the kernel did not take. */
+  /** Outgoing data that the kernel has not accepted yet. */
   waiting: Buffer | null = null;
 
   constructor(streams: LinuxStreams, listener: StreamListener) {
@@ -92,14 +92,14 @@ export class LinuxStreams implements Streams {
   readonly #stamps: Stamps;
   readonly #hosts: HostAddresses;
   readonly #dialler: Dialler;
-  /** By descriptor. */
+  /** Indexed by file descriptor. */
   readonly #streams: (LinuxStream | undefined)[] = [];
   #openCount = 0;
   #openingCount = 0;
   #epollFd = -1;
   #handle: PollHandle | null = null;
   #isWatching = false;
-  /** A read filled the buffer. To rest now would hold the target back, and count as its delay. */
+  /** Set when a read filled the buffer. Sleeping then would apply backpressure to the target and count as its latency. */
   #hasMore = false;
   #next: TimerEntry | null = null;
 
@@ -132,7 +132,7 @@ export class LinuxStreams implements Streams {
     return stream;
   }
 
-  /** Tries one address after the other, as a name may stand for some that nobody listens at. */
+  /** Tries the addresses in turn, because a name may resolve to some on which nothing is listening. */
   #dial(stream: LinuxStream, addresses: readonly string[], port: number): void {
     const [address = '', ...others] = addresses;
     const way = this.#dialler.dial(address, port, others);
@@ -145,7 +145,7 @@ export class LinuxStreams implements Streams {
     this.#streams[way.fd] = stream;
     this.#openCount++;
     if (this.#epollFd < 0) this.#epollFd = this.#calls.epollCreate(EPOLL_CLOEXEC);
-    // On the same machine it is there already.
+    // A connection to the same machine is established immediately.
     if (this.#dialler.isConnected(way.fd)) this.#connected(stream);
     this.#listen(stream, EPOLL_CTL_ADD);
     if (this.#isPrompt) this.#watch(true);
@@ -183,7 +183,7 @@ export class LinuxStreams implements Streams {
     if (stream.waiting !== null) this.#listen(stream, EPOLL_CTL_MOD);
   }
 
-  /** What goes wrong here is told by the next read. */
+  /** Send errors are reported by the next read. */
   #flush(stream: LinuxStream): void {
     const { way } = stream;
     while (way !== null && stream.waiting !== null) {
@@ -195,7 +195,7 @@ export class LinuxStreams implements Streams {
   }
 
   finish({ way, waiting }: LinuxStream): void {
-    // What the kernel has not taken by now is lost on a target that does not read.
+    // Data that the kernel has not accepted yet is lost, because the target is not reading.
     if (way !== null && waiting === null) this.#calls.shutdown(way.fd, SHUT_WR);
   }
 
@@ -215,7 +215,7 @@ export class LinuxStreams implements Streams {
     this.#openCount--;
   }
 
-  /** With nothing open the process may end. */
+  /** Releases the epoll instance when no connection is open, so that the process can exit. */
   #rest(): void {
     if (this.#epollFd < 0) return;
     this.#handle?.close();
@@ -228,7 +228,7 @@ export class LinuxStreams implements Streams {
   }
 
   readonly #turn = (): void => {
-    // The watch stays on, and tells again of what is left.
+    // The poll handle stays active and fires again for any remaining events.
     if (this.#isPrompt) return void this.#serve();
     this.#next = null;
     this.#hasMore = false;
@@ -248,7 +248,7 @@ export class LinuxStreams implements Streams {
     this.#next = this.#clock.at(atMs, this.#turn);
   }
 
-  /** Nothing comes at the moment: the kernel wakes us. */
+  /** While idle, waits for the kernel to signal readiness instead of polling. */
   #watch(isWatching: boolean): void {
     if (isWatching === this.#isWatching) return;
     this.#isWatching = isWatching;
@@ -257,7 +257,7 @@ export class LinuxStreams implements Streams {
     else this.#handle.start({ readable: true }, this.#turn);
   }
 
-  /** How many connections had something. */
+  /** Handles the ready connections and returns their number. */
   #serve(): number {
     if (this.#epollFd < 0) return 0;
     const ready = this.#calls.epollWait(this.#epollFd, this.#arena.addressOf(EVENTS_AT), EVENTS, 0);

@@ -1,6 +1,7 @@
-// Streams on Node's own sockets: over TLS, and on machines without system calls. All of a process read into one buffer,
-// where each would otherwise have a fresh one for every read. When the usual address has no port left, the connection is
-// made by system calls from another one: Node's own `localAddress` would bar its port for all other addresses and targets.
+// TCP streams on Node's own sockets, for TLS and for platforms without direct system calls. All streams of a process
+// read into one buffer instead of allocating one per read. When the default source address has no free port, the
+// connection is made from another address by system calls, because Node's `localAddress` would reserve the port for all
+// targets.
 
 import { connect as connectPlainly, Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSafely } from 'node:tls';
@@ -10,7 +11,7 @@ import type { Stream, StreamInit, StreamListener, Streams } from './stream.ts';
 
 const BUFFER_BYTES = 65_536;
 
-/** Of a name with several addresses, `errors` has one for each. */
+/** For a name with several addresses, `errors` has one entry per address. */
 type ConnectError = Error & { readonly code?: string; readonly address?: string; readonly errors?: readonly ConnectError[] };
 
 export class NodeStreams implements Streams {
@@ -39,7 +40,7 @@ export class NodeStreams implements Streams {
     const socket = connectSafely({ ...place, ...safely });
     stream.begin(socket, 'secureConnect', first);
     socket.on('error', (error: ConnectError) => {
-      // A machine without IPv6 says the same of such an address, which comes first.
+      // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
       const address = (error.errors ?? [error]).findLast(({ code }) => code === 'EADDRNOTAVAIL')?.address;
       if (address !== undefined) void this.#openFromAnother(stream, { ...init, host: address }, safely);
     });
@@ -54,7 +55,7 @@ export class NodeStreams implements Streams {
     if (stream.isOver) return;
     const way = this.#dialler.dial(host, port, []);
     if (way instanceof Error) return stream.end();
-    // The descriptor is Node's from here on, which has no shared buffer for TLS over a socket that it was given.
+    // Node owns the descriptor from here on. It cannot use the shared buffer for TLS over an existing socket.
     const socket = connectSafely({ ...safely, socket: new Socket({ fd: way.fd }) });
     socket.once('close', () => way.sources.release(way.source));
     socket.on('data', (bytes: Buffer) => stream.take(bytes, bytes.length, this.#nowMs()));
@@ -86,7 +87,7 @@ class NodeStream implements Stream {
     });
     socket.once('end', () => this.end());
     socket.once('close', () => this.#socket === socket && this.end());
-    // Without it the end is not noticed.
+    // Without this, the end of the stream is not detected.
     socket.resume();
   }
 
@@ -94,7 +95,7 @@ class NodeStream implements Stream {
     if (!this.#isOver) this.#listener.onBytes(buffer.subarray(0, length), atMs);
   }
 
-  /** Its closing is not the end: another one follows. */
+  /** Detaches the socket, so that its close does not end the stream before the replacement is opened. */
   forgetSocket(): void {
     this.#socket = null;
   }

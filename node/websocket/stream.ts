@@ -1,31 +1,32 @@
-// A connection that carries bytes, as a thin client holds it: nothing is kept for one that is silent. There are two ways
-// to have them: system calls (stream-linux.ts) and Node's sockets with one buffer for all (stream-node.ts).
+// The byte stream interface of the lightweight WebSocket client, which keeps no buffer for an idle connection. It has
+// two implementations: direct system calls (stream-linux.ts), and Node's sockets with one shared buffer
+// (stream-node.ts).
 
 import type { Link } from '../http/link.ts';
 
 export interface StreamInit {
   readonly host: string;
   readonly port: number;
-  /** Null: without TLS. */
+  /** TLS settings, or null for plain TCP. */
   readonly link: Link | null;
-  /** Goes out as soon as the way to the target is there. */
+  /** Sent as soon as the connection is established. */
   readonly first: Buffer;
 }
 
-/** Hears nothing within open(), and nothing after destroy(). */
+/** No callback is called synchronously from open(), or after destroy(). */
 export interface StreamListener {
-  /** `bytes` are valid during the call only; `atMs`: when they came to this machine, as well as it is known. */
+  /** `bytes` is valid only during the call. `atMs` is the best available estimate of their arrival time. */
   readonly onBytes: (bytes: Buffer, atMs: number) => void;
-  /** Once, and the last. Null: the other side has closed. */
+  /** Called once, as the last callback. The error is null if the peer closed the connection. */
   readonly onEnd: (error: (Error & { code?: string }) | null) => void;
 }
 
 export interface Stream {
   readonly isConnected: boolean;
-  /** Written, and not taken by the network yet. */
+  /** Bytes written that the network has not accepted yet. */
   readonly bufferedBytes: number;
   readonly write: (bytes: Buffer) => void;
-  /** Nothing more is written: the other side may close. */
+  /** Half-closes the stream, so that the peer can close it. */
   readonly finish: () => void;
   readonly destroy: () => void;
 }

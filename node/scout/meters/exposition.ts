@@ -1,15 +1,15 @@
-// Picks samples out of a page in Prometheus' text format (0.0.4, and OpenMetrics). A selector is written as in PromQL,
-// with = and != only. Pure; a page has thousands of lines, and only those of the wanted name are taken apart.
+// Selects samples from a page in the Prometheus text format (0.0.4 or OpenMetrics). Selectors use PromQL syntax, with =
+// and != only. A page can have thousands of lines, so only those with the requested metric name are parsed.
 
 export interface Selector {
   readonly name: string;
-  /** Values stay escaped, as they stand in a page. */
+  /** Values stay escaped, as they appear in a page. */
   readonly matchers: readonly { readonly label: string; readonly isEqual: boolean; readonly value: string }[];
 }
 
 export interface Selection {
   readonly isCounter: boolean;
-  /** By their labels as written. Without NaN and infinities. */
+  /** Keyed by the label text as written. NaN and infinite values are omitted. */
   readonly samples: ReadonlyMap<string, number>;
 }
 
@@ -19,7 +19,7 @@ const SELECTOR = new RegExp(`^([a-zA-Z_:][\\w:]*)(?:\\{ *(?:${MATCHER.source}[ ,
 const matchersIn = (text: string): Selector['matchers'] =>
   [...text.matchAll(MATCHER)].map(([, label = '', operator, value = '']) => ({ label, isEqual: operator === '=', value }));
 
-/** Null when it is none. */
+/** Returns null if the text is not a valid selector. */
 export function parseSelector(text: string): Selector | null {
   const name = SELECTOR.exec(text)?.[1];
   return name === undefined ? null : { name, matchers: matchersIn(text) };
@@ -30,7 +30,7 @@ function isSelected(labels: string, { matchers }: Selector): boolean {
   return matchers.every(({ label, isEqual, value }) => ((values.get(label) ?? '') === value) === isEqual);
 }
 
-/** Without a type of its own, its name decides: so it is with the parts of histograms and summaries. */
+/** Without a TYPE line, as for the components of histograms and summaries, the name's suffix decides. */
 function isCounter(page: string, name: string): boolean {
   const type = new RegExp(`^# TYPE ${name} (counter|gauge)`, 'm').exec(page)?.[1];
   return type === undefined ? /_(total|count|sum|bucket)$/.test(name) : type === 'counter';
@@ -44,7 +44,7 @@ export function select(page: string, selector: Selector): Selection {
   return { isCounter: isCounter(page, selector.name), samples };
 }
 
-/** As Prometheus has it: a counter that fell began again at zero. So did one that is new. */
+/** As in Prometheus, a counter that decreased is assumed to have restarted from zero, and so is a new one. */
 export function increaseOf(before: Selection, now: Selection): number {
   let increase = 0;
   for (const [labels, value] of now.samples) {

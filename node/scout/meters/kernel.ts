@@ -1,5 +1,5 @@
-// The kernel's files as the meters read them. Synchronous: they are made in memory when asked for, and a turn through
-// the thread pool would cost several times the reading.
+// Reads the kernel's files for the meters. The reads are synchronous, because the files are generated in memory and a
+// trip through the thread pool would cost several times as much.
 
 import { readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { type Kernel, shareOf } from './meter.ts';
@@ -14,13 +14,13 @@ function tried<T>(otherwise: T, attempt: () => T): T {
 
 function fullness(mount: string): number {
   const { blocks, bfree, bavail } = statfsSync(mount);
-  // What is kept for root is no room for a service.
+  // Blocks reserved for root are not available to a service.
   return shareOf(blocks - bfree, blocks - bfree + bavail);
 }
 
 export const ownKernel: Kernel = {
   read: (path) => tried('', () => readFileSync(path, 'utf8')),
   fullness: (mount) => tried(Number.NaN, () => fullness(mount)),
-  // Since Linux 6.2 the size of the folder is the count.
+  // Since Linux 6.2, the size of the folder is the number of descriptors.
   descriptorCount: (pid) => tried(Number.NaN, () => statSync(`/proc/${pid}/fd`).size || readdirSync(`/proc/${pid}/fd`).length),
 };

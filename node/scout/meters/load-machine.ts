@@ -1,5 +1,5 @@
-// The whole machine under a load node, as rows of its windows (report/machine-rows.ts): three files of /proc a second.
-// What cannot be read makes no row, and neither does the first look at a counter.
+// Measures the whole machine of a load node, as rows of its windows. It reads three files in /proc per second. An
+// unreadable file yields no row, and neither does the first reading of a counter.
 
 import { MACHINE_ROW } from '../../report/machine-rows.ts';
 import type { Series } from '../../report/stats-types.ts';
@@ -9,7 +9,7 @@ import { coresIn, interfacesIn, numberAfter } from './proc-text.ts';
 
 const KIB_PER_MIB = 1024;
 
-/** A part that is larger than its whole would have the window refused. */
+/** A rate with `pass` greater than `total` would cause the window to be rejected. */
 const share = (metric: string, pass: number, total: number): Series[] =>
   pass >= 0 && pass <= total && total > 0 ? [{ metric, tags: {}, data: { kind: 'rate', pass, total } }] : [];
 
@@ -27,7 +27,7 @@ function memoryRows(text: string): Series[] {
   return share(MACHINE_ROW.memory, mib('MemTotal:') - mib('MemAvailable:'), mib('MemTotal:'));
 }
 
-/** Each of the interface that has most: a sum would count twice what goes through a bond, a bridge or a tunnel. */
+/** Each row uses the interface with the highest value, because a sum would count traffic through a bond, bridge or tunnel twice. */
 function networkRows(text: string, grown: Readings['grown']): Series[] {
   const interfaces = interfacesIn(text).filter(({ name }) => name !== 'lo');
   const most = (metric: string, field: 'inBytes' | 'outBytes' | 'drops'): Series[] => {
@@ -37,7 +37,7 @@ function networkRows(text: string, grown: Readings['grown']): Series[] {
   return [...most(MACHINE_ROW.in, 'inBytes'), ...most(MACHINE_ROW.out, 'outBytes'), ...most(MACHINE_ROW.drops, 'drops')];
 }
 
-/** Each call answers for the time since the last. */
+/** Each call of the returned function covers the time since the previous call. */
 export function createMachineMeter({ read }: Pick<Kernel, 'read'> = ownKernel): () => Series[] {
   let counters = new Map<string, number>();
   return () => {

@@ -1,5 +1,5 @@
-// Counts the new lines of one log of `scout.yaml` that match. Only the count leaves the host, never a line. A look starts
-// the next reading and tells of the last one. A log that cannot be read has no count, which is not a count of none.
+// Counts the new matching lines of one log listed in `scout.yaml`. Only the count leaves the host, never a line. Each
+// sample starts the next read and reports the previous one. An unreadable log yields no count rather than zero.
 
 import { LogTail } from './log-tail.ts';
 import type { Complain, Meter } from './meter.ts';
@@ -21,7 +21,7 @@ export function openLogMeter(log: string, { file, match }: WatchedLog, complain:
     },
     skipped(bytes) {
       skippedBytes += bytes;
-      complain(`log ${log}: it grows faster than it is read, so its count is too low; host_log_skipped says by how many bytes`);
+      complain(`log ${log}: it grows faster than it can be read, so its count is too low; host_log_skipped shows the skipped bytes`);
     },
   });
 

@@ -1,5 +1,6 @@
-// The lines that are added to a file, as `tail -F` follows it: by name, through renaming and truncation. Reading is
-// asynchronous, because the disk may be what is broken, and bounded: of a flood the rest is skipped and counted.
+// Follows the lines appended to a file, like `tail -F`: by name, across renaming and truncation. Reads are
+// asynchronous, because the disk may be the subject of a fault. They are also limited: during a flood, the excess is
+// skipped and counted.
 
 import { constants } from 'node:fs';
 import { type FileHandle, open, stat } from 'node:fs/promises';
@@ -10,12 +11,12 @@ export interface TailListener {
   skipped(bytes: number): void;
 }
 
-/** Of one file at one reading. A scout must not add to the trouble of a host whose service shouts. */
+/** Maximum bytes per file and read, so that the scout adds little load to a host whose service floods its log. */
 export const READ_BYTES_MAX = 4 * 1024 * 1024;
 const PART_BYTES = 64 * 1024;
-/** Of a longer line only the beginning is looked at. */
+/** Longer lines are truncated. */
 const LINE_LENGTH_MAX = 4096;
-/** So much of what was read last must still be in its place, or the file was emptied and has grown again. */
+/** The last bytes read must still be at their position. Otherwise the file was truncated and has grown again. */
 const MARK_BYTES = 64;
 
 class OpenLog {
@@ -24,7 +25,7 @@ class OpenLog {
   readonly #decoder = new StringDecoder();
   #position = 0;
   #mark: Buffer = Buffer.alloc(0);
-  /** The line that has not ended yet; null when its beginning was not read. */
+  /** The incomplete last line, or null if its beginning was skipped. */
   #begun: string | null = '';
 
   constructor(file: FileHandle, listener: TailListener) {
@@ -73,7 +74,10 @@ class OpenLog {
   }
 }
 
-/** A service goes on writing to a renamed file until it is told. Held for longer, a deleted one would keep its room. */
+/**
+ * Number of reads for which a renamed file stays open. A service writes to it until it reopens its log, but holding it
+ * longer would keep a deleted file's space allocated.
+ */
 const RENAMED_READS = 5;
 
 export class LogTail {
@@ -81,7 +85,7 @@ export class LogTail {
   readonly #listener: TailListener;
   #current: { readonly log: OpenLog; readonly inode: bigint; readonly changedNs: bigint; readonly size: bigint } | null = null;
   #renamed: { readonly log: OpenLog; readsLeft: number } | null = null;
-  /** Whether a file that is opened now was made after the first reading, so that all its lines are new. */
+  /** True if a file opened now was created after the first read, so that all its lines are new. */
   #isNextNew = false;
 
   constructor(path: string, listener: TailListener) {
@@ -89,7 +93,7 @@ export class LogTail {
     this.#listener = listener;
   }
 
-  /** Tells what is new since the last call; one call at a time. Rejects while the file cannot be read. */
+  /** Reports the lines added since the last call. Calls must not overlap. Rejects while the file cannot be read. */
   async read(): Promise<void> {
     const named = await stat(this.#path, { bigint: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
@@ -104,7 +108,7 @@ export class LogTail {
     await this.#renamed?.log.readOn();
     if (named === null) {
       this.#isNextNew = true;
-      if (this.#renamed === null) throw new Error(`there is no ${this.#path}`);
+      if (this.#renamed === null) throw new Error(`${this.#path} does not exist`);
       return;
     }
     if (!named.isFile()) throw new Error(`${this.#path} is not a file`);

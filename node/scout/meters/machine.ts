@@ -1,10 +1,13 @@
-// Processor, memory and pressure of the whole host. Inside a container these are still the host's, as top shows them
-// there; the container's own limits are cgroup.ts.
+// Measures the CPU, memory and pressure stall information of the whole host. Inside a container these are still the
+// host's values, as in top; the container's own limits are measured in cgroup.ts.
 
 import { type Complain, createPlaces, type Kernel, type Meter, shareOf } from './meter.ts';
 import { coresIn, numberAfter, stalledUsIn } from './proc-text.ts';
 
-/** The series of all scouts share the coordinator's bound with those of the load. The busiest is found among all. */
+/**
+ * Maximum per-core series, because the series of all scouts and the load count against one limit on the coordinator.
+ * The busiest core is still determined from all cores.
+ */
 const CORES_MAX = 32;
 const KIB = 1024;
 
@@ -46,7 +49,7 @@ export function memoryMeter(kernel: Kernel): Meter {
   };
 }
 
-/** From the totals: the kernel's own averages are over ten seconds at least, which would blur when a fault began. */
+/** Computed from the totals, because the kernel's own averages span at least ten seconds and would blur the start of a fault. */
 export function pressureMeter(kernel: Kernel): Meter {
   const stalledUs = (resource: string): number => stalledUsIn(kernel.read(`/proc/pressure/${resource}`));
   const resources = ['cpu', 'memory', 'io'].filter((resource) => stalledUs(resource) >= 0);

@@ -1,56 +1,63 @@
-// What all meters share. A meter is asked once a second and says what it reads. What it cannot know (a file that this
-// kernel lacks, the first look at a counter) is NaN: that spreads through arithmetic by itself, and never becomes a sample.
+// Types and helpers shared by all meters. A meter is called once per second and reports its readings. An unknown value,
+// such as a file that this kernel lacks or the first reading of a counter, is NaN, which propagates through arithmetic
+// and is never recorded.
 
 import type { HostCounter, HostLevel } from '../../report/host-metrics.ts';
 import type { Tags } from '../../report/stats-types.ts';
 
 export interface Readings {
-  /** Since the last look. */
+  /** Time since the previous sample. */
   readonly elapsedMs: number;
   level(metric: HostLevel, value: number, tags?: Tags): void;
   count(metric: HostCounter, amount: number, tags?: Tags): void;
-  /** What the kernel's counter of this key grew by since the last look. */
+  /** Returns the increase of the kernel counter with this key since the previous sample. */
   grown(key: string, value: number): number;
-  /** Work for a later look, which never rejects. */
+  /** Registers background work whose result a later sample reports. The promise must not reject. */
   meanwhile(work: Promise<void>): void;
 }
 
 export type Meter = (readings: Readings) => void;
 
-/** Tells the person at the host what cannot be measured; the same sentence only once. */
+/** Reports to the host's operator that something cannot be measured. Each distinct message is shown once. */
 export type Complain = (sentence: string) => void;
 
-/** /proc and /sys. Nothing here throws or waits for a device. */
+/** Access to /proc and /sys. No method throws or waits for a device. */
 export interface Kernel {
-  /** Empty when it cannot be read. */
+  /** Returns '' if the file cannot be read. */
   read(path: string): string;
-  /** Share of a local file system that is full. */
+  /** Returns the used fraction of a local file system. */
   fullness(mount: string): number;
   descriptorCount(pid: number): number;
 }
 
 const WRAP = 2 ** 32;
-/** A second of a link of 2 Gbit/s. With more, more resets would be taken for wraps. */
+/** One second of traffic on a 2 Gbit/s link. A larger value would mistake more resets for wraparounds. */
 const WRAPPED_GROWTH_MAX = 2 ** 28;
 
-/** Some counters have 32 bits also on today's kernels. One that fell otherwise was reset, at a value that nobody saw. */
+/**
+ * Returns the increase of a counter. Some counters still have 32 bits and wrap around. Any other decrease is a reset
+ * from an unknown value, and yields NaN.
+ */
 export function growthOf(before: number, now: number): number {
   if (now >= before) return now - before;
   const wrapped = now + WRAP - before;
   return before < WRAP && wrapped <= WRAPPED_GROWTH_MAX ? wrapped : Number.NaN;
 }
 
-/** The kernel's clock and ours are not read at the same moment, so a part may seem larger than its whole. */
+/** Clamped to [0, 1], because the kernel's clock and ours are not read at the same instant. */
 export const shareOf = (part: number, whole: number): number => (whole > 0 ? Math.min(1, Math.max(0, part / whole)) : Number.NaN);
 
 export const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0);
 
-/** The first `countMax` names that ask get series, for good: on a host of containers, interfaces come and go all day. */
+/**
+ * Limits series cardinality: the first `countMax` names get series permanently. On a container host, interfaces are
+ * created and removed constantly.
+ */
 export function createPlaces(what: string, countMax: number, complain: Complain): (name: string) => boolean {
   const placed = new Set<string>();
   return (name) => {
     if (placed.size < countMax) placed.add(name);
-    if (!placed.has(name)) complain(`this host has more than ${countMax} ${what}: the others get no series of their own`);
+    if (!placed.has(name)) complain(`this host has more than ${countMax} ${what}: the rest get no separate series`);
     return placed.has(name);
   };
 }

@@ -1,5 +1,5 @@
-// All meters of a host, as the series of one window. Nothing is measured before the first window is asked for, so what
-// happened while a scout waited for its run is in none; that first one has the levels, and no rates yet.
+// Runs all meters of a host and returns the series of one window. Nothing is measured before the first window is
+// requested, so the time that a scout waits for its run is not included. The first window has levels but no rates.
 
 import type { Labels } from '../../plan/fault-types.ts';
 import { createHistogram, encode, extremesOf, recordFinely } from '../../report/histogram.ts';
@@ -24,9 +24,9 @@ export interface MetersInit {
 }
 
 export interface Meters {
-  /** `elapsedMs`: since the last call. */
+  /** `elapsedMs` is the time since the previous call. */
   take(elapsedMs: number): Series[];
-  /** Exporters and logs have answered the last `take`, or failed. */
+  /** Resolves when the exporter scrapes and log reads started by the last `take` have finished or failed. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
@@ -34,7 +34,7 @@ export interface Meters {
 const COMPLAINTS_MAX = 200;
 const OF_THE_HOST = [processorMeter, memoryMeter, pressureMeter, diskMeter, fullnessMeter, interfaceMeter, protocolMeter];
 
-/** To a thousandth: the kernel counts in hundredths of a second, and anything finer is a second row in the window. */
+/** Rounded to three decimals: the kernel counts in hundredths of a second, and more precision would only add rows to the window. */
 const rounded = (value: number): number => Math.round(value * 1000) / 1000;
 
 function oneSample(value: number): SeriesData {
@@ -55,7 +55,7 @@ function eachOnce(complain: Complain): Complain {
 export function openMeters(init: MetersInit): Meters {
   const { file, labels, kernel = ownKernel } = init;
   const complain = eachOnce(init.complain);
-  if (kernel.read('/proc/stat') === '') complain('this host has no /proc of Linux: only exporters and logs are measured');
+  if (kernel.read('/proc/stat') === '') complain('this host has no Linux /proc: only exporters and logs are measured');
   const logs = Object.entries(file.watch.logs).map(([name, log]) => openLogMeter(name, log, complain));
   const meters: Meter[] = [
     ...OF_THE_HOST.map((open) => open(kernel, complain)),
@@ -65,9 +65,9 @@ export function openMeters(init: MetersInit): Meters {
     ...logs.map(({ meter }) => meter),
   ];
   const underWay = new Set<Promise<void>>();
-  /** Made anew at each look, so that what is gone is forgotten. */
+  /** Rebuilt for each sample, so that counters that have disappeared are dropped. */
   let counters = new Map<string, number>();
-  /** By value: most levels are what they were, and a histogram costs more than reading them. */
+  /** Cached by value, because most levels do not change and building a histogram costs more than reading them. */
   let samples = new Map<number, SeriesData>();
 
   return {

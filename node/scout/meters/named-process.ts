@@ -1,5 +1,6 @@
-// All processes of one name of `scout.yaml`, added up. Searching reads a file for each process of the host, so what was
-// found is kept: an end is seen in the same second, and so is the return after it; a further process within five.
+// Measures all processes with one name in `scout.yaml`, summed. A search reads one file per process on the host, so its
+// result is cached. An exit and the following restart are detected within a second, and an additional process within
+// five.
 
 import type { FoundProcess } from '../processes.ts';
 import { type Complain, type Kernel, type Meter, sumOf } from './meter.ts';
@@ -7,7 +8,7 @@ import { numberAfter, type ProcessCounts, processIn } from './proc-text.ts';
 
 export interface ProcessMeterInit {
   readonly name: string;
-  /** Oldest first. */
+  /** Returns the processes, oldest first. */
   readonly find: () => readonly FoundProcess[];
   readonly kernel: Kernel;
   readonly complain: Complain;
@@ -19,9 +20,9 @@ interface Living extends FoundProcess {
 }
 
 const SEARCH_EVERY_LOOKS = 5;
-/** Each costs three readings a second. */
+/** Each process costs three file reads per second. */
 const PROCESSES_MAX = 512;
-/** USER_HZ is 100 wherever Node runs. */
+/** USER_HZ is 100 on every platform that Node supports. */
 const MS_PER_TICK = 10;
 
 function livingOf(kernel: Kernel, processes: readonly FoundProcess[]): Living[] {
@@ -55,7 +56,7 @@ export function processMeter({ name, find, kernel, complain }: ProcessMeterInit)
     if (oldest === undefined) return;
     wasSeen = true;
 
-    /** Of those that tell: one may be new, or end just now. */
+    /** Sums the known values only, because a process may be new or exiting. */
     const total = (read: (one: Living) => number): number => {
       const known = living.map(read).filter(Number.isFinite);
       return known.length === 0 ? Number.NaN : sumOf(known);

@@ -1,5 +1,5 @@
-// Traffic by interface, and what TCP and UDP lost, in the scout's own network namespace. Sockets are the kernel's own
-// counts: the tables of single sockets take seconds to read on a busy server.
+// Measures the traffic of each interface and the TCP and UDP losses in the scout's network namespace. Socket counts
+// come from the kernel's totals, because the per-socket tables take seconds to read on a busy server.
 
 import { type Complain, createPlaces, type Kernel, type Meter } from './meter.ts';
 import { interfacesIn, numberAfter, protocolCount } from './proc-text.ts';
@@ -26,7 +26,7 @@ export function protocolMeter(kernel: Kernel): Meter {
   return ({ level, count, grown }) => {
     const counters = kernel.read('/proc/net/snmp');
     const counters6 = hasIpv6 ? kernel.read('/proc/net/snmp6') : '';
-    // TCP counts both versions of IP together, UDP does not. InErrors has RcvbufErrors in it.
+    // The TCP counters cover IPv4 and IPv6, but the UDP counters are separate. InErrors includes RcvbufErrors.
     const drops6 = numberAfter(counters6, 'Udp6InErrors') + numberAfter(counters6, 'Udp6SndbufErrors') || 0;
     count('host_udp_drops', grown('udp', protocolCount(counters, 'Udp', 'InErrors', 'SndbufErrors') + drops6));
     count('host_tcp_retransmits', grown('retransmits', protocolCount(counters, 'Tcp', 'RetransSegs')));

@@ -1,5 +1,5 @@
-// The texts of /proc and of cgroups as numbers: proc(5), and iostats.rst and psi.rst of the kernel's documentation. Pure.
-// What a text lacks is NaN or left out, since kernels differ and a file may be hidden in a container.
+// Pure parsers for the files of /proc and cgroups. See proc(5), and iostats.rst and psi.rst in the kernel
+// documentation. Missing values are NaN or omitted, because kernels differ and a container may hide a file.
 
 import { sumOf } from './meter.ts';
 
@@ -7,23 +7,23 @@ const wordsOf = (line: string): string[] => line.trim().split(/\s+/);
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => line !== '');
 const sumAt = (words: readonly string[], ...columns: number[]): number => sumOf(columns.map((column) => Number(words[column])));
 
-/** The number after `start` in the line that begins so: 'MemTotal:', 'pswpin '. */
+/** Returns the number after `start` in the line that begins with it, such as 'MemTotal:' or 'pswpin '. */
 export function numberAfter(text: string, start: string): number {
   const at = text.startsWith(start) ? 0 : text.indexOf(`\n${start}`) + 1;
   return text.startsWith(start, at) ? Number.parseFloat(text.slice(at + start.length)) : Number.NaN;
 }
 
 export interface CoreTicks {
-  /** Empty for all together. */
+  /** Empty for the total of all cores. */
   readonly core: string;
   readonly busy: number;
-  /** With `iowait`, which alone may fall. */
+  /** Includes `iowait`, which on its own can decrease. */
   readonly idle: number;
   readonly iowait: number;
   readonly steal: number;
 }
 
-/** /proc/stat. The time of guests is part of the first two columns already. */
+/** Parses /proc/stat. Guest time is already included in the first two columns. */
 export const coresIn = (text: string): CoreTicks[] =>
   (text.match(/^cpu.*/gm) ?? []).map(wordsOf).map((words) => ({
     core: (words[0] ?? '').slice('cpu'.length),
@@ -33,7 +33,7 @@ export const coresIn = (text: string): CoreTicks[] =>
     steal: Number(words[8]),
   }));
 
-/** A file of /proc/pressure. */
+/** Parses a file in /proc/pressure. */
 export const stalledUsIn = (text: string): number => Number(/^some .*total=(\d+)/.exec(text)?.[1]);
 
 export interface DiskCounts {
@@ -46,7 +46,7 @@ export interface DiskCounts {
   readonly busyMs: number;
 }
 
-/** /proc/diskstats, without devices that were never used. */
+/** Parses /proc/diskstats, omitting devices that were never used. */
 export const disksIn = (text: string): DiskCounts[] =>
   linesOf(text)
     .filter((line) => !/^ *\d+ +\d+ \S+ 0 0 0 0 0 /.test(line))
@@ -68,14 +68,14 @@ export interface InterfaceCounts {
   readonly drops: number;
 }
 
-/** /proc/net/dev */
+/** Parses /proc/net/dev. */
 export const interfacesIn = (text: string): InterfaceCounts[] =>
   linesOf(text)
     .slice(2)
     .map((line) => wordsOf(line.replace(':', ' ')))
     .map((words) => ({ name: words[0] ?? '', inBytes: Number(words[1]), outBytes: Number(words[9]), drops: sumAt(words, 3, 4, 11, 12) }));
 
-/** /proc/net/snmp and netstat, where a protocol has a line of names and one of values: the sum of these counters. */
+/** Returns the sum of these counters from /proc/net/snmp or netstat, where each protocol has a line of names and a line of values. */
 export function protocolCount(text: string, protocol: string, ...counters: string[]): number {
   const lines = text.split('\n').filter((line) => line.startsWith(`${protocol}:`));
   const [names = [], values = []] = lines.map((line) => line.split(' '));
@@ -84,18 +84,18 @@ export function protocolCount(text: string, protocol: string, ...counters: strin
 
 export interface Mount {
   readonly device: string;
-  /** The folder of the file system that is mounted. */
+  /** The folder within the file system that is mounted. */
   readonly root: string;
   readonly path: string;
   readonly type: string;
   readonly isReadOnly: boolean;
-  /** Those of the file system. */
+  /** The superblock options. */
   readonly options: readonly string[];
 }
 
 const unescaped = (path: string): string => path.replace(/\\([0-7]{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
 
-/** /proc/self/mountinfo */
+/** Parses /proc/self/mountinfo. */
 export const mountsIn = (text: string): Mount[] =>
   linesOf(text).map((line) => {
     const words = line.split(' ');
@@ -107,11 +107,11 @@ export const mountsIn = (text: string): Mount[] =>
 export interface ProcessCounts {
   readonly busyTicks: number;
   readonly threads: number;
-  /** Since the host's start. */
+  /** Start time, in ticks since boot. */
   readonly startTicks: number;
 }
 
-/** /proc/PID/stat, in which the name may hold blanks and brackets. Null of a process that has ended. */
+/** Parses /proc/PID/stat, where the name may contain spaces and parentheses. Returns null for a process that has exited. */
 export function processIn(text: string): ProcessCounts | null {
   const words = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
   if (words.length < 20 || words[0] === 'Z' || words[0] === 'X') return null;

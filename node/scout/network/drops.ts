@@ -1,6 +1,7 @@
-// Faults that take packets away: all or a share, in silence or with a refusal. Silence takes a detour. A datagram that a
-// firewall drops on its way out fails its sender's call with EPERM, which no broken network does and some servers die of.
-// So it is only marked there, and dropped at the interface (the hook egress, Linux 5.16), where that looks like a full queue.
+// Network faults that drop all or a fraction of packets, either silently or with a rejection. A datagram that a
+// firewall drops on output makes the sender's call fail with EPERM, which no real outage does and which crashes some
+// servers. It is therefore only marked on output and dropped at the interface (the egress hook, Linux 5.16), where the
+// drop looks like a full queue.
 
 import { ok, type Result } from '../../base/errors.ts';
 import type { Change, Host, HostContext } from '../../faults/fault.ts';
@@ -45,7 +46,7 @@ async function take(traffic: Traffic, matchesOf: (site: Site) => Result<Matches>
   return ok([tableChange({ ...taken, traffic, site: site.value, matches: matches.value, fate }, context)]);
 }
 
-/** `share`: of the packets in each direction, each by its own draw. */
+/** `fraction` is the drop probability of each packet in each direction. */
 export const dropOnPath = (traffic: Traffic, context: HostContext, share = 1): Changes =>
   take(traffic, (site) => pathMatches(traffic, site), 'silent', context, share);
 

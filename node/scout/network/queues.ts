@@ -1,7 +1,7 @@
-// Faults that hold packets back on their way out. Each interface gets an htb with one class, and the task's nft table
-// writes that class into the priority of the packets that are meant; htb sends all others on at once. So queues know the
-// same peers, lifelines and time-out as drops do. Only the kernel's default qdisc is displaced, which the kernel itself puts
-// back: one that somebody set up cannot be made again from what tc shows of it.
+// Network faults that queue outgoing packets. Each interface gets an htb qdisc with one class, and the task's nft table
+// assigns the selected packets to that class through their priority; htb sends all others immediately. Queueing faults
+// therefore share the peer selection, swarm exemptions and timeout of drop faults. Only the kernel's default qdisc is
+// replaced, because the kernel restores it automatically and a custom one cannot be rebuilt from tc's output.
 
 import { z } from 'zod';
 import { ok, type Result } from '../../base/errors.ts';
@@ -13,14 +13,14 @@ import { handleOf, lacksNft, tableChange } from './table.ts';
 
 export interface Queue {
   readonly rateBps: number;
-  /** In which the packets wait, in the words of tc. */
+  /** The leaf qdisc, in tc syntax. */
   readonly qdisc: string;
 }
 
-/** What a class may make up for after a late timer. With less it stays below its rate. */
+/** Burst with which a class can catch up after a late timer. With less, it stays below its rate. */
 const BURST_MS = 10;
 export const FRAME_BYTES = 1514;
-/** For packets that are not meant. It would be the interface's txqueuelen, which is 0 on some. */
+/** Queue length for packets that are not selected. The default is the interface's txqueuelen, which can be 0. */
 const DIRECT_PACKETS = 10_000;
 
 export const bytesIn = (ms: number, rateBps: number): number => Math.round((rateBps / 8) * (ms / 1000));
@@ -28,7 +28,7 @@ export const bytesIn = (ms: number, rateBps: number): number => Math.round((rate
 const qdiscShape = z.object({ kind: z.string(), handle: z.string(), dev: z.string() });
 type Qdisc = z.output<typeof qdiscShape>;
 
-/** `defaultKind` is empty where it cannot be read, as in containers. */
+/** `defaultKind` is empty if it cannot be read, as in containers. */
 function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
   if (kind === 'ingress' || kind === 'clsact') return false;
   return handle !== '0:' || (defaultKind !== '' && !['noqueue', 'mq', defaultKind].includes(kind));
@@ -37,7 +37,7 @@ function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
 function queueChange(name: string, handle: string, { rateBps, qdisc }: Queue): Change {
   const burst = Math.max(FRAME_BYTES, bytesIn(BURST_MS, rateBps));
   const rate = `rate ${Math.round(rateBps)}bit burst ${burst} cburst ${burst} quantum ${FRAME_BYTES}`;
-  // `add` fails, and `del` with a handle does, when another qdisc has come in the meantime.
+  // If another qdisc was installed in the meantime, both `add` and `del` with a handle fail and leave it intact.
   const batch = [
     `qdisc add dev ${name} root handle ${handle}: htb direct_qlen ${DIRECT_PACKETS}`,
     `class add dev ${name} parent ${handle}: classid ${handle}:1 htb ${rate}`,
@@ -67,7 +67,7 @@ export async function holdBack(traffic: Traffic, queue: Queue, context: HostCont
   if (foreign !== undefined) {
     return refuse(
       `${foreign.dev} has a qdisc that would be lost (${foreign.kind} ${foreign.handle})`,
-      'name other `interfaces`, or slow the hosts at the other end; an interface takes one delay or bandwidth at a time',
+      'choose other `interfaces`, or apply the fault to the hosts at the other end; an interface supports one delay or bandwidth fault at a time',
     );
   }
   const handle = handleOf(context.tag);
@@ -77,7 +77,10 @@ export async function holdBack(traffic: Traffic, queue: Queue, context: HostCont
   ]);
 }
 
-/** A kernel tells which qdiscs it has only by making one: so in a namespace that ends at once. Where there is none, the fault will tell. */
+/**
+ * The only way to test for a qdisc is to create one, so this uses a temporary network namespace. If that is not
+ * possible, the fault itself reports the error.
+ */
 async function isUnknown(host: Host, kind: string): Promise<boolean> {
   const { err } = await host.ask({ run: ['unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', kind] });
   return /qdisc (kind is unknown|not found)|RTNETLINK answers: No such file/.test(err);

@@ -1,5 +1,5 @@
-// What a fault's words mean on this host, now: which addresses its peers have, where the swarm's lifelines lead, and which
-// interfaces there are. It only looks. Addresses that other nodes tell are checked like those that a person wrote.
+// Resolves a fault's traffic selection on this host: the addresses of its peers, the addresses of the swarm's
+// listeners, and the interfaces. It changes nothing. Addresses reported by other nodes are validated like user input.
 
 import { z } from 'zod';
 import { fail, ok, type Result } from '../../base/errors.ts';
@@ -11,14 +11,14 @@ import { familyOf, INTERFACE_NAME, labelsText, type Traffic } from './options.ts
 export interface Site {
   /** Addresses and networks. */
   readonly peers: readonly string[] | 'all';
-  /** Without host names. */
+  /** The swarm's listeners, with host names resolved. */
   readonly lifelines: HostContext['lifelines'];
   readonly ownAddresses: readonly string[];
-  /** Those that the fault names, else those that lead to other hosts. */
+  /** The interfaces that the fault names, or else those that lead to other hosts. */
   readonly interfaces: readonly string[];
 }
 
-/** Interfaces behind which containers and virtual machines of this host live, as their makers name them. */
+/** Conventional names of the interfaces that lead to this host's containers and virtual machines. */
 const INWARD = /^(lo$|docker|br-[\da-f]{12}|podman|cni|veth|cali|cilium_(host|net)|lx[cd]|virbr|kube-|nodelocaldns)/;
 
 const linkShape = z.object({
@@ -29,32 +29,32 @@ type Link = z.output<typeof linkShape>;
 
 export const refuse = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_NETWORK', message, hint });
 
-/** The rows that `ip -j` or `tc -j` prints. */
+/** Runs `ip -j` or `tc -j` and parses its rows. */
 export async function askRows<Row>(host: Host, run: readonly string[], row: z.ZodType<Row>): Promise<Result<Row[]>> {
   const { out, err } = await host.ask({ run });
   try {
     return ok(z.array(row).parse(JSON.parse(out)));
   } catch {
-    return refuse(`${run.join(' ')} gave no list: ${err.trim()}`, 'install iproute2, version 5 or later');
+    return refuse(`${run.join(' ')} did not return a JSON list: ${err.trim()}`, 'install iproute2, version 5 or later');
   }
 }
 
-/** By the host's own resolver, so that a name means what it means to the service. */
+/** Uses the host's own resolver, so that a name resolves as it does for the service. */
 async function lookUp(host: Host, place: string): Promise<Result<string[]>> {
   if (familyOf(place) !== 0) return ok([place]);
   const { out } = await host.ask({ run: ['getent', 'ahosts', '--', place] });
   const found = (out.match(/^[^\s%]+/gm) ?? []).filter((word) => familyOf(word) !== 0);
   return found.length > 0
     ? ok([...new Set(found)])
-    : refuse(`${place} has no address on this host`, 'check the name, or write the address');
+    : refuse(`${place} cannot be resolved on this host`, 'check the name, or use an IP address');
 }
 
-/** Without those that this host has too: every host with Docker is 172.17.0.1. */
+/** Excludes addresses that this host also has. For example, every host with Docker has 172.17.0.1. */
 function addressesOfNodes(wanted: Labels, { peers }: HostContext, own: readonly string[]): Result<string[]> {
   const found = peers
     .filter(({ labels }) => hasLabels(labels, wanted))
     .flatMap(({ addresses }) => addresses.filter((address) => familyOf(address) !== 0 && !own.includes(address)));
-  return found.length > 0 ? ok(found) : refuse(`no other host has ${labelsText(wanted)}`, 'start a scout with this label there');
+  return found.length > 0 ? ok(found) : refuse(`no other host has ${labelsText(wanted)}`, 'start a scout with this label on that host');
 }
 
 async function gather<Item>(parts: readonly (Result<Item[]> | Promise<Result<Item[]>>)[]): Promise<Result<Item[]>> {
@@ -68,7 +68,7 @@ function outwardOf(links: readonly Link[]): string[] {
     .filter((link) => link.ifname !== 'lo' && INTERFACE_NAME.test(link.ifname) && link.addr_info.some(({ scope }) => scope === 'global'))
     .map(({ ifname }) => ifname);
   const outward = names.filter((name) => !INWARD.test(name));
-  // Inside a container, a veth may be the way out.
+  // Inside a container, a veth may be the external interface.
   return outward.length > 0 ? outward : names;
 }
 
@@ -86,8 +86,8 @@ export async function siteOf({ peers = 'all', interfaces }: Traffic, context: Ho
   const found = peers === 'all' ? ok(peers) : await gather(peers.map(addressesOf));
   if (!found.ok) return found;
 
-  // A name that this host cannot resolve is not one that it is connected to, unless its resolver broke meanwhile: so
-  // that port is kept open to everybody.
+  // If the name of a swarm listener cannot be resolved, the resolver may have failed since the scout connected, so that
+  // port is kept open to all addresses.
   const lifelines = await Promise.all(
     context.lifelines.map(async ({ address, port }) => {
       const addresses = await lookUp(host, address);

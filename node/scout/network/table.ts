@@ -1,20 +1,24 @@
-// The nft table of one task: named by its tag, made in one transaction and deleted as a whole, so that no foreign rule is
-// ever read or written. An `accept` in it only ends this table's say; the host's firewall still has its own. Whatever the
-// fault, it spares what keeps the host reachable, and the kernel ends its effect even when scout and watchdog are both dead.
+// Builds the nft table of one fault task. The table is named after the task's tag, created in one transaction and
+// deleted as a whole, so other rules are never read or changed; an `accept` in it does not bypass the host's firewall.
+// Every fault exempts the traffic that keeps the host reachable. A kernel timeout ends the fault even if both the scout
+// and the watchdog have died.
 
 import type { Change, Host, HostContext } from '../../faults/fault.ts';
 import { type Hook, headerOf, type Matches } from './matches.ts';
 import type { Traffic } from './options.ts';
 import type { Site } from './site.ts';
 
-/** After the fault's time. The watchdog is to come first, because it tells when it healed. */
+/** Added to the fault's duration for the kernel timeout. The watchdog should heal first, because it reports the time of healing. */
 export const KERNEL_GRACE_MS = 5000;
 const SSH_PORT = 22;
 
-/** On the programs' side of NAT, which is at -100 and 100. */
+/** Priorities on the application side of NAT, which runs at -100 and 100. */
 const PRIORITIES: Readonly<Record<Hook, number>> = { prerouting: -140, input: 140, forward: -140, output: -140 };
 
-/** Without these the lifelines would die too, and an address that ran out would stay lost after the fault. */
+/**
+ * Neighbor discovery, path MTU discovery and DHCP are exempt. Without them the swarm connections would break too, and
+ * an expired address would stay lost after the fault.
+ */
 const UPKEEP = [
   'icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert, nd-router-solicit, nd-router-advert, packet-too-big }',
   'icmpv6 type { mld-listener-query, mld-listener-report, mld2-listener-report }',
@@ -26,17 +30,20 @@ export interface Table {
   readonly traffic: Traffic;
   readonly site: Site;
   readonly matches: Matches;
-  /** Rules for a packet that is meant and not spared. It passes them once. */
+  /** Rules for a selected packet that is not exempt. A packet passes them once. */
   readonly fate: readonly string[];
-  /** Comes before the tables of other faults, which so have the last word on a packet. */
+  /** Runs before the tables of other faults, so that their verdict on a packet takes precedence. */
   readonly isEarly?: boolean;
-  /** Further chains: of this table, and of one of the same name in the family netdev. */
+  /** Additional chains: for this table, and for a table with the same name in the netdev family. */
   readonly more?: { readonly inet: readonly string[]; readonly netdev: readonly string[] };
 }
 
 export const block = (head: string, lines: readonly string[]): string[] => [`${head} {`, ...lines.map((line) => `  ${line}`), '}'];
 
-/** Four hexadecimal digits that mark a task's packets and queues: above what people choose, below what the kernel gives out. */
+/**
+ * Returns four hex digits that identify a task's packets and queues: above the handles that people choose, and below
+ * those that the kernel assigns.
+ */
 export const handleOf = (tag: string): string =>
   (0x1000 + (Number.parseInt(tag.replace('quilt_', '').slice(-8), 16) % 0x7000)).toString(16);
 
@@ -67,24 +74,25 @@ export function tableChange({ traffic, site, matches, fate, isEarly, more }: Tab
     ]),
     ...(more === undefined ? [] : block(`table netdev ${tag}`, more.netdev)),
   ];
-  // Adding first lets the transaction succeed when somebody has deleted one of the two.
+  // Adding the table first lets the transaction succeed if one of the two has already been deleted.
   const removal = (more === undefined ? ['inet'] : ['inet', 'netdev']).map(
     (family) => `add table ${family} ${tag}; delete table ${family} ${tag}`,
   );
   return {
     what: `nft table ${tag}`,
-    // As arguments, which nft joins: the standard input that Node gives is a socket, which cannot be opened as /dev/stdin.
+    // The script is passed as arguments, which nft joins. Node provides stdin as a socket, which cannot be opened as
+    // /dev/stdin.
     make: [{ run: ['nft', '--', ...script.map((line) => `${line}\n`)] }],
     undo: [{ run: ['nft', removal.join('; ')] }],
     isGone: { run: ['nft', 'list', 'tables'], lacks: `${tag}\n` },
   };
 }
 
-/** The kernel judges a chain and keeps nothing. */
+/** Has the kernel validate a chain without installing it. */
 export const tryChain = (host: Host, family: string, chain: string): ReturnType<Host['ask']> =>
   host.ask({ run: ['nft', '--check', `add table ${family} quilt_0; add chain ${family} quilt_0 trial { ${chain} }`] });
 
-/** What the host lacks for a table with this rule. */
+/** Returns what the host lacks for a table with this rule, or null. */
 export async function lacksNft(host: Host, rule = 'drop'): Promise<string | null> {
   const [nft, ip] = await Promise.all([
     tryChain(host, 'inet', `type filter hook prerouting priority 0; ${rule};`),
@@ -93,6 +101,6 @@ export async function lacksNft(host: Host, rule = 'drop'): Promise<string | null
   if (nft.code === null) return 'nft is missing: install nftables';
   if (ip.code !== 0) return 'ip is missing: install iproute2';
   if (nft.code === 0) return null;
-  if (/not permitted/.test(nft.err)) return 'no right to change the network: run the scout as root, or with CAP_NET_ADMIN';
-  return `nft cannot do \`${rule}\` here (${nft.err.trim().split('\n')[0]}): it takes Linux 5.11 or later with nf_tables`;
+  if (/not permitted/.test(nft.err)) return 'no permission to change the network: run the scout as root, or with CAP_NET_ADMIN';
+  return `nft does not support \`${rule}\` on this host (${nft.err.trim().split('\n')[0]}): Linux 5.11 or later with nf_tables is required`;
 }
