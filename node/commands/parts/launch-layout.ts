@@ -1,6 +1,6 @@
-// Completes the load instances of a launch to everything that it creates: a committee or redundant seeds, the disk space
-// of each instance, and the number of instances that the run needs in order to start. `launch`, `plan` and the console
-// all use it, so that they show the same cost and refuse the same input. No provider is contacted.
+// Derives the full layout of a launch from its load instances: the committee or redundant seeds, the disk space of each
+// instance, and the number of instances that the run needs to start. `launch`, `plan` and the console all use it, so
+// they show the same cost and reject the same input. No provider is contacted.
 
 import { InvalidArgumentError, Option } from 'commander';
 import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
@@ -19,7 +19,7 @@ export interface LayoutFlags {
   readonly seedOn?: readonly string[];
   readonly minNodes?: MinNodes;
   readonly maxWall?: number;
-  /** Of these two only the presence matters. */
+  /** For these two, only presence matters. */
   readonly host?: unknown;
   readonly artifacts?: unknown;
   /** The launcher coordinates for the whole run, as in a search, so no load instance votes. */
@@ -33,7 +33,7 @@ export interface Layout {
   readonly minNodes: number;
 }
 
-/** A launch with more load instances gets a committee by default: their statistics are too much for a laptop and its link. */
+/** A launch with more load instances gets a committee by default, because their statistics would overload a laptop and its link. */
 export const LARGE_LAUNCH = 50;
 const COMMITTEE_SIZES = [1, 3, 5];
 const COMMITTEE_SIZE_DEFAULT = 5;
@@ -67,7 +67,7 @@ export const layoutOptions = (): Option[] => [
   minNodesOption(),
 ];
 
-/** Problems: QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE, QUILT_MIN_NODES. */
+/** Fails with QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE or QUILT_MIN_NODES. */
 export function layOut(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<Layout> {
   const { seedOn = [] } = flags;
   const named = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
@@ -116,7 +116,7 @@ function placedByHand(load: readonly LaunchRequest[], named: readonly LaunchRequ
   if (count !== (size ?? count) || !COMMITTEE_SIZES.includes(count))
     return unplaceable(
       `--committee is ${size}, but --seed-on names ${plural(count, 'instance')}`,
-      'make the numbers equal, or leave --seed-on out',
+      'make the numbers equal, or omit --seed-on',
     );
   if (named.some(mayBeSpot))
     return unplaceable('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
@@ -125,9 +125,9 @@ function placedByHand(load: readonly LaunchRequest[], named: readonly LaunchRequ
   return ok(named);
 }
 
-/** Every image leaves this much room, so smaller runs order no disk and check none. */
+/** Every image has this much free space, so smaller runs neither request nor check a disk size. */
 const DATA_GB_FREE = 2;
-/** Of each request, the load instances that get a voter's disk so that they can replace a lost member of the committee. */
+/** Number of load instances per request that get a voter's disk, so that they can replace a lost committee member. */
 const STANDBYS_MAX = 3;
 
 const spaceFor = (bytes: number): Pick<MachineRequest, 'dataGB'> => (bytes <= DATA_GB_FREE * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) });
@@ -161,7 +161,7 @@ function diskLine(requests: readonly MachineRequest[]): string[] {
   return sizes.length === 0 ? [] : [`disks       room for the run's data: ${sizes.join(', ')}`];
 }
 
-/** The instance types whose number of cores is not known before they boot. */
+/** Returns the instance types whose core count is unknown before they boot. */
 export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
   const names = requests.flatMap(({ cloud, machineTypes }) =>
     machineTypes.filter((type) => vcpusOf(currentPrices().get(cloud), [type]) === null).map((type) => `${cloud} ${type}`),
@@ -171,7 +171,7 @@ export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
 
 export const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
 
-/** What `plan` and `launch` print about the layout, above the cost. */
+/** Returns the lines that `plan` and `launch` print about the layout, above the cost. */
 export function layoutLines({ requests, minNodes }: Layout): string[] {
   const committee = committeeOf(requests);
   const loadCount = countOf(loadOf(requests));

@@ -1,6 +1,6 @@
-// What a launcher may conclude about a run that its committee conducts. Its own node may have slept or lost the network, so
-// silence alone proves nothing: only the coordinator can say that the run has not started, and time without contact counts
-// only while the committee's providers answer.
+// Lets a launcher observe a run that its committee coordinates. The launcher may have slept or lost its network, so
+// silence alone proves nothing: only the coordinator can confirm that the run has not started, and time without contact
+// counts only while the committee's providers respond.
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ const POLL_MS = { local: 1000, remote: 15_000 };
  */
 const SILENT_POLLS = { warning: 2, majorityGone: 8 };
 /** A network that allows only HTTPS looks like a dead swarm, so silence alone never terminates a run. */
-const UNREACHABLE = 'no node of the run is reachable, although the providers are; the run may be going on, and Ctrl-C terminates it';
+const UNREACHABLE = 'no node of the run is reachable, although the providers are; the run may still be active, and Ctrl-C terminates it';
 
 /** Whether the coordinator confirms at this moment that the swarm is still forming. */
 export async function isConfirmedForming(node: Pick<NodeProcess, 'control'>): Promise<boolean> {
@@ -43,10 +43,10 @@ interface EndWatch {
   readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs'>;
   readonly record: FleetRecord;
   readonly committee: readonly FleetMachine[];
-  /** While the launcher's node has a peer, the run is not over and no provider is asked. */
+  /** While the launcher's node has a peer, the run has not ended and no provider is polled. */
   readonly isConnected: () => boolean;
   readonly isCancelled: () => boolean;
-  /** Called once for each time that contact is lost while this machine is online. */
+  /** Called once each time that contact is lost while this machine is online. */
   readonly warn: (text: string) => void;
 }
 
@@ -54,7 +54,7 @@ const MISSED = 'the run ended while this machine was out of contact';
 
 const isIn = (place: FleetPlace, { cloud, region }: FleetMachine): boolean => place.cloud === cloud && place.region === region;
 
-/** What the providers say of the run. `isOnline`: at least one region of the committee answered. */
+/** Queries the providers about the run. `isOnline` means that at least one region of the committee responded. */
 async function askProviders({ fleet, record: { runId, places }, committee }: EndWatch) {
   const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
   const answered = places.flatMap((place, index) => {
@@ -68,7 +68,7 @@ async function askProviders({ fleet, record: { runId, places }, committee }: End
   };
 }
 
-/** Resolves to the reason why the run counts as over, or to null when it is cancelled. */
+/** Resolves to the reason why the run counts as ended, or to null if the wait is canceled. */
 async function awaitRunOver(watch: EndWatch): Promise<string | null> {
   const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
@@ -83,7 +83,7 @@ async function awaitRunOver(watch: EndWatch): Promise<string | null> {
     if (fleet.wallNowMs() >= record.expiresWallMs) return MISSED;
     const { isOnline, areAllGone, membersGone } = await askProviders(watch);
     if (isCancelled()) return null;
-    if (areAllGone) return 'all instances ended before a report reached this machine';
+    if (areAllGone) return 'all instances terminated before a report reached this machine';
     silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
     if (silentPolls >= SILENT_POLLS.majorityGone && committee.length - membersGone < majorityOf(committee.length))
       return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;
@@ -98,7 +98,7 @@ export interface ObserveInit extends Pick<EndWatch, 'fleet' | 'record' | 'commit
 }
 
 export interface Observer extends Required<Pick<MadeNodes, 'watch' | 'resolveEnd'>> {
-  /** The launcher ends the run deliberately, so it no longer waits for the instances to end by themselves. */
+  /** Stops waiting for the instances to terminate on their own, because the launcher is ending the run. */
   cancel(): void;
 }
 
@@ -138,7 +138,8 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
         cancel();
         return left;
       }
-      if (!isKnownOver) err('this machine has lost contact with the run and waits for its instances to end; Ctrl-C terminates them');
+      if (!isKnownOver)
+        err('this machine has lost contact with the run and is waiting for its instances to shut down; Ctrl-C terminates them');
       const reason = await over;
       if (reason === null) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
       const exit = phase === 'sealed' ? left.exit : 'quorumLost';
@@ -147,7 +148,8 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
         if (node.report() !== null) err(message);
         return { exit, message };
       };
-      if (flags.artifacts === undefined) return withoutReport(`${reason}; with --artifacts, the measurements outlast the instances`);
+      if (flags.artifacts === undefined)
+        return withoutReport(`${reason}; use --artifacts to keep the measurements after the instances terminate`);
       const again = words('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
       const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
       if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${again}`);

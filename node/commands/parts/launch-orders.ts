@@ -1,5 +1,5 @@
-// Turns the instances of a launch into orders for their providers: what each instance does when it boots, how it is
-// reached, and what it may cost. No provider is contacted here; launch.ts and launch-committee.ts place the orders.
+// Builds the provider requests of a launch: each instance's boot script, addresses and price. No provider is contacted
+// here; launch.ts and launch-committee.ts submit the requests.
 
 import type { BundlePaths } from '../../../bootstrap/bundle-server.ts';
 import type { CloudType, LaunchOrder } from '../../../bootstrap/cloud.ts';
@@ -22,11 +22,11 @@ export interface OrderFlags {
 
 export const NO_HOST: Problem = {
   code: 'QUILT_LAUNCH_HOST',
-  message: 'rented machines must reach this one: under which address?',
-  hint: `--host with the public address or name; TCP ports ${MESH_PORT} and ${BUNDLE_PORT} must be open there. With --committee 1, 3 or 5, this machine needs neither`,
+  message: 'cloud instances need an address at which they can reach this machine',
+  hint: `set --host to its public address or name, and open TCP ports ${MESH_PORT} and ${BUNDLE_PORT}. With --committee 1, 3 or 5, neither is needed`,
 };
 
-/** On one computer nobody else needs to reach the nodes. */
+/** Nodes on a single computer need not be reachable from outside. */
 export const LOOPBACK = '127.0.0.1';
 
 export interface OrderInit {
@@ -36,7 +36,7 @@ export interface OrderInit {
   readonly flags: OrderFlags;
 }
 
-/** `name` distinguishes the orders of a run at one provider. */
+/** `name` distinguishes the requests of a run at one provider. */
 export function orderOf(request: MachineRequest, name: number | string, { runId, userData, lifeMs, flags }: OrderInit): LaunchOrder {
   const { cloud, region, zones, machineTypes, count, markets, dataGB } = request;
   return {
@@ -57,19 +57,19 @@ export function orderOf(request: MachineRequest, name: number | string, { runId,
   };
 }
 
-/** What all orders of a run share. */
+/** Values that all launch requests of a run share. */
 export interface OrderContext {
   readonly clouds: Pick<OpenClouds, 'typeOf'>;
   readonly runId: string;
   readonly flags: OrderFlags;
   readonly lifeMs: number;
-  /** Of the bundle. */
+  /** Hash of the bundle. */
   readonly sha256: string;
-  /** Further words for `join`, the same for all machines. */
+  /** Extra `join` arguments for all instances. */
   readonly moreFlags: readonly string[];
 }
 
-/** `listen`: the multiaddr on which the node listens, or null to leave that to the provider and to `join`. */
+/** `listen` is the node's listen multiaddr, or null to leave it to the provider and to `join`. */
 export function commonBoot(context: OrderContext, request: MachineRequest, listen: string | null): CommonBoot {
   const { clouds, flags, lifeMs, sha256, moreFlags } = context;
   const { cloud, region, machineTypes, isSeed } = request;
@@ -101,11 +101,11 @@ export interface PartsInit extends OrderContext {
   readonly requests: readonly MachineRequest[];
   readonly ticket: string;
   readonly paths: BundlePaths;
-  /** The servers of the bundle, as http://HOST:PORT. The first is the tracker of the request's instances. */
+  /** Returns the bundle servers, as http://HOST:PORT. The first is the tracker for the request's instances. */
   readonly originsOf: (request: MachineRequest) => readonly string[];
 }
 
-/** One order for each request. */
+/** Returns one fleet part per request. */
 export function partsOf(init: PartsInit): Result<FleetPart[]> {
   const { clouds, requests, runId, flags, lifeMs } = init;
   const parts: FleetPart[] = [];
@@ -125,9 +125,10 @@ function downloadBoot(init: PartsInit, request: MachineRequest): DownloadBoot {
   const origins = originsOf(request);
   const { path, ...hashes } = paths.spread;
   const trackerUrl = `${origins[0]}${path}`;
-  // The provider's firewall opens the mesh port. Without one, nodes dial out and are reached through the seeds.
+  // The provider's firewall opens the mesh port. Without one, nodes only dial out and are reached through the seeds.
   const isReached = clouds.typeOf(request.cloud).boot === 'cloud-init' && meshPort > 0;
-  // Until the node listens on its port, the bundle is served there. Instances that all share this computer take any port.
+  // The bundle is served on the mesh port until the node listens there. Instances that share this computer use any free
+  // port.
   const localListen = isFar(requests) ? null : `${LOOPBACK}:0`;
   return {
     ...commonBoot(init, request, isReached ? `/ip4/0.0.0.0/tcp/${meshPort}` : null),

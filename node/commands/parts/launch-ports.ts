@@ -1,7 +1,7 @@
-// On which ports rented machines reach this computer: one for the program, one for the mesh. They are the same each
-// time, so that they can be opened in a firewall before, and the next pair when another launch here has them. The
-// program's port is the one that decides: who listens there first has the mesh port of the same pair, too. Ports that
-// were named are taken as they are; for machines on this computer any will do.
+// Chooses the two ports on which cloud instances reach this computer: one for the bundle and one for the mesh. The
+// defaults are fixed, so that they can be opened in a firewall in advance, and the next pair is used if another launch
+// has them. The launch that binds a bundle port also owns that pair's mesh port. Explicit ports are used as given, and
+// local instances use any free port.
 
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -11,32 +11,32 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 
 export const MESH_PORT = 4001;
 export const BUNDLE_PORT = 4002;
-/** So many launches at a time on one computer. */
+/** Maximum number of concurrent launches on one computer. */
 const PAIRS = 10;
 const PAIR = 2;
 const ANYWHERE = '0.0.0.0';
 
 export interface AskedPorts {
-  /** As they were named; undefined = whichever is free. */
+  /** Ports from the flags. Undefined selects a free one. */
   readonly meshPort?: number;
   readonly bundlePort?: number;
-  /** Whether machines are elsewhere. */
+  /** Whether the instances run on other computers. */
   readonly isFar: boolean;
 }
 
 export interface ServedProgram {
   readonly server: BundleServer;
-  /** Where the mesh is to listen. */
+  /** The port on which the mesh should listen. */
   readonly meshPort: number;
 }
 
 const NO_PORTS = {
   code: 'QUILT_BUNDLE_PORT',
-  message: `rented machines must reach this one, and no two ports of ${MESH_PORT} to ${MESH_PORT + PAIRS * PAIR - 1} are free here`,
-  hint: 'end what listens there, or choose others with --mesh-port and --bundle-port, and open them',
+  message: `cloud instances must reach this machine, but no pair of ports from ${MESH_PORT} to ${MESH_PORT + PAIRS * PAIR - 1} is free`,
+  hint: 'stop the programs that use them, or choose and open other ports with --mesh-port and --bundle-port',
 } as const;
 
-/** Whether one could listen there now. */
+/** Whether the port can be bound at this moment. */
 const isFree = (port: number, host: string): Promise<boolean> =>
   new Promise((resolve) => {
     const probe = createServer();
@@ -44,7 +44,7 @@ const isFree = (port: number, host: string): Promise<boolean> =>
     probe.listen(port, host, () => probe.close(() => resolve(true)));
   });
 
-/** Distinct ports that are free at this moment, for committee instances on this computer. */
+/** Returns distinct ports that are currently free, for committee instances on this computer. */
 export async function freeLoopbackPorts(count: number): Promise<number[]> {
   const listen = (): Promise<Server> =>
     new Promise((resolve, reject) => {
@@ -57,7 +57,7 @@ export async function freeLoopbackPorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Problem: QUILT_BUNDLE_PORT. */
+/** Fails with QUILT_BUNDLE_PORT. */
 export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, asked: AskedPorts): Promise<Result<ServedProgram>> {
   const { meshPort, bundlePort, isFar } = asked;
   const pairs = isFar ? Array.from({ length: PAIRS }, (_, index) => index * PAIR) : [0];
@@ -75,16 +75,16 @@ export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, asked
   return fail(NO_PORTS);
 }
 
-/** For the launch's first lines: what to open, and why it is not what was opened the last time. */
+/** Returns the line that lists the ports to open, with the reason if they differ from the defaults. */
 export function portsLine(host: string, mesh: number, bundle: number, { meshPort, bundlePort }: Omit<AskedPorts, 'isFar'>): string {
   const isNext = meshPort === undefined && bundlePort === undefined && mesh !== MESH_PORT;
-  const why = isNext ? `; ${MESH_PORT} or ${BUNDLE_PORT} is taken here` : '';
-  return `they fetch the program from ${host}:${bundle} and join at ${host}:${mesh}: both must be open (TCP)${why}`;
+  const why = isNext ? `; ${MESH_PORT} or ${BUNDLE_PORT} is already in use` : '';
+  return `instances download the program from ${host}:${bundle} and join at ${host}:${mesh}: both must be open (TCP)${why}`;
 }
 
-/** For `doctor`: what a launch would find here. Whether anything between here and the machines is closed it cannot see. */
+/** Reports for `doctor` which ports a launch would use. It cannot detect a firewall between this computer and the instances. */
 export async function portsFinding(): Promise<CloudFinding> {
-  const name = 'ports of this computer';
+  const name = 'local ports';
   const addresses = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
   );
@@ -93,13 +93,13 @@ export async function portsFinding(): Promise<CloudFinding> {
     const ports = [MESH_PORT + next, BUNDLE_PORT + next];
     const free = await Promise.all(ports.map((port) => isFree(port, ANYWHERE)));
     if (free.includes(false)) continue;
-    const taken = next === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is taken; `;
-    const way = isBehind ? 'it has no public address, so a router must pass both on to it' : 'a firewall must let both in';
-    return { name, isOk: true, detail: `${taken}machines reach --host at TCP ${ports.join(' and ')}, which are free here: ${way}` };
+    const taken = next === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
+    const way = isBehind ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';
+    return { name, isOk: true, detail: `${taken}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${way}` };
   }
   return { name, isOk: false, detail: NO_PORTS.message, remedy: NO_PORTS.hint };
 }
 
-/** Of IPv4: not for private networks, carriers, links or loopback (RFC 6890). */
+/** Whether an IPv4 address is outside the private, carrier-grade NAT, link-local and loopback ranges (RFC 6890). */
 const isPublic = (address: string): boolean =>
   !/^(0|10|127|169\.254|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\./.test(address);

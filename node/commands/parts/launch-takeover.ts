@@ -1,5 +1,5 @@
-// Notes in the launch journal when a run no longer depends on its launcher. Until then, `reap` terminates the instances of a
-// launcher that has died, because no run can come of them.
+// Records in the launch journal when a run no longer depends on its launcher. Until then, `reap` terminates the
+// instances of a dead launcher, because their run can never start.
 
 import { writeAgain } from '../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetJournal, FleetRecord } from '../../../bootstrap/fleet-record.ts';
@@ -8,9 +8,9 @@ import type { Phase } from '../../core/messages.ts';
 const POLL_MS = 250;
 
 export interface Takeover {
-  /** The orders must write through this journal, so that an order that is answered late keeps the note. */
+  /** The launch must write through this journal, so that a late provider response does not erase the flag. */
   readonly journal: FleetJournal;
-  /** Resolves to true once the swarm has its roster and the note is written, or to false if the run ends before that. */
+  /** Resolves to true once the swarm has its roster and the flag is written, or to false if the run ends first. */
   watch(phase: () => Phase, isCancelled: () => boolean): Promise<boolean>;
 }
 

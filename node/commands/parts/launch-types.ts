@@ -1,4 +1,4 @@
-// The flags of `launch`, and what a launch knows before it creates anything.
+// Types for the flags of `launch` and for its state before it creates anything.
 
 import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
 import type { OutputsChoice } from '../../runtime/node-outputs.ts';
@@ -34,7 +34,7 @@ export interface Flags extends WrittenFlags {
 /** A run whose load this process controls, as a search does. The seed then coordinates for the whole run. */
 export interface Steered {
   readonly prepared: PreparedRun;
-  /** The highest load that the run may reach, for which the cost is agreed. */
+  /** The highest load that the run may reach, for which the cost is confirmed. */
   readonly atMost: LaunchedPlan;
   readonly conduct: typeof conductRun;
 }

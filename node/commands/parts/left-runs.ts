@@ -1,6 +1,6 @@
-// Runs that may have left something, found and ended, for `reap` and `reap --watch`: those that are recorded on this
-// computer, and those whose marks are at the places that somebody names. A place that could not be looked at is a
-// problem and never an empty place.
+// Finds and terminates runs that may have leaked resources, for `reap` and `reap --watch`: those recorded on this
+// computer, and those with tagged resources in the given regions. A region that cannot be listed is reported as a
+// problem, never as empty.
 
 import { foreignAccount } from '../../../bootstrap/fleet-accounts.ts';
 import { endFleet } from '../../../bootstrap/fleet-ending.ts';
@@ -17,10 +17,10 @@ export type OpenTheClouds = (names: readonly string[], where?: WhereLaunched) =>
 
 export interface LeftRun extends RunFacts {
   readonly runId: string;
-  /** Where it is recorded, and where its marks were found. */
+  /** Regions from its record, and those where its tags were found. */
   readonly places: readonly FleetPlace[];
   readonly record: LaunchRecord | null;
-  /** Where its marks were found, or somebody says that they are. */
+  /** Regions where its tags were found, or that the user named. */
   readonly seenAt: readonly string[];
 }
 
@@ -31,7 +31,7 @@ export interface LookedAt {
 
 export interface Look {
   readonly runs: readonly LeftRun[];
-  /** Places whose machines are known; what is around them may be in the problems. */
+  /** Regions whose instances were listed. A failure to list their other resources is in `problems`. */
   readonly lookedAt: readonly LookedAt[];
   readonly problems: readonly Problem[];
 }
@@ -53,7 +53,7 @@ export async function lookForRuns(places: readonly FleetPlace[], journals: Launc
 
 export function leftRun(runId: string, record: LaunchRecord | undefined, marked: readonly MarkedRun[] = []): LeftRun {
   const ends = marked.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
-  // What is recorded of a place says more than its name.
+  // Prefer the recorded region, which also has the account.
   const places = new Map([...marked.map(({ place }) => place), ...(record?.places ?? [])].map((place) => [placeWords(place), place]));
   return {
     runId,
@@ -85,14 +85,14 @@ async function lookAt(place: FleetPlace, open: OpenTheClouds): Promise<{ seen: L
     const runs = markedRuns(place, listed.value, around.ok ? around.value : []);
     return { seen: { place, runs }, problems: around.ok ? [] : around.problems };
   } catch (error) {
-    // A fault of one cloud file must not hide what is at the others.
+    // A bug in one provider module must not hide the resources at the others.
     return { seen: null, problems: [{ code: 'QUILT_CLOUD_BROKE', message: `${placeWords(place)}: ${(error as Error).message}` }] };
   }
 }
 
 /**
- * A cloud that cannot be opened keeps no other from ending its machines. Answers what could not be ended; when that is
- * nothing, the run's record is gone too.
+ * Terminates a run at each provider independently, so that one failure does not block the rest. Returns the problems
+ * with whatever remains, and deletes the run's record if there are none.
  */
 export async function endRun(
   { runId, places, record, seenAt }: LeftRun,
@@ -103,15 +103,15 @@ export async function endRun(
     [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, own]) => {
       const isSeen = (place: FleetPlace): boolean => seenAt.includes(placeWords(place));
       const { whereabouts, account, launched } = record ?? {};
-      // Variables are compared where the account itself is not known. Who names the place, or has seen the run there,
-      // means the account of today.
+      // Compare the account variables only if the account itself was not recorded. If the user named the region, or the
+      // run was found there, the current account is the intended one.
       const isOpen = own.every((each) => isSeen(each) || each.account !== undefined);
       const opened = await open([cloud], { ...(whereabouts && { whereabouts }), ...(account && !isOpen && { account }) });
       if (!opened.ok) return opened.problems;
       const { fleet } = opened.value;
       const looks = await Promise.all(own.map(async (place) => ({ place, foreign: await foreignAccount(fleet, place) })));
       const here = looks.filter(({ place, foreign }) => foreign === null || isSeen(place)).map(({ place }) => place);
-      // One cloud alone does not know whether the record may go.
+      // A single provider's result does not determine whether the record can be deleted.
       const alone = { ...fleet, journal: { ...fleet.journal, forget() {} } };
       const expiresWallMs = record?.expiresWallMs ?? 0;
       const problems = await endFleet(alone, { runId, expiresWallMs, places: here, ...(launched && { launched }) });

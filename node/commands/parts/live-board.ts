@@ -1,6 +1,6 @@
-// The board while a run lasts: redrawn in place once a second where a person is watching, one plain line each ten
-// seconds where a log is. Asks the node, which asks the coordinator, so it shows the same wherever it runs. How it is
-// drawn is tools/scoreboard.
+// Shows the live dashboard during a run: redrawn every second on a terminal, or one plain line every ten seconds in a
+// log. It polls the local node, which queries the coordinator, so every node shows the same data. The Scoreboard
+// renders it.
 
 import { createScoreboard } from '../../../tools/scoreboard/live.ts';
 import { isColorForbidden } from '../../adapters/environment.ts';
@@ -13,24 +13,24 @@ export interface LiveBoardInit {
   readonly clock: RuntimeClock;
   readonly status: () => Promise<StatusView | null>;
   readonly color: boolean;
-  /** Standard output belongs to a machine (--json): plain lines go to standard error. */
+  /** Writes plain lines to standard error, because standard output is machine-readable (--json). */
   readonly plain: boolean;
 }
 
 export interface LiveBoard {
-  /** A line that stays, above the board. */
+  /** Prints a persistent line above the dashboard. */
   print(line: string): void;
-  /** Takes the board off the screen. */
+  /** Removes the dashboard from the screen. */
   stop(): void;
 }
 
 const REDRAW_MS = 1000;
-/** Most ends are over by then. */
+/** Number of polls after the seal before the wait is explained. Most runs finish sooner. */
 const PATIENT_LOOKS = 4;
 
 export const wantsColor = (flag: boolean): boolean => flag && isTty() && !isColorForbidden();
 
-/** Progress without a terminal goes to standard error: standard output is for results. */
+/** Without a terminal, progress goes to standard error, because standard output is for results. */
 const writeProgress = (text: string): void => err(text.replace(/\n$/, ''));
 
 export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): LiveBoard {
@@ -48,18 +48,18 @@ export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): 
   let sealedLooks = 0;
   let told: string | null = null;
 
-  /** An end that takes longer than a moment says why, and again when that changes. */
+  /** Explains a slow shutdown, and again whenever the reason changes. */
   const tellWait = (what: string | null): void => {
     sealedLooks += 1;
     if (what === null || what === told || sealedLooks < PATIENT_LOOKS) return;
     told = what;
-    board.print(`artifacts: ${what}; Ctrl-C twice leaves the rest where it is`);
+    board.print(`artifacts: ${what}; press Ctrl-C twice to skip the rest`);
   };
 
   const tick = (): void => {
     status()
       .then((current) => {
-        // Once sealed the nodes leave one by one, which would look like a loss; the summary is next.
+        // After the seal, nodes leave one by one, which would look like a failure. The summary follows instead.
         if (current === null || isStopped) return;
         if (current.phase !== 'sealed') board.show(current.board);
         else tellWait(current.waitingFor);

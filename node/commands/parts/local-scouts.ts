@@ -1,6 +1,6 @@
-// The scouts of `run --scout`. A local swarm has no others, so all that its faults will lack is known before anything
-// starts. They are there before the run is ordered, so that the first second is measured too, whatever the scenario says
-// of scouts.
+// Prepares the scouts of `run --scout`. A local swarm has no other scouts, so every missing host is detected before
+// anything starts. The scouts join before the run is submitted, regardless of the scenario, so that its first second is
+// measured too.
 
 import { parse } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -17,9 +17,10 @@ import { readHost } from './scout-host.ts';
 
 const LOOK_MS = 50;
 const JOIN_MS_MAX = 30_000;
-const MORE_SCOUTS = 'each --scout scout.yaml starts one on this machine; for other hosts: quilt-swarm seed here, quilt-swarm scout there';
+const MORE_SCOUTS =
+  'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
 
-/** Several on one machine are called after their files, unless these name their host. */
+/** Several scouts on one machine are named after their files, unless a file sets the host label. */
 function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
   const hosts: KnownHost[] = [];
   const problems: Problem[] = [];
@@ -28,32 +29,33 @@ function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
     if (!file.ok) problems.push(...file.problems.map((problem) => ({ file: path, ...problem })));
     else if (hosts.every((other) => other.file.labels.host !== file.value.labels.host)) hosts.push({ path, file: file.value });
     else {
-      const message = `another scout is called ${file.value.labels.host} too`;
-      problems.push({ code: 'QUILT_SCOUT_LABEL', file: path, message, hint: 'give each its own labels: { host: NAME }' });
+      const message = `another scout is already named ${file.value.labels.host}`;
+      problems.push({ code: 'QUILT_SCOUT_LABEL', file: path, message, hint: 'give each a unique label: labels: { host: NAME }' });
     }
   }
   return problems.length === 0 ? ok(hosts) : fail(...problems);
 }
 
-/** Whom the timetable of the scenario `file` misses among these scouts and so many load nodes. */
+/** Returns a problem for each fault in the scenario `file` that lacks scouts or load nodes. */
 function absences(timetable: Timetable, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
   const nobody = (key: string, message: string, hint = MORE_SCOUTS): Problem[] => [
     { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
   ];
   const lacking = timetable.faults.flatMap((fault) => {
     const { name, actor, where, pick } = fault;
-    if (actor === 'coordinator' && nodes < 2) return nobody(`faults.${name}`, 'a successor needs two more nodes that vote', 'add -n 2');
-    if (fault.type === 'lose-node' && nodes < 2) return nobody(`faults.${name}`, 'would end the only load node of this run', 'add -n 2');
+    if (actor === 'coordinator' && nodes < 2)
+      return nobody(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
+    if (fault.type === 'lose-node' && nodes < 2) return nobody(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
     const count = hosts.filter((host) => isWhere(host.file.labels, where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
-    return nobody(`faults.${name}`, `is for ${whereText(fault)}, and this run has ${count === 0 ? 'none' : count}`);
+    return nobody(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
   });
   if (timetable.scoutsExpected > hosts.length)
-    lacking.push(...nobody('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, and this run has ${hosts.length}`));
+    lacking.push(...nobody('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`));
   return lacking;
 }
 
-/** The hosts of the files, if the run can be played with them. */
+/** Returns the hosts of the scout files, if the fault schedule can run on them. */
 export async function castOf(
   { scenario: { timetable }, text }: PreparedRun,
   { scout, nodes }: { readonly scout: readonly string[]; readonly nodes: number },
@@ -71,7 +73,10 @@ export async function castOf(
 
 export const scoutWords = ({ path, file }: KnownHost): string[] => ['scout', '--allow', path, '--label', `host=${file.labels.host}`];
 
-/** Resolves with one that ended instead. For one that is only slow, the swarm goes on waiting if it needs it. */
+/**
+ * Waits for the scouts to join. Resolves to a scout that exited instead, if any. After a timeout, the swarm keeps
+ * waiting for a slow scout that it needs.
+ */
 export async function untilJoined({ nodes }: ChildNodes, seed: NodeProcess, clock: RuntimeClock): Promise<ChildNode | undefined> {
   const untilMs = clock.nowMs() + JOIN_MS_MAX;
   const ended = (): ChildNode | undefined => nodes.find((scout) => !scout.isRunning());

@@ -1,7 +1,7 @@
-// Which machines a run is launched on: those that --on names, or the cheapest mix that carries the plan in the places
-// that --mix names, chosen by an integer programme over the price tables (bootstrap/cheapest-mix.ts). Groups with
-// constraints on vendor or region get their share where those are. The choice is shown as the --on words that would
-// order the same, so that it can be repeated, changed, or written into a pipeline.
+// Selects the instances of a launch: those in --on, or the cheapest mix that can generate the load in the --mix
+// regions, found by an integer program over the price tables (bootstrap/cheapest-mix.ts). Groups with a vendor or
+// region constraint get capacity there. The choice is printed as equivalent --on flags, so that it can be repeated or
+// edited.
 
 import { Option } from 'commander';
 import { cheapestMix, type Mix, type MixArea, offersOf } from '../../../bootstrap/cheapest-mix.ts';
@@ -22,7 +22,7 @@ export interface MachineFlags {
   readonly reserveAddresses?: boolean;
 }
 
-/** Declared costs are means, and a worker that is full is late: a core is planned to this part. */
+/** Target CPU utilization. Declared costs are averages, and a saturated worker falls behind schedule. */
 const CORE_SHARE = 0.7;
 const NETWORK_SHARE = 0.5;
 const PERCENT_MAX = 100;
@@ -42,20 +42,24 @@ export const machineOptions = (): Option[] => [
     .default(INSTANCES_MAX),
 ];
 
-/** Problems: QUILT_LAUNCH_REQUEST, QUILT_MIX_*. */
+/** Fails with QUILT_LAUNCH_REQUEST or QUILT_MIX_*. */
 export async function machinesFor(planned: LaunchedPlan, flags: MachineFlags): Promise<Result<readonly LaunchRequest[]>> {
   if (flags.mix.length === 0) return parseLaunchRequests(flags.on);
   if (flags.on.length > 0)
-    return fail({ code: 'QUILT_MIX_NEED', message: 'both --on and --mix', hint: 'either name the machines, or let them be chosen' });
+    return fail({
+      code: 'QUILT_MIX_NEED',
+      message: '--on and --mix cannot be combined',
+      hint: 'either specify the instances with --on, or let --mix choose them',
+    });
   const strange = flags.mix.find((place) => !/^[a-z][a-z0-9-]*:[A-Za-z0-9][A-Za-z0-9._-]*$/.test(place));
   if (strange !== undefined)
-    return fail({ code: 'QUILT_MIX_NEED', message: `--mix ${strange} is no place`, hint: 'CLOUD:REGION, for example aws:us-east-1' });
+    return fail({ code: 'QUILT_MIX_NEED', message: `invalid --mix ${strange}`, hint: 'use CLOUD:REGION, for example aws:us-east-1' });
   const unpriced = flags.mix.filter((place) => !isPriced(place));
   if (unpriced.length > 0)
     return fail({
       code: 'QUILT_MIX_NONE',
       message: `no prices for ${unpriced.join(', ')}`,
-      hint: `known are ${pricedPlaces().join(', ')}`,
+      hint: `prices are available for ${pricedPlaces().join(', ')}`,
     });
   const mix = await mixFor(planned, flags);
   return mix.ok ? ok(mix.value.parts.map(requestOf)) : mix;
@@ -71,11 +75,11 @@ const requestOf = ({ offer: { cloud, region, machineType, market }, machines }: 
   zones: [],
   machineTypes: [machineType],
   count: machines,
-  // A spot machine that is not to be had is still needed.
+  // The capacity is needed even if no spot instance is available.
   markets: market === 'spot' ? ['spot', 'on-demand'] : ['on-demand'],
 });
 
-/** The words that order the same. */
+/** Returns the equivalent --on flags. */
 export const wordsOf = (requests: readonly LaunchRequest[]): string =>
   requests
     .map(({ cloud, region, zones, machineTypes, count, markets }) => {
@@ -104,7 +108,7 @@ async function mixFor(planned: LaunchedPlan, flags: MachineFlags): Promise<Resul
   return cheapestMix(offers, need, solveIntegerProgram);
 }
 
-/** One for each set of constraints. Other labels than vendor and region are of machines that no vendor sells. */
+/** Returns one area per set of constraints. Only the vendor and region labels can be satisfied by a provider. */
 function areasOf({ plan }: LaunchedPlan, places: readonly string[], coresOf: (shards: typeof plan.shards) => number): Result<MixArea[]> {
   const bound = Map.groupBy(
     plan.shards.filter(({ constraints }) => Object.keys(constraints).length > 0),
@@ -116,8 +120,12 @@ function areasOf({ plan }: LaunchedPlan, places: readonly string[], coresOf: (sh
     const wanted = new Map(JSON.parse(key) as [string, string][]);
     const other = [...wanted.keys()].find((label) => label !== 'vendor' && label !== 'region');
     if (other !== undefined) {
-      const message = `some of the load wants machines with the label ${other}=${wanted.get(other)}`;
-      problems.push({ code: 'QUILT_MIX_NEED', message, hint: 'a mix knows vendor and region only: name the machines with --on' });
+      const message = `part of the load requires instances with the label ${other}=${wanted.get(other)}`;
+      problems.push({
+        code: 'QUILT_MIX_NEED',
+        message,
+        hint: '--mix supports only the vendor and region labels: specify the instances with --on',
+      });
     }
     const fits = (place: string): boolean => {
       const [cloud, region] = place.split(':');
@@ -130,7 +138,7 @@ function areasOf({ plan }: LaunchedPlan, places: readonly string[], coresOf: (sh
   return problems.length > 0 ? fail(...problems) : ok(areas);
 }
 
-/** The machines as members of a swarm, for the plan's placing; where a type's cores are not known, `coresElse`. */
+/** Returns the instances as swarm members, for shard placement. `defaultCores` applies to types of unknown size. */
 export function membersOf(requests: readonly LaunchRequest[], types: readonly string[], coresElse: number): RosterMember[] {
   return requests.flatMap((request) => {
     const cores = vcpusOf(currentPrices().get(request.cloud), request.machineTypes) ?? coresElse;

@@ -1,7 +1,7 @@
-// The end of a launch's machines as its launcher waits for it. Machines whose run is over leave by themselves, with
-// their evidence sent, and get some time for it; who says "stop now" does not give it, since whoever cancels a job kills
-// it seconds later, and what is left then is billed. A vendor that does not answer is asked for as long as somebody
-// waits: who leaves is told what may be left. How machines are ended is bootstrap/fleet-ending.ts.
+// The launcher's side of the teardown (bootstrap/fleet-teardown.ts). After a run, instances get some time to upload
+// their artifacts and shut down on their own. "Stop now" skips that wait, because a canceled CI job is killed seconds
+// later and whatever remains is billed. An unresponsive provider is retried until the user gives up, who is then told
+// what may remain.
 
 import type { OpenOrders } from '../../../bootstrap/fleet.ts';
 import { awaitEnds, endFleet } from '../../../bootstrap/fleet-ending.ts';
@@ -9,22 +9,22 @@ import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-reco
 import { err } from '../../adapters/terminal.ts';
 import type { ExitName, Problem } from '../../base/errors.ts';
 
-/** Two seconds apart: nodes leave within a few, and machines take some more to be listed as gone. */
+/** Polls are two seconds apart. Nodes leave within seconds, and their instances take a few more to be listed as terminated. */
 const LEAVE_LOOKS_MAX = 15;
-/** For the looks together: a vendor that does not answer must not keep the machines of another. */
+/** Time limit for all polls, so that an unresponsive provider does not delay the teardown at another. */
 const LEAVE_MS_MAX = 30_000;
-/** Who leaves at once has the vendors told all the same; they answer within a second or two. */
+/** Minimum wait even on an immediate exit, so that the providers receive the termination requests. They respond within a second or two. */
 const TOLD_MS = 5_000;
 
-/** For cancelled orders to say what they have created. After that, their instances are searched for in the providers' lists. */
+/** Time for canceled launch requests to report what they created. After that, their instances are looked up in the providers' lists. */
 const CANCEL_MS_MAX = 15_000;
 
 export interface Patience {
-  /** What is to be ended is being ended from now on. */
+  /** Marks the start of the teardown. */
   begin(): void;
-  /** Nobody waits any longer. */
+  /** Marks that the user no longer wants to wait. */
   lose(): void;
-  /** Both, and the vendors had a moment for it. */
+  /** Resolves after both, once the providers have had a moment to receive the requests. */
   readonly isOver: Promise<void>;
 }
 
@@ -43,11 +43,11 @@ export function createPatience(sleep: FleetComponents['sleep']): Patience {
 }
 
 export interface MachinesEnd {
-  /** Ends them now, also when `end` still waits for them to leave by themselves. */
+  /** Terminates the instances immediately, even if `end` is still waiting for them to shut down. */
   now(): void;
-  /** Nobody waits any longer: `end` comes back within seconds. */
+  /** Stops waiting, so that `end` returns within seconds. */
   leave(): void;
-  /** Answers what may be left. */
+  /** Runs the teardown. Returns a problem for whatever may remain. */
   end(leavesByItself: boolean): Promise<readonly Problem[]>;
 }
 
@@ -89,18 +89,18 @@ export const terminateAndRethrow =
   };
 
 /**
- * Whoever reads only the code must hear of what may still be billed: the run's teardown failed. A run that did not pass
- * has said so already.
+ * A passing run exits as a failed teardown if billed resources may remain, so that callers who only read the exit code
+ * notice. A failed run keeps its code.
  */
 export const exitWithLeft = (exit: ExitName, left: readonly Problem[]): ExitName =>
   left.length > 0 && exit === 'pass' ? 'teardownFailed' : exit;
 
-/** What is known when nobody waited for the vendors' answers. */
+/** The problem to report when the providers' responses were not awaited. */
 export const leftBehind = ({ runId, places }: FleetRecord): Problem[] => [
   {
     code: 'QUILT_FLEET_LEFT',
-    message: `machines or addresses of run ${runId} may be left: not waited for ${places.map(({ cloud, region }) => `${cloud} ${region}`).join(', ')}`,
-    hint: `quilt-swarm reap ${runId}, or end them in the vendor's console`,
+    message: `instances or addresses of run ${runId} may remain: did not wait for ${places.map(({ cloud, region }) => `${cloud} ${region}`).join(', ')}`,
+    hint: `run quilt-swarm reap ${runId}, or delete them in the provider's console`,
   },
 ];
-const broke = ({ message }: Error): Problem => ({ code: 'QUILT_CLOUD_BROKE', message, hint: 'this is a fault of the cloud file' });
+const broke = ({ message }: Error): Problem => ({ code: 'QUILT_CLOUD_BROKE', message, hint: 'this is a bug in the provider module' });

@@ -1,6 +1,6 @@
-// The helper program of a committee instance (bootstrap/committee-boot.ts), run in the instance's folder. `unseal` decrypts
-// the launcher's start message into the files that `join` reads. `serve HOST PORT SHA256` serves the program to the load
-// instances, in a process of its own so that their downloads do not delay the voter.
+// The helper program of a committee instance (bootstrap/committee-boot.ts), run in the instance's folder. `unseal`
+// decrypts the launcher's start message into the files that `join` reads. `serve HOST PORT SHA256` serves the program
+// to the load instances, in a separate process so that their downloads do not delay the voter.
 
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { serveBundle } from '../../../bootstrap/bundle-server.ts';

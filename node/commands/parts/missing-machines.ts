@@ -1,6 +1,5 @@
-// Machines that were rented and do not come: which question leads on. Whether any has asked for the program tells a
-// closed port from everything that comes after it; the rest is on the machine's own console, and each vendor's tool has
-// another command for that.
+// Diagnoses instances that were launched but have not joined. Whether any has requested the bundle distinguishes a
+// blocked port from later failures. For the rest, it prints each provider's command to read an instance's console.
 
 import type { BundleServer } from '../../../bootstrap/bundle-server.ts';
 import type { Instance } from '../../../bootstrap/cloud.ts';
@@ -10,11 +9,11 @@ import type { Phase } from '../../core/messages.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 
-/** Machines boot and fetch the program within two minutes. Whoever asks now can still look at one. */
+/** Instances boot and download the program within two minutes. At this point the user can still inspect one. */
 const LATE_MS = 240_000;
 
 export interface Arrivals {
-  /** Machines that were rented. */
+  /** Number of instances that were launched. */
   readonly wanted: number;
   readonly joined: number;
   readonly bundle: ReturnType<BundleServer['counters']>;
@@ -23,22 +22,24 @@ export interface Arrivals {
   readonly meshPort: number;
 }
 
-/** Null when all are there. */
+/** Returns a diagnosis, or null if all instances have joined. */
 export function questionOf({ wanted, joined, bundle, host, bundlePort, meshPort }: Arrivals): string | null {
   if (joined >= wanted) return null;
-  const all = `${wanted} machine${wanted === 1 ? '' : 's'}`;
+  const all = `${wanted} instance${wanted === 1 ? '' : 's'}`;
   const fetched = Math.min(wanted, bundle.fetched);
-  if (joined > 0) return `${joined} of ${all} joined, and ${fetched} fetched the program: what do the others say?`;
-  if (fetched > 0) return `${fetched} of ${all} fetched the program, and none joined: is TCP port ${meshPort} open at ${host}?`;
-  if (bundle.asked > 0) return `none of ${all} has the whole program yet: is this computer's line too slow? More time: --join-within`;
-  return `none of ${all} has fetched the program: is TCP port ${bundlePort} open at ${host}?`;
+  if (joined > 0) return `${joined} of ${all} joined, and ${fetched} downloaded the program: check the consoles of the others`;
+  if (fetched > 0)
+    return `${fetched} of ${all} downloaded the program, but none joined: check that TCP port ${meshPort} is open at ${host}`;
+  if (bundle.asked > 0)
+    return `none of ${all} has the whole program yet: this computer's uplink may be too slow; allow more time with --join-within`;
+  return `none of ${all} has downloaded the program: check that TCP port ${bundlePort} is open at ${host}`;
 }
 
 type Place = Pick<Instance, 'id' | 'region' | 'zone'>;
 
 const openstack = ({ id }: Place): string => `openstack console log show ${id}`;
 
-/** What shows the console of a machine, by the name of its cloud. */
+/** The command that shows an instance's console, by provider name. */
 const CONSOLE: Readonly<Record<string, (machine: Place) => string>> = {
   aws: ({ id, region }) => `aws ec2 get-console-output --latest --output text --region ${region} --instance-id ${id}`,
   gce: ({ id, zone }) => `gcloud compute instances get-serial-port-output ${id.split('/').at(-1)} --zone ${zone}`,
@@ -46,7 +47,7 @@ const CONSOLE: Readonly<Record<string, (machine: Place) => string>> = {
   rackspace: openstack,
 };
 
-/** One machine of each cloud: what keeps one away keeps the others. */
+/** Returns one command per provider, because its instances usually fail for the same reason. */
 export function consoleCommands(machines: readonly (Place & { readonly cloud: string })[]): string[] {
   const first = machines.filter(({ cloud }, index) => machines.findIndex((each) => each.cloud === cloud) === index);
   return first.flatMap((machine) => CONSOLE[machine.cloud]?.(machine) ?? []);
@@ -62,7 +63,7 @@ export interface ArrivalInit {
   readonly meshPort: number;
 }
 
-/** Asks once while the machines are waited for, and again when they were waited for in vain. */
+/** Prints the diagnosis once during the wait, and again if the wait fails. */
 export function watchArrivals({ node, server, parts, instances, host, meshPort }: ArrivalInit) {
   const clouds = new Map(parts.map(({ cloud, order }) => [order.orderId, cloud]));
   const machines = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
@@ -86,12 +87,12 @@ export function watchArrivals({ node, server, parts, instances, host, meshPort }
         if (node.status().phase === 'forming') for (const line of ask()) say(line);
       });
     },
-    /** Before the machines are ended. Who gave up at once has seen nothing yet. */
+    /** Call before the teardown. Gives no diagnosis if the user interrupted early. */
     end(phase: Phase, interrupts: number): void {
       cancel();
       if (phase === 'forming' && (isLate || interrupts === 0)) last = ask();
     },
-    /** For after everything else. */
+    /** The final diagnosis, to be printed last. */
     lines: () => last,
   };
 }

@@ -1,6 +1,6 @@
-// --console of the verbs that run nodes: the same page, served by this node's process for as long as the node lasts. It asks the node as any client does, so every node shows the same, and
-// closing a page or leaving it open changes nothing. Where it listens follows the rules of `quilt-swarm console`: any
-// port of loopback unless a place is given, elsewhere with TLS.
+// The --console flag of commands that run nodes: serves the web console from the node's process for as long as the node
+// runs. It queries the node like any other client, so every node shows the same data and viewers do not affect the run.
+// The listen rules are those of `quilt-swarm console`: a free loopback port by default, and TLS elsewhere.
 
 import { Option } from 'commander';
 import type { Problem } from '../../base/errors.ts';
@@ -11,7 +11,7 @@ import { localTarget } from './control-client.ts';
 import { listenArgument } from './finish.ts';
 
 export interface ConsoleFlags {
-  /** True = any port of loopback. */
+  /** True selects a free loopback port. */
   readonly console?: ListenAddress | true;
   readonly consoleHost?: readonly string[];
   readonly consoleShare?: boolean;
@@ -40,9 +40,7 @@ export const consoleOptions = (): Option[] => [
   new Option('--console-insecure', 'allow a non-loopback address without TLS'),
 ];
 
-/**
- * The place may be left out, and then a scenario or a ticket may come next: commander would take that for the place.
- */
+/** The address is optional, so Commander would take a following scenario or ticket for it. This inserts the default. */
 export const consoleWords = (argv: readonly string[]): string[] =>
   argv.flatMap((word, index) => (word === '--console' && !PLACE.test(argv[index + 1] ?? '') ? ['--console=127.0.0.1:0'] : [word]));
 
@@ -53,13 +51,13 @@ const listenFlags = (flags: ConsoleFlags) => ({
   insecure: flags.consoleInsecure,
 });
 
-/** What is wrong with these flags, before anything runs. */
+/** Validates the console flags before anything starts. */
 export function consoleProblems(flags: ConsoleFlags): readonly Problem[] {
   if (flags.console === undefined) {
     const [lonely] = Object.keys(flags).filter((name) => /^console./.test(name));
     if (lonely === undefined) return [];
     const flag = `--${lonely.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-    return [{ code: 'QUILT_CONSOLE_FLAG', message: `${flag} says how, and nothing says that there is a console`, hint: 'add --console' }];
+    return [{ code: 'QUILT_CONSOLE_FLAG', message: `${flag} requires --console`, hint: 'add --console' }];
   }
   const tls = tlsOf(listenFlags(flags), '--console-');
   return tls.ok ? [] : tls.problems;
@@ -68,20 +66,17 @@ export function consoleProblems(flags: ConsoleFlags): readonly Problem[] {
 export interface NodeConsoleInit {
   /** Run folder or data folder. */
   readonly folder: string;
-  /** Whether the operator's key is in it. */
+  /** Whether the folder has the operator's key. */
   readonly canSteer: boolean;
   readonly say: (text: string) => void;
 }
 
-/**
- * Answers how to close it, once the node is gone. A port that is taken is no reason not to run: it is said, and nothing
- * else.
- */
+/** Returns a function that closes the console after the node exits. A port that is in use only causes a warning. */
 export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, say }: NodeConsoleInit): Promise<() => Promise<void>> {
   const wanted = listenFlags(flags);
   const tls = tlsOf(wanted, '--console-');
   if (flags.console === undefined || !tls.ok) return async () => {};
-  // Loaded only here: nodes that show no page pay nothing for it.
+  // Loaded lazily, so that nodes without a console do not pay for it.
   const { startConsole } = await import('./console-server.ts');
   const target = localTarget(folder);
   const opened = await startConsole({
@@ -96,12 +91,12 @@ export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, s
     sessionsPath: null,
   });
   if (!opened.ok) {
-    for (const { message } of opened.problems) say(`${message}  (the run goes on without it; choose another with --console PORT)`);
+    for (const { message } of opened.problems) say(`${message}  (the run continues without it; choose another port with --console PORT)`);
     return async () => {};
   }
   sayLinks(opened.value, flags, say);
   return async () => {
-    // Whoever watches learns what the run came to, now that it is written.
+    // Send the final result to the viewers.
     await opened.value.finish();
     await opened.value.close();
   };
@@ -109,7 +104,7 @@ export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, s
 
 function sayLinks(page: RunningConsole, flags: ConsoleFlags, say: (text: string) => void): void {
   say(`console: ${page.link()}`);
-  if (flags.consoleShare === true) say(`console, reading only: ${page.shareLink()}`);
-  if (flags.consoleToken === true) say(`console, token that only reads: ${page.token('reader')}`);
+  if (flags.consoleShare === true) say(`console, read-only: ${page.shareLink()}`);
+  if (flags.consoleToken === true) say(`console, read-only token: ${page.token('reader')}`);
   if (flags.consoleOperatorToken === true) say(`console, operator token: ${page.token('operator')}`);
 }

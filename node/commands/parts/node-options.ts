@@ -1,5 +1,5 @@
-// Flags that some of the verbs share which run nodes, their QUILT_* twins, and the arithmetic of cores and workers. What
-// all of them share that start a run is run-flags.ts.
+// Flags shared by several commands that run nodes, their QUILT_* environment variables, and the default numbers of
+// nodes and workers. The flags of all commands that start a run are in run-flags.ts.
 
 import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
@@ -19,14 +19,14 @@ export function durationArgument(text: string): number {
   return ms;
 }
 
-/** On this machine. More of them share its cores, and each takes about a second of them to start. */
+/** Default limit on local nodes. They share this machine's cores, and each takes about a CPU second to start. */
 const NODES_BY_THEMSELVES_MAX = 4;
 export const nodesOption = (): Option =>
   new Option('-n, --nodes <count>', `number of load generator nodes (default: one per CPU core needed, up to ${NODES_BY_THEMSELVES_MAX})`)
     .argParser(wholeNumber(1, NODES_MAX))
     .env('QUILT_NODES');
 
-/** How many nodes of this machine a plan gets when nobody says it. */
+/** Returns the default number of local nodes for a plan. */
 export function nodesFor({ shards }: Plan, timetable?: Timetable | null): number {
   // A fault that removes a node or the coordinator needs another node to take over.
   const nodesMin = timetable?.faults.some(({ type, actor }) => type === 'lose-node' || actor === 'coordinator') ? 2 : 1;
@@ -44,14 +44,14 @@ export const labelOption = (): Option =>
 export const variableOption = (): Option =>
   new Option('-e, --variable <name=value>', 'set a scenario variable; repeatable').argParser(nameValue);
 
-/** Also as a scenario may say it: 1k. */
+/** Also accepts scenario notation, such as 1k. */
 const peopleArgument = (text: string): number => wholeNumber(1, 10_000_000)(String(numberIn(text) ?? text));
 
 export const usersOption = (): Option =>
   new Option('--users <count>', 'number of concurrent virtual users across all groups (default: from the scenario)').argParser(
     peopleArgument,
   );
-/** What one says of a webcast: another word for --users. */
+/** An alias of --users, for streaming tests. */
 export const viewersOption = (): Option =>
   Object.assign(new Option('--viewers <count>', 'alias for --users').argParser(peopleArgument), { attributeName: () => 'users' });
 export const rateOption = (): Option =>
@@ -74,9 +74,7 @@ export function usdArgument(text: string): number {
   return usd;
 }
 
-/**
- * People start machines by hand: much longer than a local swarm needs, and still an end for machines that are paid for.
- */
+/** Long enough to start machines by hand, while still limiting the cost of idle instances. */
 export const JOIN_WITHIN_MS_DEFAULT = 10 * 60_000;
 export const joinWithinOption = (): Option =>
   new Option('--join-within <duration>', 'time to wait for the expected nodes; after it, all nodes exit with code 113')
@@ -84,7 +82,7 @@ export const joinWithinOption = (): Option =>
     .default(JOIN_WITHIN_MS_DEFAULT, '10m')
     .env('QUILT_JOIN_WITHIN');
 
-/** Cores of this machine that this process may use. */
+/** Returns the number of cores that this process may use. */
 export const machineCores = (): number => availableParallelism();
 
 export const workersFor = (cores: number): number => Math.max(1, Math.min(WORKERS_MAX, Math.floor(cores)));

@@ -1,5 +1,6 @@
-// Opens the store in a node's data folder. Entries that come back from the disk are checked against their authors'
-// signatures. Stored windows are not checked again, so what another swarm left in the folder is moved aside, or it would be counted.
+// Opens the store in a node's data folder. Restored entries are verified against their authors' signatures. Stored
+// windows are not verified again, so data that another swarm left in the folder is moved aside to keep it from being
+// counted.
 
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +22,7 @@ export function tryInFolder(folder: string, prepare: () => void): Problem | null
     return {
       code: 'QUILT_DATA_FOLDER',
       message: `cannot write to the data folder ${folder}: ${(error as Error).message}`,
-      hint: 'give another one with --data, or make room',
+      hint: 'use another folder with --data, or free some space',
     };
   }
 }
@@ -39,7 +40,7 @@ export async function openNodeStore(dataFolder: string, swarmId: string, codec: 
   const store = await open();
   if (!store.ok) return store;
   const idPath = join(dataFolder, 'swarm-id');
-  // Earlier releases wrote no id, but every node that has run has counted its incarnation.
+  // Earlier releases wrote no ID, but every node that has run has an incarnation file.
   const isOwn = existsSync(idPath) ? readFileSync(idPath, 'utf8') === swarmId : !existsSync(join(dataFolder, 'incarnation'));
   if (!isOwn) await store.value.close();
   const problem = tryInFolder(dataFolder, () => {

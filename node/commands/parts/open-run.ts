@@ -1,5 +1,5 @@
-// A run as people name it to the verbs that analyse: a run folder, an artifact store that holds one run, or STORE#RUN.
-// Either way it is made again from its windows.
+// Opens a run for the analysis commands, from a run folder, an artifact store with one run, or STORE#RUN. In every case
+// the report is rebuilt from the windows.
 
 import type { Result } from '../../base/errors.ts';
 import type { ArtifactFlags } from './artifact-store.ts';
@@ -8,7 +8,7 @@ import { type RebuiltReport, rebuildReport } from './rebuild-report.ts';
 import { isStoreAddress, reportFromStore } from './stored-report.ts';
 
 export interface OpenFlags extends Pick<ArtifactFlags, 'artifactsEndpoint' | 'artifactsRegion'> {
-  /** Which run of a store; then a # is part of the address. */
+  /** Selects the run in a store. A # is then treated as part of the address. */
   readonly of?: string;
 }
 

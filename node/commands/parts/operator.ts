@@ -1,6 +1,6 @@
-// The operator's part: keys and tickets, manifests, signed orders. Whoever holds the operator key of a swarm can start,
-// stop and scale its run; the key stays in a file that only its owner can read and never travels. Orders go through any
-// node: the log carries them.
+// The operator's credentials: creates keys, tickets, manifests and signed commands. The operator key authorizes
+// starting, stopping and scaling a swarm's run. It stays in a file that only its owner can read and is never
+// transmitted. Commands can be submitted through any node, because the log replicates them.
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ import { signOrder } from '../../wire/order-codec.ts';
 const SWARM_KEY_BYTES = 32;
 const ID_BYTES = 6;
 
-/** What makes a swarm, before any node of it runs. */
+/** The identity and keys of a swarm, created before any of its nodes starts. */
 export interface SwarmSecrets {
   readonly swarmId: string;
   readonly swarmKey: Uint8Array;
@@ -62,7 +62,7 @@ export function makeTicket(swarm: SwarmSecrets, { validMs, ...rest }: TicketInit
 export const makeRunId = (): string => `r${randomBytes(ID_BYTES).toString('hex')}`;
 
 export interface ManifestInit {
-  /** A launch has it before there is a manifest: its machines are marked with it. */
+  /** A launch creates the ID before the manifest, in order to tag its instances. */
   readonly runId?: string;
   readonly scenario: ValidScenario;
   readonly plan: Plan;
@@ -94,5 +94,5 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: Man
 export const sign = (swarmId: string, operator: Identity, order: Order): SignedOrder =>
   signOrder(swarmId, order, (bytes) => operator.sign(bytes));
 
-/** As control requests carry it. */
+/** Encodes a signed command for a control request. */
 export const orderText = (order: SignedOrder): string => Buffer.from(encode(order)).toString('base64');

@@ -1,6 +1,7 @@
-// `--out NAME=ARG` and `--metrics-listen HOST:PORT`: which outputs there are, what the flags mean on this node, and the
-// words that other nodes of the run get. Addresses go to every node, for each sends its own figures; files are written
-// only where the run folder is; secrets (headers) go nowhere: each node has its own environment.
+// Implements `--out NAME=ARG` and `--metrics-listen HOST:PORT`: the registry of outputs, opening them on this node, and
+// the arguments for other nodes. Network outputs are passed to every node, because each sends its own metrics. Files
+// are written only where the run folder is. Headers may be secret and are never passed on; each node reads its own
+// environment.
 
 import { randomBytes } from 'node:crypto';
 import { Option } from 'commander';
@@ -19,7 +20,7 @@ import type { OutputsChoice } from '../../runtime/node-outputs.ts';
 import { listenArgument } from './finish.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
 
-/** A new output is a row here and a file there. */
+/** To add an output, add a row here and a module in node/outputs. */
 const OUTPUTS: Readonly<Record<string, OutputType>> = {
   otlp,
   'prometheus-rw': prometheusRemoteWrite,
@@ -61,17 +62,17 @@ function parseOut(text: string): Result<NamedOutput> {
   const name = at < 0 ? text : text.slice(0, at);
   const type = Object.hasOwn(OUTPUTS, name) ? OUTPUTS[name] : undefined;
   if (type === undefined) {
-    return fail({ code: 'QUILT_OUT', message: `--out ${name}: there is no such output`, hint: suggestion(name, Object.keys(OUTPUTS)) });
+    return fail({ code: 'QUILT_OUT', message: `--out ${name}: unknown output`, hint: suggestion(name, Object.keys(OUTPUTS)) });
   }
-  if (at < 0) return fail({ code: 'QUILT_OUT', message: `--out ${name} says not where to`, hint: `--out ${name}=..., ${type.about}` });
+  if (at < 0) return fail({ code: 'QUILT_OUT', message: `--out ${name} needs a destination`, hint: `--out ${name}=..., ${type.about}` });
   return ok({ name, argument: text.slice(at + 1), type });
 }
 
 const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
 
 /**
- * `keepsRun`: the run folder is here. Undefined when nothing was asked for. All problems at once; files are opened, and
- * the port, if there is none.
+ * Opens the requested outputs, or returns undefined if there are none. `keepsRun` means that this node has the run
+ * folder. All problems are reported together, and the metrics port is opened only if there are none.
  */
 export async function openOutputs(
   flags: OutputFlags,
@@ -106,10 +107,10 @@ export async function openOutputs(
 
 const notHere = (name: string): Problem => ({
   code: 'QUILT_OUT',
-  message: `--out ${name} is for run, seed and launch: files are written where the run folder is`,
+  message: `--out ${name} only works with run, seed and launch, because files are written where the run folder is`,
 });
 
-/** What is to be done with the result. */
+/** Returns the outputs that receive the summary. */
 export const summaryOutputs = ({ out }: OutputFlags): readonly SummaryOutput[] =>
   out.flatMap((text) => {
     const parsed = parseOut(text);
@@ -118,15 +119,15 @@ export const summaryOutputs = ({ out }: OutputFlags): readonly SummaryOutput[] =
     return opened.ok ? [opened.value] : [];
   });
 
-/** Workers, and the programs that they start for a scenario, have no business with the receivers' keys. */
+/** Keeps the receivers' credentials from workers and from the programs that a scenario starts. */
 export function forgetHeaders(): void {
   for (const name of HEADER_VARIABLES) forgetVariable(name);
 }
 
-/** Header variables that are set here and are therefore missing on machines elsewhere. */
+/** Returns the header variables that are set here, which remote machines will lack. */
 export const headersSet = (): readonly string[] => HEADER_VARIABLES.filter((name) => environmentVariable(name) !== undefined);
 
-/** Whether anything of this goes to other nodes. */
+/** Whether any output is passed to other nodes. */
 export const sendsFromNodes = ({ out }: OutputFlags): boolean => nodeOuts(out).length > 0;
 
 const nodeOuts = (out: readonly string[]): string[] =>
@@ -137,13 +138,13 @@ const nodeOuts = (out: readonly string[]): string[] =>
 
 const listenWords = ({ host, port }: ListenAddress): string[] => ['--metrics-listen', `${host.includes(':') ? `[${host}]` : host}:${port}`];
 
-/** For the command lines of nodes on machines of their own. */
+/** Returns the output arguments for nodes on separate machines. */
 export const outputWords = ({ out, metricsListen }: OutputFlags): string[] => [
   ...nodeOuts(out).flatMap((text) => ['--out', text]),
   ...(metricsListen === undefined ? [] : listenWords(metricsListen)),
 ];
 
-/** For node `index` (from 1) of several on this machine, whose first has the port itself. */
+/** Returns the output arguments for local node `index` (from 1), which listens on the given port plus `index`. */
 export function localOutputWords({ out, metricsListen }: OutputFlags, index: number): string[] {
   const words = outputWords({ out });
   if (metricsListen === undefined) return words;
@@ -151,9 +152,9 @@ export function localOutputWords({ out, metricsListen }: OutputFlags, index: num
   return [...words, ...listenWords({ host, port: port === 0 ? 0 : port + index })];
 }
 
-/** Nodes that share a machine need a port each. */
+/** Nodes that share a machine each need a port. */
 export function sharedPortProblem({ metricsListen }: OutputFlags, nodes: number): Problem | null {
   if (metricsListen === undefined || metricsListen.port === 0 || metricsListen.port + nodes <= PORT_MAX) return null;
-  const message = `--metrics-listen: ${nodes} nodes need the ports from ${metricsListen.port} on, and there are none above ${PORT_MAX}`;
-  return { code: 'QUILT_METRICS_LISTEN', message, hint: 'name a lower one, or 0 for any that are free' };
+  const message = `--metrics-listen: ${nodes} nodes need consecutive ports from ${metricsListen.port}, which would exceed ${PORT_MAX}`;
+  return { code: 'QUILT_METRICS_LISTEN', message, hint: 'use a lower port, or 0 for any free ports' };
 }

@@ -1,9 +1,10 @@
-// `run` starts its nodes before its seed is up, so that they load their code at the same time. It writes the ticket to
-// their standard input as one line once the seed has made it. Unlike an argument, that line is visible to nobody else.
+// `run` starts its nodes before its seed is up, so that they load their code in parallel. Once the seed has created the
+// ticket, `run` writes it to their standard input as one line. Unlike an argument, that line is not visible to other
+// users.
 
 import { environmentVariable } from '../../adapters/environment.ts';
 
-/** The first line of standard input, or undefined if the input ends first. The input is left open and paused. */
+/** Resolves to the first line of standard input, or to undefined if the input ends first. The input is left open and paused. */
 function firstInputLine(): Promise<string | undefined> {
   const { stdin } = process;
   return new Promise((resolve) => {

@@ -1,6 +1,5 @@
-// A plan laid over nodes: who would get which shards by the same assign() that a swarm uses, whether cores suffice, and
-// on rented machines what they would cost. `quilt-swarm plan` prints it and the console draws it, so that both say the
-// same. Nothing is asked of a vendor.
+// Places a plan on nodes with the same assign() that a swarm uses: the shards of each node, whether the cores suffice,
+// and the cost on cloud instances. `quilt-swarm plan` and the console both show this result. No provider is contacted.
 
 import { availableParallelism } from 'node:os';
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
@@ -21,9 +20,9 @@ export interface PlacedPlan {
   readonly plan: Plan;
   readonly nodes: readonly NodeShare[];
   readonly owners: Assignment['owners'];
-  /** Reasons why shards cannot be placed, each with how many. */
+  /** The reasons why shards cannot be placed, each with its shard count. */
   readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
-  /** Empty where nothing is rented. */
+  /** Empty unless cloud instances are used. */
   readonly machines: readonly LaunchRequest[];
   readonly layout: Layout | null;
   readonly cost: LaunchCost | null;
@@ -33,12 +32,12 @@ const typesOf = ({ groups }: ValidScenario): string[] => [...new Set(['http', ..
 
 export interface EqualNodes {
   readonly nodes: number;
-  /** Of each; undefined = they share this machine's. */
+  /** Cores per node. If undefined, the nodes share this machine's cores. */
   readonly cores?: number | undefined;
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-/** On N nodes that can run every type of the scenario. */
+/** Places the plan on identical nodes that can run every type of the scenario. */
 export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, labels = {} }: EqualNodes): PlacedPlan {
   const { scenario, plan } = cutForNodes(planned, nodes);
   const cores = coresEach ?? availableParallelism() / nodes;
@@ -52,7 +51,7 @@ export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, l
   return { ...placed(plan, members), machines: [], layout: null, cost: null };
 }
 
-/** As `placeOnNodes`, for a swarm that may start with fewer nodes. Problem: QUILT_MIN_NODES. */
+/** Like `placeOnNodes`, for a swarm that may start with fewer nodes. Fails with QUILT_MIN_NODES. */
 export function placeOnMostNodes(planned: LaunchedPlan, equal: EqualNodes, atLeast: MinNodes | undefined): Result<PlacedPlan> {
   const minNodes = resolveMinNodes(atLeast, equal.nodes);
   if (!minNodes.ok) return minNodes;
@@ -63,8 +62,8 @@ export function placeOnMostNodes(planned: LaunchedPlan, equal: EqualNodes, atLea
 }
 
 /**
- * What the nodes of this machine would find out only when they are a swarm: that they are too small. Null: they suffice,
- * or something else is in the way, which the swarm tells.
+ * Detects before the swarm forms that this machine has too few cores. Returns null if they suffice or if placement
+ * fails for another reason, which the swarm then reports.
  */
 export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Problem | null {
   const { plan, nodes, unplaceable } = placeOnNodes(planned, equal);
@@ -75,12 +74,13 @@ export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Probl
   return {
     code: 'QUILT_TOO_SMALL',
     message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(there)} available`,
-    hint: 'fewer endpoints, longer think times, or more machines: quilt-swarm seed and join, or launch; quilt-swarm plan shows what needs how much',
+    hint: 'use fewer endpoints, longer think times, or more machines (quilt-swarm seed and join, or launch); quilt-swarm plan shows what each group needs',
   };
 }
 
 /**
- * On machines of a launch; `coresElse` where a type's cores are not known. Problems: QUILT_MIX_*, and those of `layOut`.
+ * Places the plan on the instances of a launch. `defaultCores` applies to types of unknown size. Fails with QUILT_MIX_*
+ * or the problems of `planLayout`.
  */
 export async function placeOnMachines(
   planned: LaunchedPlan,

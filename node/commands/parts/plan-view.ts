@@ -1,6 +1,5 @@
-// What `quilt-swarm plan` prints, as text from plain data: the groups with their sizes and times, the curve of active
-// endpoints in block characters, what each node would get, and what will be judged. No I/O; the golden test holds it to
-// the letter.
+// Renders the output of `quilt-swarm plan`: the groups with their sizes and times, a chart of active endpoints, each
+// node's allocation, and the thresholds. It does no I/O, and a golden test checks the exact text.
 
 import { clean } from '../../base/clean-text.ts';
 import { formatDuration } from '../../base/duration.ts';
@@ -20,7 +19,7 @@ export interface PlanView {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly nodes: readonly NodeShare[];
-  /** Reasons why shards cannot be placed, each with how many. */
+  /** The reasons why shards cannot be placed, each with its shard count. */
   readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
   readonly targets: readonly string[];
   readonly columns: number;
@@ -31,7 +30,7 @@ const CHART_ROWS = 8;
 const NODE_ROWS_MAX = 30;
 const NODE_ROWS_EACH_END = 5;
 
-/** Names, targets and thresholds are the user's text, and may come from elsewhere. */
+/** Strips control characters, because names, targets and thresholds are untrusted text. */
 export const renderPlan = (view: PlanView): string[] => linesOf(view).map(clean);
 
 function linesOf(view: PlanView): string[] {
@@ -90,7 +89,7 @@ function groupTable({ scenario, plan }: PlanView): string[] {
 function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
   const neededMillicores = plan.shards.reduce((sum, shard) => sum + shard.costMillicores, 0);
   const capacityMillicores = nodes.reduce((sum, node) => sum + node.capacityMillicores, 0);
-  // A table that is cut short shows the busiest and the least busy nodes.
+  // A truncated table shows the busiest and the least busy nodes.
   const byLoad = nodes.toSorted((a, b) => b.millicores / b.capacityMillicores - a.millicores / a.capacityMillicores);
   const shown = nodes.length <= NODE_ROWS_MAX ? nodes : [...byLoad.slice(0, NODE_ROWS_EACH_END), ...byLoad.slice(-NODE_ROWS_EACH_END)];
   const rows = shown.map((node) => [
@@ -119,7 +118,7 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
 
 const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
 
-/** First column left, words left, numbers right. */
+/** Formats a table with text aligned left and numbers aligned right. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
   const isWord = header.map((_, column) => rows.every((row) => !/^[\d.-]/.test(row[column] ?? '')));
@@ -131,10 +130,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
   return [line(header), ...rows.map(line)];
 }
 
-/**
- * Active endpoints over time: each column is the most that is planned within its stretch of time, so that a spike is
- * never lost.
- */
+/** Charts active endpoints over time. Each column shows the maximum of its interval, so that spikes stay visible. */
 function chart({ scenario, plan, columns }: PlanView): string[] {
   const labelWidth = String(plan.activeMax).length;
   const width = Math.max(20, Math.min(columns, 100) - labelWidth - 3);
@@ -147,7 +143,7 @@ function chart({ scenario, plan, columns }: PlanView): string[] {
     const label = row === CHART_ROWS - 1 ? String(top) : '';
     const cells = levels.map((level) => {
       const eighths = Math.round((level / top) * CHART_ROWS * 8) - row * 8;
-      // Something above nothing is never drawn as nothing.
+      // Never draw a nonzero value as empty.
       const shown = row === 0 && level > 0 ? Math.max(1, eighths) : eighths;
       return BLOCKS[Math.min(8, Math.max(0, shown))];
     });

@@ -1,8 +1,8 @@
-// How a fault stands, in one word, and what each of its hosts did, in a line: for `break`, `heal` and the console.
+// Formats the state of a fault injection and the result on each of its hosts, for `break`, `heal` and the console.
 
 import type { Play, PlayHost } from '../../goblin/types.ts';
 
-/** What needs a person most comes first. */
+/** States that most need the operator's attention come first. */
 const BY_URGENCY: readonly PlayHost['state'][] = ['stuck', 'applied', 'cued', 'unconfirmed', 'healed', 'refused'];
 
 export const byUrgency = (hosts: readonly PlayHost[]): PlayHost[] =>
@@ -16,12 +16,12 @@ export function stateOfPlay({ skipped, hosts, forMs }: Play): PlayHost['state'] 
 
 export type HostDeed = Pick<PlayHost, 'state' | 'touched' | 'why' | 'commands'>;
 
-/** `isMoment`: there was nothing to put back. */
+/** `isInstant` means that the fault has nothing to revert. */
 export function deedText({ state, touched, why }: HostDeed, isMoment: boolean): string {
   const what = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
   switch (state) {
     case 'cued':
-      return 'has not answered yet';
+      return 'has not responded yet';
     case 'applied':
       return `${isMoment ? 'done' : 'applied'}${what}`;
     case 'healed':
@@ -31,7 +31,7 @@ export function deedText({ state, touched, why }: HostDeed, isMoment: boolean): 
     case 'stuck':
       return `NOT HEALED: ${why}`;
     case 'unconfirmed':
-      return 'lost before it said that it had healed; to be sure, run there: quilt-swarm heal --here';
+      return 'lost before it confirmed the heal; to be sure, run on that host: quilt-swarm heal --here';
   }
 }
 

@@ -1,5 +1,5 @@
-// Everything that can be wrong with a run, found before anything starts: the scenario and what it refers to, its
-// expansion, the bundle, the hosts that it names. All problems are shown at once (exit 104).
+// Validates and prepares a run before anything starts: the scenario and its files, its plan, the bundle, and the target
+// host names. All problems are reported together (exit 104).
 
 import { isAddress } from '../../../scenarios/quick.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
@@ -17,13 +17,16 @@ export interface PreparedRun {
   readonly scenario: ValidScenario;
   readonly text: string;
   readonly plan: Plan;
-  /** Encoded, for a node that keeps it on disk. Once: it may be as large as all data of the scenario. */
+  /**
+   * Returns the encoded bundle, for a node that stores it on disk. Can be called only once, to release the memory,
+   * because it may contain all of the scenario's data.
+   */
   readonly takeBundle: () => Uint8Array;
 }
 
 type Texts = Readonly<Record<string, string>>;
 
-/** What of the flags changes the scenario. */
+/** The flags that modify the scenario. */
 export interface ScenarioFlags {
   readonly variable: Texts;
   readonly tag: Texts;
@@ -43,7 +46,7 @@ interface ReadFile extends Pick<PreparedRun, 'scenario' | 'text'> {
   readonly variables: Texts;
 }
 
-/** Of a scenario that is read already. */
+/** Prepares a scenario that has already been read. */
 export async function prepareRead(file: string, read: ReadFile, tags: Texts, extras: Extras | null): Promise<Result<PreparedRun>> {
   const { scenario, text, name, variables } = read;
   const problems: Problem[] = [];
@@ -52,7 +55,7 @@ export async function prepareRead(file: string, read: ReadFile, tags: Texts, ext
       code: 'QUILT_TARGET_UNRESOLVED',
       file,
       message: `target ${host} does not resolve: ${reason}`,
-      hint: 'correct it, or give another with -e',
+      hint: 'correct it, or set another target with -e',
     });
   }
   const bundle = packBundle({
@@ -67,7 +70,7 @@ export async function prepareRead(file: string, read: ReadFile, tags: Texts, ext
   if (problems.length > 0 || !bundle.ok) return fail(...problems);
   let bytes: Uint8Array | null = encodeBundle(bundle.value);
   const takeBundle = (): Uint8Array => {
-    assert(bytes !== null, 'a bundle is taken once');
+    assert(bytes !== null, 'a bundle can be taken only once');
     const taken = bytes;
     bytes = null;
     return taken;

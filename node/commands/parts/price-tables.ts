@@ -1,8 +1,9 @@
-// The prices that commands reckon with: the tables of this build, and over them what `quilt-swarm prices --refresh`
-// read from a vendor, kept for the user with its day, whatever the working folder. Release 0.1 kept it in
-// .quilt/prices.json there: what is in that is read too, where nothing newer is known. Spot prices older than a week are not believed: the
-// estimate then counts spot machines as on demand, which they do not exceed. Other prices hold for years, and stay
-// until this build has newer ones.
+// The prices that commands use: the bundled tables, overlaid with the per-user cache that `quilt-swarm prices
+// --refresh` writes. The cache of release 0.1, .quilt/prices.json in the working folder, is also read where nothing
+// newer exists.
+//
+// Spot prices expire after a week, after which estimates use the on-demand price as an upper bound. Other prices are
+// stable for years and are kept until a build has newer ones.
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -12,7 +13,7 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import { stateFolder } from './state-folder.ts';
 
 const FOLDER_FILE = '.quilt/prices.json';
-/** Of the user; who has no home has the folder's. */
+/** Returns the user's cache file, or the working folder's if the user has no home folder. */
 function pricesFile(): string {
   const state = stateFolder();
   return state === null ? FOLDER_FILE : join(state, 'prices.json');
@@ -30,7 +31,7 @@ const rowShape = z.strictObject({
 const listShape = z.strictObject({ cloud: z.string(), region: z.string(), prices: publicPricesSchema });
 const fileShape = z.strictObject({ spot: z.array(rowShape).max(20_000), lists: z.array(listShape).max(LISTS_MAX).default([]) });
 export type SpotRow = z.infer<typeof rowShape>;
-/** What a vendor's public list said of a region. */
+/** A cached public price list of one region. */
 export type KeptList = z.infer<typeof listShape>;
 
 interface Kept {
@@ -38,7 +39,7 @@ interface Kept {
   readonly lists: readonly KeptList[];
 }
 
-/** A file that cannot be read is as good as none: it is only a copy of what the vendor says. */
+/** An unreadable file is treated as empty, because it is only a cache. */
 function readKept(path: string): Kept {
   try {
     const { spot, lists } = fileShape.parse(JSON.parse(readFileSync(path, 'utf8')));
@@ -48,7 +49,7 @@ function readKept(path: string): Kept {
   }
 }
 
-/** Later ones win. */
+/** Newer entries win. */
 function mergeKept(...all: readonly Kept[]): Kept {
   const placeOf = ({ cloud, region }: KeptList | SpotRow): string => `${cloud} ${region}`;
   const spot = all.flatMap((each) => each.spot).sort((one, other) => one.readWallMs - other.readWallMs);
@@ -67,10 +68,10 @@ function keep(path: string, kept: Kept): void {
   renameSync(`${path}.part`, path);
 }
 
-/** Those that are believed. */
+/** Returns the cached spot prices that have not expired. */
 export const readSpotRows = (...paths: readonly string[]): readonly SpotRow[] => readAllKept(paths.length === 0 ? undefined : paths).spot;
 
-/** Takes the place of what was known of the same machines. */
+/** Replaces the cached spot prices of the same instance types. */
 export function keepSpotRows(rows: readonly SpotRow[], path = pricesFile()): void {
   const key = ({ cloud, region, machineType }: SpotRow): string => `${cloud} ${region} ${machineType}`;
   const kept = readKept(path);
@@ -78,7 +79,7 @@ export function keepSpotRows(rows: readonly SpotRow[], path = pricesFile()): voi
   keep(path, { ...kept, spot: [...merged.values()] });
 }
 
-/** Takes the place of what was known of the same region. */
+/** Replaces the cached list of the same region. */
 export function keepList(list: KeptList, path = pricesFile()): void {
   const kept = readKept(path);
   const others = kept.lists.filter(({ cloud, region }) => cloud !== list.cloud || region !== list.region);

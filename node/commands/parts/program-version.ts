@@ -1,6 +1,5 @@
-// Which program this is, for peers to compare: the release, and behind the plus sign (SemVer build metadata) the hash
-// of the built files that run on a node. Nodes of a run must be the same program, because each computes the same plan
-// and the same placing by itself; a swarm admits nobody else.
+// The program version that peers compare: the release, plus the hash of the built files as SemVer build metadata. A
+// swarm admits only nodes with the same version, because each node computes the plan and the placement independently.
 
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -10,13 +9,10 @@ import { entryPaths } from './entries.ts';
 
 const BUILT_FILES = ['quilt-swarm.mjs', 'worker.mjs'];
 const HASH_LENGTH = 12;
-/** How the version of a program ends that was not built. */
+/** Version suffix of a program that runs from its sources. */
 export const SOURCES = '+sources';
 
-/**
- * Of a folder that `npm run build` wrote; left out: of this process. Sources have no hash: who runs them knows what
- * they are.
- */
+/** Returns the version of a folder that `npm run build` wrote, or by default of this process. Sources have no hash. */
 export function programVersion(distFolder = dirname(entryPaths().node)): string {
   const files = BUILT_FILES.map((name) => join(distFolder, name));
   if (!files.every((path) => existsSync(path))) return `${manifest.version}${SOURCES}`;

@@ -1,6 +1,5 @@
-// A scenario from its text and its folder: the pure parser (scenarios/parse.ts) with what it asks of a machine, the
-// registry's endpoint types and the files beside the scenario. Used by the commands before a run and by every node in
-// one, so that both see the same errors.
+// Reads a scenario from its text and folder: connects the pure parser (scenarios/parse.ts) to the file system and the
+// registry of endpoint types. The commands and every node use it, so they report the same errors.
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
@@ -35,17 +34,17 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** Of files that came with the program; others have room in the bundle that every node fetches, or there is no run. */
+/** Limit for files from --with. All other files must fit into the bundle that every node fetches. */
 const EXTRA_BYTES_MAX = 256 * 1024 * 1024;
-const TOO_LARGE = 'every node fetches it: split it, or name its folder with --with NAME=FOLDER, and write ./extras/NAME/...';
+const TOO_LARGE = 'every node downloads it: split it, or pass its folder with --with NAME=FOLDER and refer to it as ./extras/NAME/...';
 
-/** In UTF-16 a scenario has twice the bytes. */
+/** A UTF-16 file has twice as many bytes. */
 const SCENARIO_FILE_BYTES_MAX = 2 * SCENARIO_BYTES_MAX;
 
-/** Of a scenario that was made from an address. */
+/** File name of a scenario that is generated from an address. */
 const QUICK_NAME = 'scenario.yaml';
 
-/** What the parser may ask of a scenario's folder and of this machine. */
+/** Gives the parser access to the scenario's folder and to this machine's programs. */
 export function scenarioFiles(folder: string, extrasFolder: string | null = null): ScenarioFiles {
   const at = (path: string): string => {
     if (isAbsolute(path)) return path;
@@ -63,7 +62,7 @@ export function scenarioFiles(folder: string, extrasFolder: string | null = null
 }
 
 export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder }) => {
-  // Most scenarios have none, and their nodes do not pay for loading the types.
+  // Most scenarios have no faults, so their nodes skip loading the fault types.
   const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
   const files = scenarioFiles(folder, extrasFolder);
   let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
@@ -83,15 +82,18 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
   return ok({ scenario: parsed.value, types });
 };
 
-/** Why a file is no scenario, when it is another tool's. Nodes, which read scenarios too, have no use for importers. */
+/**
+ * Explains that a file is not a scenario if it belongs to another tool. The importers are loaded lazily, because nodes
+ * do not need them.
+ */
 async function otherFile(name: string, text: string): Promise<Problem | null> {
   const { noScenario } = await import('../../../scenarios/import-scenario.ts');
   return noScenario({ name, text });
 }
 
 /**
- * Reads and parses a file that the user named, or makes a scenario for the address that stands in its place, and asks
- * for its targets' addresses: a name that does not resolve is found before anything starts.
+ * Reads and parses a scenario file, or generates a scenario if the path is an address. Also resolves the targets, so
+ * that an unknown host name is found before anything starts.
  */
 export async function readScenarioFile(
   path: string,

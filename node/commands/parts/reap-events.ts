@@ -1,4 +1,4 @@
-// What `reap` has to say, as values: a line for people each, or with `--json` an object a line.
+// The events that `reap` reports. Each is printed as a line of text, or as a JSON line with `--json`.
 
 import { CLOCK_SLACK_MS, type MarkedRun } from '../../../bootstrap/left-runs.ts';
 import { formatDuration } from '../../base/duration.ts';
@@ -23,7 +23,7 @@ export type ReapEvent =
       readonly run: string;
       readonly places: readonly string[];
       readonly until: string | null;
-      /** On this computer, so that the run's name alone is enough to end it. */
+      /** True if the run is recorded on this computer, so its ID suffices to terminate it. */
       readonly isRecorded: boolean;
       readonly why: 'launcher-works' | 'within-its-time' | 'just-over' | 'no-end';
     }
@@ -62,14 +62,13 @@ export function leftAloneEvent({ runId, places, record, recordedEndMs, markedEnd
 }
 
 const WHY = {
-  'launcher-works': () => 'its launcher is at work on this computer, and ends it',
-  'within-its-time': (until: string) => `its machines may live until ${until}`,
-  'just-over': (until: string) =>
-    `its time was over at ${until}, and ${formatDuration(CLOCK_SLACK_MS)} more are allowed, because clocks differ`,
-  'no-end': () => 'nothing says how long it may live',
+  'launcher-works': () => 'its launcher is still running on this computer and will terminate it',
+  'within-its-time': (until: string) => `its instances may run until ${until}`,
+  'just-over': (until: string) => `it expired at ${until}, but has ${formatDuration(CLOCK_SLACK_MS)} of grace for clock skew`,
+  'no-end': () => 'it has no known expiry',
 } as const;
 
-/** Without what a cloud's refusal knows besides. */
+/** Omits the extra fields of a `CloudError`. */
 export const problemEvent = ({ code, message, hint }: Problem): ReapEvent => ({
   event: 'problem',
   code,
@@ -84,7 +83,7 @@ const counted = (count: number, one: string, more: string): string[] => (count =
 export function sentenceOf(event: ReapEvent): string {
   switch (event.event) {
     case 'looked':
-      return `looked at ${event.place}: ${event.runs === 0 ? 'nothing there is marked as made by quilt-swarm' : `${event.runs} ${event.runs === 1 ? 'run has' : 'runs have'} something there`}`;
+      return `scanned ${event.place}: ${event.runs === 0 ? 'no resources are tagged by quilt-swarm' : `${event.runs} ${event.runs === 1 ? 'run has' : 'runs have'} resources there`}`;
     case 'found': {
       const { machines, addresses, groups, disks, until } = event;
       const things = [
@@ -93,13 +92,13 @@ export function sentenceOf(event: ReapEvent): string {
         ...counted(groups, 'group', 'groups'),
         ...counted(disks, 'disk', 'disks'),
       ];
-      return `run ${event.run} has ${things.join(', ')} in ${event.place}, ${until === null ? 'with no end marked' : `until ${until}`}`;
+      return `run ${event.run} has ${things.join(', ')} in ${event.place}, ${until === null ? 'with no expiry tag' : `until ${until}`}`;
     }
     case 'nothing-recorded':
-      return `nothing is recorded in ${event.folders.join(' or ')}; --on CLOUD:REGION asks a vendor`;
+      return `no launches are recorded in ${event.folders.join(' or ')}; use --on CLOUD:REGION to scan a provider`;
     case 'left-alone': {
       const places = event.isRecorded ? '' : event.places.map((place) => ` --on ${place.replace(' ', ':')}`).join('');
-      return `run ${event.run} is left alone: ${WHY[event.why](event.until ?? '')} (reap ${event.run}${places} ends them now)`;
+      return `run ${event.run} is skipped: ${WHY[event.why](event.until ?? '')} (reap ${event.run}${places} terminates it now)`;
     }
     case 'ended':
       return `run ${event.run}: nothing is left in ${event.places.join(', ')}`;

@@ -1,6 +1,6 @@
-// `reap --watch`: a second net under launches, on a computer that is always on. Every few minutes it ends what is past
-// its time, and nothing that is within it. Vendors fail and come back: a look that failed is told, and the next one
-// comes all the same. What takes long to end, such as a group that somebody else uses, keeps nothing else waiting.
+// `reap --watch`: a safety net for launches, meant for an always-on computer. Every few minutes it terminates expired
+// runs, and never unexpired ones. A failed scan is reported and the next one still runs. A slow teardown, such as a
+// security group that is still in use, does not block the others.
 
 import type { FleetPlace } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
@@ -20,10 +20,10 @@ export interface WatchInit {
   readonly say: (event: ReapEvent) => void;
 }
 
-/** Vendors take only so many calls; the rest is there at the next look. */
+/** Maximum number of concurrent teardowns, because of provider rate limits. The rest wait for the next scan. */
 const ENDINGS_MAX = 20;
 
-/** Until the signal aborts. */
+/** Runs until the signal aborts. */
 export async function watchRuns(init: WatchInit, signal: AbortSignal): Promise<void> {
   const ending = new Set<string>();
   while (!signal.aborted) {
@@ -65,6 +65,6 @@ async function lookOnce({ places, journals, open, wallNowMs, say }: WatchInit, e
 
 const broken = (reason: string): Problem => ({
   code: 'QUILT_REAP_LOOK',
-  message: `this look failed: ${reason}`,
-  hint: 'the next one comes all the same',
+  message: `the scan failed: ${reason}`,
+  hint: 'it is retried at the next interval',
 });

@@ -1,5 +1,5 @@
-// The summary of a run folder, made again from its windows and facts (P6); run-account.ts says what stands in for facts
-// that are gone. Where nothing does, what the windows tell is made into a summary, and said to be partial.
+// Rebuilds the summary of a run folder from its windows and metadata (P6). run-metadata.ts selects a substitute for
+// missing metadata. Without any, the summary is built from the windows alone and marked as partial.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'w
   readonly unreadableWindows: number;
 }
 
-/** Beyond the plan's graceful stop, nobody takes this long to leave. */
+/** Upper limit on the time that an endpoint takes to leave, beyond the plan's graceful stop. */
 const LEAVING_MS_MAX = 60_000;
 
 function placesOf({ nodes, types, thresholds }: SummaryFacts): PlaceRules {
@@ -55,7 +55,7 @@ function entryLines(folder: string): string[] {
   return existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
 }
 
-/** Who was in the run, and when: by its facts, else by its log. */
+/** Returns the run's members and time range, from its metadata or else from its log. */
 function boundsOf(folder: string, facts: SummaryFacts | undefined, manifest: Manifest | null): Pick<FoldTerms, 'members' | 'possible'> {
   const authors = (): string[] => entryLines(folder).flatMap((line) => /"author":"([^"]+)"/.exec(line)?.[1] ?? []);
   const members = new Map(facts?.nodes.map(({ node, windowLast }) => [node, windowLast]) ?? authors().map((node) => [node, 0]));
@@ -66,21 +66,21 @@ function boundsOf(folder: string, facts: SummaryFacts | undefined, manifest: Man
   return { members, possible: { fromMs: t0Ms - CLOCK_SLACK_MS, toMs: endMs + stopMs + LEAVING_MS_MAX } };
 }
 
-/** When its load began, as its last coordinator had decided; null = it had not, or the folder does not tell. */
+/** Returns the load's start time as decided by the last coordinator, or null if none was decided or recorded. */
 function decidedStart(folder: string): number | null {
   const decision = entryLines(folder).findLast((line) => line.includes('"phase":"running"'));
   try {
     return (JSON.parse(decision ?? 'null') as { body: { atSwarmMs: number } } | null)?.body.atSwarmMs ?? null;
   } catch {
-    // Cut off where its writer was killed.
+    // The line was truncated when its writer was killed.
     return null;
   }
 }
 
-/** Why little can be said of a run whose coordinator was lost before it could judge. */
-export const UNJUDGED = 'nobody judged this run: thresholds and planned load are unknown here';
+/** End message of a run whose coordinator was lost before it evaluated the run. */
+export const UNJUDGED = 'this run was never evaluated: its thresholds and planned load are unknown';
 
-/** Only who had a part in a fault is known by name. */
+/** Only nodes that took part in a fault have a known name. */
 function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[] {
   const hosts = new Map(plays.flatMap((play) => play.hosts.map((host) => [host.node, host])));
   return [...nodes.keys()].sort().map((node) => ({
@@ -95,13 +95,13 @@ function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[]
   }));
 }
 
-/** What can be said of a run that nobody judged. */
+/** Builds partial metadata for a run that was never evaluated. */
 async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunFold): Promise<SummaryFacts> {
   const plays = readJson<Play[]>(join(folder, RUN_FILES.plays)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
   const all = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
-  // Windows from before the load, while the swarm was forming, are no time of the run.
+  // Windows from before the load, while the swarm was forming, do not count toward the run's duration.
   const span = loaded === null ? all : { ...loaded, fromMs: decidedStart(folder) ?? loaded.fromMs };
   return {
     runId: manifest?.runId ?? 'unknown',
@@ -134,7 +134,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
   };
 }
 
-/** The facts of a node that judged alone, once windows are read that it did not have. */
+/** Updates the metadata of a node that evaluated the run alone, once windows that it lacked have been read. */
 function widened(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
   const { madeAloneBy, ...common } = facts;
   if (madeAloneBy === undefined || !facts.missing.some(({ node, from }) => hasWindow(aggregate, node, from))) return facts;
@@ -150,12 +150,12 @@ export function timesOf(
   const endMs = facts.t0SwarmMs === null || facts.endSwarmMs === null ? Number.POSITIVE_INFINITY : facts.endSwarmMs - facts.t0SwarmMs;
   const t0SwarmMs = facts.t0SwarmMs ?? 0;
   const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
-  // The window in which the last endpoint leaves has its samples, and no load at its end.
+  // The window in which the last endpoint leaves has samples but no load at its end.
   const stretch = { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) };
   return { t0SwarmMs, plannedAt: plannedFromCurve(facts.plannedCurve, endMs), stretch };
 }
 
-/** What a folder says of its run beside the windows. */
+/** Reads a folder's run metadata and manifest. */
 export function readFacts(folder: string): RunAccount & { manifest: Manifest | null; terms: FoldTerms } {
   const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
   const account = accountOf(folder, manifest?.runId);
@@ -163,7 +163,7 @@ export function readFacts(folder: string): RunAccount & { manifest: Manifest | n
   return { ...account, manifest, terms: { rules: rulesOf(known), ...boundsOf(folder, known?.facts, manifest) } };
 }
 
-/** The summary of a run folder, from its windows. */
+/** Rebuilds the summary of a run folder from its windows. */
 export async function rebuildReport(folder: string, options: FoldOptions = {}): Promise<Result<RebuiltReport>> {
   if (existsSync(join(folder, RUN_FILES.fetchedAnalysis)))
     return fail({

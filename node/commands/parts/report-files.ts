@@ -1,5 +1,5 @@
-// The files that `report` writes, and the flags that say which and what to mark in them. A file that was asked for and
-// cannot be written is a problem; the page that is written unasked tries another place, and never changes the exit code.
+// Writes the files of `report`, and parses the flags that select them and add annotations. Failing to write a requested
+// file is a problem. The default HTML page falls back to the working folder and never affects the exit code.
 
 import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -55,17 +55,17 @@ export function markArgument(argument: string, previous: readonly Mark[] = []): 
   return [...previous, { since: isDate ? 'epoch' : 'start', ms, text }];
 }
 
-/** Says which of them lie outside the run. */
+/** Converts annotations to chart markers, and warns about those outside the run. */
 export function placeMarks(marks: readonly Mark[], { startedWallMs, durationMs }: RunSummary): Marker[] {
   return marks.flatMap(({ since, ms, text }) => {
     const atMs = since === 'start' ? ms : ms - (startedWallMs ?? 0);
     if (atMs >= 0 && atMs <= durationMs) return { atMs, kind: 'deployment', text };
-    err(`the mark "${text}" lies outside the run, and is left out`);
+    err(`the annotation "${text}" is outside the run and is ignored`);
     return [];
   });
 }
 
-/** Prints where the file is, and returns null when it was written. Only the format hlog needs `run`. */
+/** Writes the file and prints its path. Returns null on success. Only the hlog format needs `run`. */
 export function writeReportFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun | null): Problem | null {
   const lines = FORMATS[format](analysis, run);
   let fd: number | undefined;
@@ -77,7 +77,7 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
     return {
       code: 'QUILT_REPORT_FILE',
       message: `cannot write ${path}: ${error.message}`,
-      hint: `name another place: --out ${format}=FILE`,
+      hint: `choose another path: --out ${format}=FILE`,
     };
   } finally {
     if (fd !== undefined) closeSync(fd);
@@ -86,7 +86,7 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
   return null;
 }
 
-/** Into the run's folder; where there is none or it takes nothing, here. */
+/** Writes the default page into the run folder, or into the working folder if that fails or there is none. */
 export function writeUsualPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
   if (folder !== null && writeReportFile({ format: 'html', path: join(folder, PAGE) }, analysis, run) === null) return;
   const problem = writeReportFile({ format: 'html', path: PAGE }, analysis, run);

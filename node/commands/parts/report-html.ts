@@ -21,7 +21,7 @@ export interface ReportHtml {
   readonly html: string;
 }
 
-/** `folder` is a run folder or a node's data folder. Problem: QUILT_NO_SUMMARY while the run is still going. */
+/** `folder` is a run folder or a node's data folder. Fails with QUILT_NO_SUMMARY while the run is still active. */
 export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> {
   const stored = storedPlace(folder) ?? lostPlace(folder);
   if (stored === null)
@@ -36,7 +36,7 @@ export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> 
   const { summary, t0SwarmMs, watched, details, windowsResumed } = rebuilt.value;
   const readings = await sources.value.pull({ folder: place, summary, t0SwarmMs, watched });
   const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
-  // Only the run folder records the variables, also if the report comes from a node's folder inside it.
+  // Only the run folder records the variables, even if the report comes from a node's folder inside it.
   const analysis = analyze({ ...rebuilt.value, requests, secrets: secretsOf(folder) }, details, readings);
   return ok({ runId: summary.run.runId, html: reportPage(analysis) });
 }

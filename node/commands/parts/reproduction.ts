@@ -1,6 +1,6 @@
-// How to make a run again, fit to be sent to strangers. Any word of a command may be a secret, so only what is known to be
-// none is shown: names of flags and variables, the scenario's file or origin, and the values of flags and variables that
-// size the load.
+// Builds the instructions for reproducing a run, in a form that is safe to share. Any argument may be a secret, so only
+// known-safe parts are shown: the names of flags and variables, the scenario's file or origin, and the values that size
+// the load.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -15,7 +15,7 @@ const OPEN_FLAGS =
   /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-share|machines-max|max-(cost|wall)|on-(node|coordinator)-loss|scout))$/;
 const NAMING_FLAGS = /^(-e|--(variable|tag|label|out))$/;
 const BARE_FLAGS = /^--reserve-addresses$/;
-/** By name and value: a number alone may be a PIN, or that of a meeting. */
+/** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
 const OPEN_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
 
 function shownValue(flag: string, value: string): string {
@@ -32,7 +32,7 @@ function shownScenario(word: string): string {
 
 export function commandWithoutSecrets(started: StartedRecord): string {
   const shown = ['quilt-swarm', started.verb];
-  /** The flag whose value the next word is: a value may look like a flag itself. */
+  /** The flag that expects the next word as its value. A value may itself look like a flag. */
   let open: string | null = null;
   for (const word of wordsAgain(started).slice(1)) {
     const parts: readonly (string | undefined)[] = (open === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
@@ -44,15 +44,15 @@ export function commandWithoutSecrets(started: StartedRecord): string {
   return words(...shown);
 }
 
-/** As the scenario's text has it: its variables are not at hand in every copy of a run. */
+/** Reads the seed from the scenario's text, because not every copy of a run has its variables. */
 function seedOf(folder: string): string | null {
   const path = join(folder, RUN_FILES.scenario);
   if (!existsSync(path)) return null;
   const text = readFileSync(path, 'utf8');
-  return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as the scenario sets it' : '1, the default');
+  return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as set in the scenario' : '1, the default');
 }
 
-/** What was given with -e under the name of a secret. `where`: a run folder, or the summary in one. */
+/** Returns the values of -e variables with secret-like names. `where` is a run folder or the summary in one. */
 export const secretsOf = (where: string): string[] => secretsAmong((readStarted(where) ?? readStarted(dirname(where)))?.variables ?? {});
 
 export function reproductionOf(folder: string, bundleHash: string | null): Reproduction {

@@ -1,6 +1,6 @@
-// Whose word on a run a report goes by. Usually that of the folder's facts.json. Where that is missing, damaged or one
-// node's own, the folder may have better: the facts of a node that coordinated later, the summary that the run wrote, or
-// the facts of a node that outlived its coordinator. Then the nodes may also have windows that the folder lacks.
+// Selects the source of run metadata for a report. Normally that is the folder's facts.json. If it is missing, damaged
+// or from a single node, the alternatives are the metadata of a later coordinator, the summary that the run wrote, or
+// the metadata of a node that outlived its coordinator. The nodes may then also have windows that the folder lacks.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -11,15 +11,15 @@ import { nodePlaces } from './stored-run.ts';
 
 export interface RunAccount {
   readonly known: SavedFacts | null;
-  /** Stands in for facts that are gone. */
+  /** The stored summary, used in place of missing metadata. */
   readonly written?: Summary;
-  /** What is wrong with the folder's facts, and what was done about it; null = nothing. */
+  /** Describes the defect in the folder's metadata and the fallback used, or null. */
   readonly factsFlaw: string | null;
-  /** Files of windows beside the folder's own. */
+  /** Additional window files from the nodes' folders. */
   readonly copies: readonly string[];
 }
 
-/** Null = missing or damaged. */
+/** Returns null if the file is missing or damaged. */
 export function readJson<T>(path: string): T | null {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as T;
@@ -35,7 +35,7 @@ function factsIn(place: string): SavedFacts | null {
 
 const isOfSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.madeAloneBy === undefined;
 
-/** `runId`: of the folder's manifest. */
+/** `runId` is the ID in the folder's manifest. */
 export function accountOf(folder: string, runId: string | undefined): RunAccount {
   const own = factsIn(folder);
   if (isOfSwarm(own)) return { known: own, factsFlaw: null, copies: [] };
@@ -53,7 +53,7 @@ export function accountOf(folder: string, runId: string | undefined): RunAccount
   }
   const other = successor ?? others[0];
   const instead = other
-    ? `that of ${relative(folder, other.place)} is used`
-    : 'the report is made from its windows alone, and more of them may have been measured';
+    ? `the copy in ${relative(folder, other.place)} is used`
+    : 'the report is built from its windows alone, which may be incomplete';
   return { known: other?.saved ?? null, factsFlaw: `${flaw}: ${instead}`, copies };
 }

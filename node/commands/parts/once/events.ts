@@ -6,7 +6,7 @@ export interface GroupResult {
   readonly kind: 'result';
   readonly type: string;
   readonly outcome: 'passed' | 'failed';
-  /** Why the group failed. */
+  /** The reason why the group failed. */
   readonly reason: string | null;
   readonly sent: number;
   readonly received: number;

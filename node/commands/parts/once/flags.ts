@@ -13,7 +13,7 @@ export const onceOptions = (): Option[] => [
   new Option('--show-secrets', 'with --once: print credentials, cookies and keys instead of masking them'),
 ];
 
-/** Every other flag is about load, the swarm or the report. */
+/** Every other flag concerns load, the swarm or the report. */
 const SUPPORTED = ['--once', '--show-secrets', '--variable', '--for', '--max-wall', '--with', '--json', '--no-color'];
 
 /** Settings from the environment are meant for load runs, so they are ignored instead of rejected. */

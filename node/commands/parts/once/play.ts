@@ -1,4 +1,4 @@
-// Plays a scenario once in this process, with the worker's own code for setup, meetings and endpoints. It needs none of
+// Executes a scenario once in this process, with the worker's code for setup, meetings and endpoints. It needs none of
 // the worker's claims, leases and reporting, because there is no swarm.
 
 import { readFileSync } from 'node:fs';
@@ -40,7 +40,7 @@ export interface Outcome {
 
 /** Some types check their sessions when they are flushed, which a worker does once per second. */
 const FLUSH_MS = 1000;
-/** A scenario's `gracefulStop` is sized for a whole load, and can be minutes. */
+/** A scenario's `gracefulStop` is sized for the full load, and can be minutes. */
 const GRACE_MS = 5000;
 
 export async function playOnce(init: PlayInit): Promise<Outcome> {

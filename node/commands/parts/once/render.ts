@@ -5,7 +5,7 @@ import type { Style } from '../../../../tools/scoreboard/style.ts';
 import type { TraceProtocol } from '../../../base/trace.ts';
 import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 
-/** The start lines of the other protocols speak for themselves. */
+/** The start lines of the other protocols are self-explanatory. */
 const PREFIXES: Partial<Record<TraceProtocol, string>> = { websocket: 'WebSocket ', q931: 'Q.931 ', h245: 'H.245 ', ras: 'RAS ' };
 const INDENT = ' '.repeat(10);
 /** A value of a decoded message stays on one line up to this length. */
@@ -80,7 +80,7 @@ function eventLines(event: Exclude<PrintedEvent, { kind: 'result' | 'verdict' }>
   }
 }
 
-/** Returns a function that gives the lines of each event. Group names are padded to `groupWidth`. */
+/** Returns a function that renders the lines of each event. Group names are padded to `groupWidth`. */
 export function createRenderer(style: Style, groupWidth: number): (event: PrintedEvent) => string[] {
   let hasResults = false;
   return (event) => {

@@ -1,5 +1,5 @@
-// Implements `run --once`: it validates and unpacks the scenario as a load run does, plays it in this process, and prints
-// every event. It writes no run folder. scenarios/README.md, "Debug a scenario", describes it for users.
+// Implements `run --once`: validates and unpacks the scenario as a load run does, executes it in this process, and
+// prints every event. It writes no run folder. The manual describes it under "Debug a scenario".
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,9 +28,9 @@ import { PROVISION } from './meeting.ts';
 import { type Outcome, playOnce } from './play.ts';
 import { createRenderer } from './render.ts';
 
-/** How long an endpoint without a natural end stays, unless --for is given. */
+/** Time that an endpoint without a natural end stays, unless --for is given. */
 const STAY_MS_DEFAULT = 3000;
-/** How long the endpoints may take in addition to the stay, unless --max-wall is given. */
+/** Time that the endpoints may take in addition to the stay, unless --max-wall is given. */
 const LIMIT_MS_DEFAULT = 120_000;
 
 export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras: Extras): Promise<void> {
@@ -91,7 +91,7 @@ function notesOn({ name, thresholds, timetable }: ValidScenario, file: string, {
   ];
 }
 
-/** The first signal ends the run in order, with the teardown. The second one abandons it. */
+/** The first signal stops the run gracefully, with the teardown. The second abandons it. */
 function watchSignals(log: EventLog): { readonly interruption: AbortSignal; readonly abandoned: Promise<Outcome> } {
   const controller = new AbortController();
   const abandoned = Promise.withResolvers<Outcome>();

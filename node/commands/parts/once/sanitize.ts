@@ -14,7 +14,7 @@ const FOUND_CHARACTERS_MAX = 200;
 const HEADERS_MAX = 100;
 const FIELDS_MAX = 1000;
 const HEX_BYTES_MAX = 16;
-/** Masking sees more than is printed, so that a secret that spans the limit is still recognized. */
+/** Masking scans more than is printed, so that a secret that spans the limit is still recognized. */
 const SCANNED_CHARACTERS_MAX = 32_768;
 
 type Body = Pick<PrintedMessage, 'body' | 'bodyBytes' | 'bodyHex' | 'bodyTruncated'>;
