@@ -20,7 +20,7 @@ const DESK = { width: 1280, height: 2400 };
 /** Below the first charts. */
 const MARGIN_PX = 12;
 /** By this time the charts show the loss of the node and the recovery. */
-const TAKEN_AT = /^0:2[4-6]\s*\//;
+const TAKEN_AT = /^00:2[4-6]\s*\//;
 
 /** The link that it prints for browsers. */
 async function linkOf(run: ChildProcess): Promise<string> {

@@ -4,7 +4,6 @@
 
 import { Command } from 'commander';
 import { renderComparison } from '../../tools/scoreboard/comparison.ts';
-import { requestPairs } from '../../tools/scoreboard/two-runs.ts';
 import { columns, isTty, out, write } from '../adapters/terminal.ts';
 import { EXIT, fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
@@ -55,9 +54,7 @@ const TEXTS: Readonly<Record<string, (compared: Compared) => string>> = {
   html: ({ first, others }) => comparePage(first, others),
   junit: ({ others }) => junitComparison(others[0]!.summary, together(others)),
   md: ({ first, others }) =>
-    others
-      .map((other) => markdownComparison({ ...other, second: other.summary, pairs: requestPairs(first.summary, other.summary) }))
-      .join('\n'),
+    others.map((other) => markdownComparison({ ...other, first: first.summary, second: other.summary })).join('\n'),
 };
 
 function openFile(text: string, isGate: boolean): Result<(compared: Compared) => void> {

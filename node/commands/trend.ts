@@ -2,7 +2,6 @@
 // (report/trend). The exit code says whether there were runs to look at; with --fail-within it is a gate.
 
 import { Command } from 'commander';
-import { planWarning } from '../../tools/scoreboard/two-runs.ts';
 import { out } from '../adapters/terminal.ts';
 import { clean } from '../base/clean-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
@@ -12,6 +11,7 @@ import type { Tags } from '../report/stats-types.ts';
 import { type FoundRun, gateExit, trendOf } from '../report/trend/trend.ts';
 import type { Trend } from '../report/trend/types.ts';
 import { headline, trendLines } from '../report/trend/words.ts';
+import { planWarning } from '../report/view/run-pairs.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from './parts/finish.ts';
 import type { OpenFlags } from './parts/open-run.ts';

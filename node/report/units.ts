@@ -23,6 +23,14 @@ export function formatNumber(value: number): string {
   return value.toFixed(size >= 10 ? 1 : size >= 1 ? 2 : 3);
 }
 
+/** At most five characters and a prefix, for chart axes and live tiles: 2.5, 9999, 12.3 k, 1.23 M. */
+export function formatCompact(value: number): string {
+  const size = Math.abs(value);
+  const [divisor, prefix] = size >= 1e9 ? [1e9, ' G'] : size >= 1e6 ? [1e6, ' M'] : size >= 1e4 ? [1e3, ' k'] : [1, ''];
+  const scaled = size / divisor;
+  return `${Number((value / divisor).toFixed(scaled >= 100 ? 0 : scaled >= 10 ? 1 : 2))}${prefix}`;
+}
+
 /** A rate a second: whole from ten on, one decimal below, two below one. */
 export function formatRate(perS: number): string {
   const digits = perS >= 9.95 ? 0 : perS >= 0.995 ? 1 : 2;
@@ -55,6 +63,12 @@ export function formatClock(ms: number): string {
   const minutes = Math.floor(seconds / 60);
   return minutes < 60 ? `${pad(minutes)}:${pad(seconds % 60)}` : `${Math.floor(minutes / 60)}:${pad(minutes % 60)}:${pad(seconds % 60)}`;
 }
+
+/** A time relative to the start of the load, rounded to the second: 02:05, or −00:04 before the start. */
+export const formatOffset = (ms: number): string => `${ms <= -500 ? '−' : ''}${formatClock(Math.abs(ms) + 500)}`;
+
+/** The size of a relative change in percent, without sign or unit: 0.053 -> '5.3', 29 -> '2,900'. */
+export const formatChangePercent = (ratio: number): string => (ratio * 100 < 10 ? (ratio * 100).toFixed(1) : formatCount(ratio * 100));
 
 /** A share (0 to 1) as per cent. Never rounded to 0 or 100 when it is neither: 99.99 % is not all. */
 export function formatPercent(share: number): string {

@@ -93,7 +93,7 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
   }
   expect(summaries).toHaveLength(2);
   expect(summaries[0]).toMatch(/^### (PASS|TAINTED): my-service\n[\s\S]*\| list \|/);
-  expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service beside an earlier run\n[\s\S]*\| list p\(95\) \\<\+50% \|/);
+  expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service beside an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/);
   const kept = github.jobs.load.steps.find(({ with: files }) => files !== undefined);
   expect(kept?.if).toBe('always()');
   expect(globSync(kept?.with?.path ?? '', { cwd: kit.folder }).map((path) => path.split('/').at(-1))).toContain('summary.json');

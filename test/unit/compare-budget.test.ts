@@ -8,8 +8,8 @@ import { type BudgetsInit, judgeBudgets } from '../../node/report/compare-judge.
 import { createHistogram, record, UNITS_PER_VALUE, valueAtPercentile } from '../../node/report/histogram.ts';
 import { summarize } from '../../node/report/summary.ts';
 import type { RequestSummary, Summary, Verdict } from '../../node/report/summary-types.ts';
+import { requestPairs } from '../../node/report/view/run-pairs.ts';
 import { renderComparison } from '../../tools/scoreboard/comparison.ts';
-import { requestPairs } from '../../tools/scoreboard/two-runs.ts';
 import { SAMPLE_TYPES, sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 
 const sample = summarize(sampleAggregate(), sampleFacts());

@@ -8,11 +8,11 @@ import { confidenceOf, intervalOf } from '../../node/report/compare-interval.ts'
 import { judgeBudgets } from '../../node/report/compare-judge.ts';
 import { createProfiler } from '../../node/report/compare-profile.ts';
 import { type ComparedRun, compareRuns, gateIntervals } from '../../node/report/compare-runs.ts';
-import { isDifferent } from '../../node/report/compare-words.ts';
 import { createHistogram, encode, extremesOf, record } from '../../node/report/histogram.ts';
 import { comparePage } from '../../node/report/page/compare-page.ts';
 import type { Series } from '../../node/report/stats-types.ts';
 import { studentT } from '../../node/report/student.ts';
+import { isDifferent } from '../../node/report/view/differences.ts';
 import { coverageOf } from '../../tools/bench/regression-power/coverage.ts';
 import { HEALTH, madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
 

@@ -3,9 +3,11 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Summary } from '../../node/report/summary-types.ts';
+import { metricComparison, requestComparison, runComparison } from '../../node/report/view/comparison.ts';
+import { olderFirst } from '../../node/report/view/run-pairs.ts';
 import { waitBefore } from '../../tools/console/page/src/backoff.ts';
 import { commonCauses, latencyChart } from '../../tools/console/page/src/chart-list.ts';
-import { compare, compareRequests, olderFirst } from '../../tools/console/page/src/comparison.ts';
 import { bandLabel, heatPicture } from '../../tools/console/page/src/heat-bands.ts';
 import { ALL, causeKey, History, loadKey, metricKey } from '../../tools/console/page/src/history.ts';
 import { lengthOf, marksAt, marksOf } from '../../tools/console/page/src/marks.ts';
@@ -196,23 +198,23 @@ describe('the heat map', () => {
 });
 
 describe('texts', () => {
-  const plain = (text: string): string => text.replaceAll('\u2009', ' ');
   it.each([
     [formatCount(0), '0'],
     [formatCount(9999), '9999'],
     [formatCount(12_345), '12.3 k'],
     [formatCount(1_000_000), '1 M'],
     [formatCount(Number.NaN), '–'],
-    [formatMs(0.126), '0.13 ms'],
+    [formatMs(0.126), '0.126 ms'],
     [formatMs(1234), '1.23 s'],
-    [formatMs(61_000), '1:01'],
+    [formatMs(61_000), '1 m 01 s'],
     [formatClock(3_723_000), '1:02:03'],
-    [formatClock(-4200), '−0:04'],
-    [formatShare(0.00001), '0.0010 %'],
+    [formatClock(-4200), '−00:04'],
+    [formatShare(0.00001), '<0.01 %'],
+    [formatShare(0.99996), '>99.99 %'],
     [formatShare(1), '100 %'],
-    [formatUsd(0.0123), '$0.0123'],
-    [formatUsd(12.4), '$12.40'],
-  ])('%s', (made, expected) => expect(plain(made)).toBe(expected));
+    [formatUsd(0.0123), '0.0123 USD'],
+    [formatUsd(12.4), '12.40 USD'],
+  ])('%s', (made, expected) => expect(made).toBe(expected));
 
   it('show what is invisible, and cut whole characters', () => {
     expect(shown('a\u001b[31m\r\n\u202eb\u007f\u0085')).toBe('a␛[31m␍␊⟨202e⟩b␡⟨85⟩');
@@ -292,7 +294,7 @@ describe('marks', () => {
     const marks = marksOf(events);
     const at = (ms: number): string[] => marksAt(marks, ms, 100).map(({ kind }) => kind);
     expect([at(950), at(1200), at(3000), at(4001), at(9000)]).toEqual([['leave'], [], ['fault'], [], ['threshold']]);
-    expect(marks.map((mark) => lengthOf(mark, 10_000).replaceAll('\u2009', ' '))).toEqual(['', '2 s', '4 s, lasting']);
+    expect(marks.map((mark) => lengthOf(mark, 10_000))).toEqual(['', '2.00 s', '4.00 s, lasting']);
   });
 });
 
@@ -373,26 +375,25 @@ it('waits grow to a bound', () => {
   expect(waits.at(-1)).toBe(15_000);
 });
 
-it('two runs are compared by what is better for each figure', () => {
+/** The tone of each row's change, by the row's label and statistic. */
+function changeTones(first: Summary, second: Summary): Record<string, string | undefined> {
+  const rows = [runComparison(first, second), ...metricComparison(first, second, true)].flatMap((section) => section.rows);
+  return Object.fromEntries(rows.map((cells) => [`${cells[0]?.text} ${cells[1]?.text}`.trim(), cells.at(-1)?.tone]));
+}
+
+it('two runs are compared in the direction that is better for each metric', () => {
   const [slow, fast] = [9, 7].map((seed) => createDemoFeed({ seed, nodes: 10, totalS: 600 }).report(600, 0));
   if (slow === undefined || fast === undefined) throw new Error('no reports');
   const changed = { ...fast, load: { ...fast.load, total: { ...fast.load.total, activePeak: 1, failed: 0 } } };
-  const rows = compare(slow, changed).flatMap(({ rows: all }) => all);
-  const verdictOf = (what: string) => rows.find((row) => row.what === what)?.verdict;
-  expect(verdictOf('Active peak')).toBe('worse');
-  expect(verdictOf('Failed')).toBe('better');
-  expect(
-    compare(slow, slow)
-      .flatMap(({ rows: all }) => all)
-      .every(({ verdict }) => verdict === 'same' || verdict === null),
-  ).toBe(true);
+  expect(changeTones(slow, changed)).toMatchObject({ 'endpoints peak': 'bad', 'endpoints failed': 'good' });
+  expect(Object.values(changeTones(slow, slow)).filter(Boolean)).toEqual([]);
 });
 
 it('two runs have the reasons of their verdicts', () => {
   const one = createDemoFeed({ seed: 1, nodes: 3, totalS: 60 }).report(60, 1);
   const other = { ...one, verdict: { ...one.verdict, reasons: [] } };
-  const [run] = compare(other, one);
-  expect(run?.rows.find(({ what }) => what === 'Reason')).toMatchObject({ left: '–', right: one.verdict.reasons[0]?.message });
+  const texts = runComparison(other, one).rows.map((cells) => cells.map(({ text }) => text));
+  expect(texts).toContainEqual(['reason', '', '-', one.verdict.reasons[0]?.message, '']);
 });
 
 it('two runs: the older one is what the newer is compared with, whichever was chosen first', () => {
@@ -416,15 +417,28 @@ it('two runs: what came from nothing, and a verdict that is another, is marked a
     errors: { ...good.errors, targetTotal: isBroken ? 7 : 0 },
     requests: { leftOut: 0, rows: [{ ...request, failed: isBroken ? 10 : 0 }] },
   });
-  const verdicts = (one: typeof good, other: typeof good) => {
-    const rows = [
-      ...compare(one, other).flatMap((section) => section.rows),
-      ...compareRequests(one, other).flatMap(({ figures }) => figures),
-    ];
-    return ['Verdict', 'Failed', 'Errors of the target', 'p95'].map((name) =>
-      rows.filter(({ what }) => what === name).map(({ verdict }) => verdict),
-    );
+  const tones = (one: Summary, other: Summary) => {
+    const all = changeTones(one, other);
+    const { columns, rows } = requestComparison(one, other);
+    const ofRequest = ['failure rate', 'p95'].map((name) => rows[0]?.[columns.findIndex(({ title }) => title === name)]?.tone);
+    return [all.verdict, all['endpoints failed'], all['errors target'], ...ofRequest];
   };
-  expect(verdicts(side(false), side(true))).toEqual([['worse'], ['worse', 'worse'], ['worse'], ['same']]);
-  expect(verdicts(side(true), side(false))).toEqual([['better'], ['better', 'better'], ['better'], ['same']]);
+  expect(tones(side(false), side(true))).toEqual(['bad', 'bad', 'bad', 'bad', undefined]);
+  expect(tones(side(true), side(false))).toEqual(['good', 'good', 'good', 'good', undefined]);
+});
+
+it.each([
+  [10.3, 'pass', { text: '+3.0 %', tone: 'dim' }],
+  [12, 'pass', { text: '+20 %', tone: 'bad' }],
+  [12, 'tainted', { text: '+20 %', tone: undefined }],
+] as const)('two runs: a p95 that rises from 10 to %d ms, with the verdict %s, is shown as %o', (p95, verdict, change) => {
+  const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
+  const request = { name: 'log in', type: 'http', group: null, count: 10, ratePerS: 1, failed: 0, p50: 1, p99: 20, max: 20 };
+  const run = (ms: number): Summary => ({
+    ...summary,
+    verdict: { ...summary.verdict, verdict },
+    requests: { leftOut: 0, rows: [{ ...request, p95: ms }] },
+  });
+  const { columns, rows } = requestComparison(run(10), run(p95));
+  expect(rows[0]?.[columns.findIndex(({ title }) => title === 'p95 change')]).toMatchObject(change);
 });

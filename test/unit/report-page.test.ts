@@ -7,8 +7,8 @@ import { render } from '../../node/report/page/html.ts';
 import { table } from '../../node/report/page/parts.ts';
 import { reportPage } from '../../node/report/page/report-page.ts';
 import { viewOf } from '../../node/report/page/run-view.ts';
-import { COLUMNS, thinned } from '../../node/report/page/thin.ts';
 import type { MetricValues } from '../../node/report/summary-types.ts';
+import { downsampleLine, LINE_BUCKETS } from '../../node/report/view/downsample.ts';
 import { analysisOf } from '../support/page-analysis.ts';
 
 describe('the page of a run', () => {
@@ -49,8 +49,8 @@ describe('the page of a run', () => {
     const metrics = [{ metric: 'http_req_duration', unit: 'ms' as const, values }];
     const places = [{ label: 'region' as const, value: 'eu', ...counts, windowsTainted: 5, metrics }];
     const page = reportPage({ ...analysis, summary: { ...analysis.summary, places } });
-    const cells = page.slice(page.indexOf('<h2>Locations')).match(/(?<=<td[^>]*>)[^<]+/g);
-    expect(cells?.slice(0, 9)).toEqual(['region', 'eu', '120', '2', '900', '3', '7', '5', '20.0 ms / 150 ms']);
+    const cells = page.slice(page.indexOf('<h2>Locations')).match(/(?<=<td[^>]*>(?:<span[^>]*>)?)[^<]+/g);
+    expect(cells?.slice(0, 8)).toEqual(['region', 'eu', '120 (2 lost)', '900', '3', '7', '20.0 ms / 150 ms', '5 of 99']);
   });
 
   it('leaves out a section of which the run has nothing', () => {
@@ -82,9 +82,11 @@ describe('the page of a run', () => {
 describe('a chart', () => {
   it('keeps one high, one low and one missing second of twelve hours', () => {
     const odd: Record<number, number> = { 12345: 1, 12346: 0 };
-    const pieces = thinned(Array.from({ length: 43_200 }, (_, at) => (at === 30_000 ? null : { x: at / 43_200, y: odd[at] ?? 0.5 })));
+    const pieces = downsampleLine(
+      Array.from({ length: 43_200 }, (_, at) => (at === 30_000 ? null : { x: at / 43_200, y: odd[at] ?? 0.5 })),
+    );
     expect(pieces).toHaveLength(2);
-    expect(pieces.flat().length).toBeLessThanOrEqual(2 * COLUMNS);
+    expect(pieces.flat().length).toBeLessThanOrEqual(2 * LINE_BUCKETS);
     expect(pieces.flat().flatMap(({ y }) => (y === 0.5 ? [] : y))).toEqual([1, 0]);
   });
 

@@ -7,11 +7,11 @@ import { absorb, createAggregate } from '../../node/report/aggregate.ts';
 import { summarize } from '../../node/report/summary.ts';
 import { type SummaryFacts, savedFacts } from '../../node/report/summary-facts.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
+import { planWarning } from '../../node/report/view/run-pairs.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { openRunFolder, RUN_FILES } from '../../node/runtime/run-folder.ts';
 import { renderComparison } from '../../tools/scoreboard/comparison.ts';
 import { displayWidth } from '../../tools/scoreboard/text.ts';
-import { planWarning } from '../../tools/scoreboard/two-runs.ts';
 import { sampleFacts } from '../support/sample-run.ts';
 import { makeWindow } from '../support/windows.ts';
 

@@ -54,5 +54,5 @@ describe('JUnit', () => {
 it('Markdown has the verdict, thresholds and requests, and names are no markup', () => {
   const text = markdownText(failed());
   expect(text.split('\n')[0]).toBe('### FAIL: a \\& "b" \\<c\\>\ufffd');
-  expect(text).toContain('| http\\_req\\_duration\\{name:"\\<a\\|b\\>"\\} p(95)\\<300 | 412 ms | **not met** |');
+  expect(text).toContain('| **not met** | http\\_req\\_duration\\{name:"\\<a\\|b\\>"\\} | p(95)\\<300 | **412 ms** |');
 });

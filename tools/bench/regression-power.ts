@@ -6,7 +6,7 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import { type ComparedRun, compareRuns } from '../../node/report/compare-runs.ts';
-import { isDifferent } from '../../node/report/compare-words.ts';
+import { isDifferent } from '../../node/report/view/differences.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { coverageOf } from './regression-power/coverage.ts';
 import { madeRun } from './regression-power/made-run.ts';

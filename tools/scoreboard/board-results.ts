@@ -4,13 +4,14 @@ import { clean } from '../../node/base/clean-text.ts';
 import type { BoardRequest, BoardTotal } from '../../node/report/recent-requests.ts';
 import { type BoardView, RECENT_S } from '../../node/report/summary-types.ts';
 import { formatMs, formatPercent, formatRate, plural } from '../../node/report/units.ts';
+import { thresholdTable } from '../../node/report/view/run.ts';
 import { listSection, type Section } from './board-layout.ts';
 import { qualityLines } from './quality-lines.ts';
+import { terminalTable } from './sections.ts';
 import { type BoardHistory, SPARK_S, sparkline } from './sparkline.ts';
 import type { Style } from './style.ts';
 import { type Column, type Row, renderTable } from './table.ts';
 import { displayWidth, padLeft, padRight, truncate, withoutColor } from './text.ts';
-import { metText, THRESHOLD_COLUMNS, thresholdRow } from './threshold-lines.ts';
 
 const EMPTY: Section = { height: 0, render: () => [] };
 /** Narrower terminals have no room for a table. */
@@ -96,11 +97,12 @@ export function qualitySection({ quality = [] }: BoardView, columns: number, sty
 /** Failing thresholds come first. The title counts them, so that a view with one row for the section still shows a failure. */
 export function thresholdSection({ thresholds = [] }: BoardView, columns: number, style: Style): Section {
   const failing = thresholds.filter(({ state }) => state === 'fail');
-  const rows = [...failing, ...thresholds.filter(({ state }) => state !== 'fail')].map((result) => thresholdRow(result, style, style.dim));
-  const title = truncate(` THRESHOLDS, ${metText(thresholds)} so far${failing.length === 0 ? '' : `, ${failing.length} failing`}`, columns);
+  const section = thresholdTable(thresholds, [...failing, ...thresholds.filter(({ state }) => state !== 'fail')], 'dim');
+  const table = terminalTable(section, style);
+  const title = truncate(` THRESHOLDS, ${section.note} so far${failing.length === 0 ? '' : `, ${failing.length} failing`}`, columns);
   return listSection(
     [failing.length === 0 ? style.dim(title) : style.bad(title)],
-    tableLines(THRESHOLD_COLUMNS, rows, columns, style, false),
+    tableLines(table.columns, table.rows, columns, style, false),
     moreLine('threshold', columns, style),
   );
 }

@@ -2,17 +2,12 @@
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { ArtifactsSummary, Summary } from '../../node/report/summary-types.ts';
-import { formatBytes, formatCount } from '../../node/report/units.ts';
+import { formatCount } from '../../node/report/units.ts';
+import { artifactStateText } from '../../node/report/view/run.ts';
 import { heading, type Page } from './page.ts';
 import { truncate } from './text.ts';
 
 const GAPS_SHOWN = 6;
-
-export function artifactStateText({ files, bytes, gaps, gapsLeftOut, problem }: ArtifactsSummary): string {
-  const count = gaps.length + gapsLeftOut;
-  const state = count === 0 ? 'nothing is missing' : `${formatCount(count)} missing`;
-  return problem === null ? `${formatCount(files)} files, ${formatBytes(bytes)} · ${state}` : 'unknown';
-}
 
 export function artifactWarnings({ gaps, gapsLeftOut, problem }: ArtifactsSummary, gapsMax: number, { style, edge }: Page): string[] {
   const warn = (text: string): string => `    ${style.warn('!')} ${truncate(clean(text), edge - 8)}`;

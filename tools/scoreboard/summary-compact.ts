@@ -10,9 +10,8 @@ import { createPage, heading, joinSections, more, type Page, type PageFormat } f
 import { qualityLines } from './quality-lines.ts';
 import { compactImpactLines, stuckLines } from './summary-faults.ts';
 import { compactErrorLines } from './summary-health.ts';
+import { categoryLines, thresholdLines } from './summary-metrics.ts';
 import { compactRequestLines } from './summary-requests.ts';
-import { categoryLines } from './summary-results.ts';
-import { thresholdLines } from './summary-thresholds.ts';
 import { labeled, totalLines } from './summary-totals.ts';
 import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
 

@@ -4,23 +4,18 @@
 import { clean } from '../../node/base/clean-text.ts';
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../node/report/summary-types.ts';
 import { firstFew, formatCount, formatMs, formatPercent, plural } from '../../node/report/units.ts';
-import { heading, more, type Page } from './page.ts';
-import { type Cell, renderTable } from './table.ts';
+import { locationTable, nodeTable } from '../../node/report/view/nodes.ts';
+import { errorTable, eventTable } from '../../node/report/view/run.ts';
+import { more, type Page } from './page.ts';
+import { sectionHeading, sectionLines, tableLines } from './sections.ts';
 import { displayWidth, truncate, wrap } from './text.ts';
 
 const CAUSES_SHOWN = 12;
 const COMPACT_CAUSES_SHOWN = 4;
 const GROUPS_SHOWN = 3;
 const NODES_SHOWN = 12;
+const LOCATIONS_SHOWN = 16;
 const EVENTS_SHOWN = 16;
-
-function errorHeading({ targetTotal, generatorTotal }: ErrorsSummary, page: Page): string {
-  const totals = [
-    targetTotal > 0 ? `${formatCount(targetTotal)} from the target` : '',
-    generatorTotal > 0 ? `${formatCount(generatorTotal)} from the load generator` : '',
-  ];
-  return heading('ERRORS', totals.filter((text) => text !== '').join(', '), page);
-}
 
 interface Cause {
   readonly side: 'target' | 'generator';
@@ -63,62 +58,20 @@ export function compactErrorLines({ errors, load }: Summary, page: Page): string
   });
   // summary.json lists a limited number of causes by group; the totals count all errors.
   const hidden = errors.targetTotal + errors.generatorTotal - shown.reduce((sum, { count }) => sum + count, 0);
-  return [errorHeading(errors, page), ...lines, ...more(hidden, 'error', page)];
+  return [sectionHeading(errorTable(errors), page), ...lines, ...more(hidden, 'error', page)];
 }
 
 export function errorLines({ errors }: Summary, page: Page): string[] {
   if (errors.targetTotal + errors.generatorTotal === 0) return [];
-  const { style } = page;
-  const shown = errors.causes.slice(0, CAUSES_SHOWN);
-  const rows = shown.map(({ side, group, cause, count, example }): Cell[] => [
-    { text: formatCount(count), paint: style.bold },
-    { text: clean(cause), paint: style.bad },
-    { text: side === 'generator' ? 'generator' : '', paint: style.warn },
-    { text: clean(group), paint: style.name },
-    { text: clean(example), paint: style.dim },
-  ]);
-  return [
-    errorHeading(errors, page),
-    ...renderTable(
-      {
-        columns: [
-          { title: '', align: 'right' },
-          { title: '', align: 'left' },
-          { title: '', align: 'left' },
-          { title: '', align: 'left' },
-          { title: '', align: 'left', isFlexible: true },
-        ],
-        width: page.edge - 2,
-        indent: 4,
-        paintTitle: style.dim,
-        hasTitles: false,
-      },
-      rows,
-    ),
-    ...more(errors.causes.length - shown.length, 'cause', page),
-  ];
+  const section = errorTable({ ...errors, causes: errors.causes.slice(0, CAUSES_SHOWN) });
+  return [sectionHeading(section, page), ...tableLines(section, page), ...more(errors.causes.length - CAUSES_SHOWN, 'cause', page)];
 }
 
-function stateText({ state, role, isCoordinator, isVoter, isScout }: NodeSummary): string {
-  const words = [
-    isCoordinator ? 'coordinator' : isVoter ? 'voter' : '',
-    isScout ? 'scout' : role === 'witness' ? (isCoordinator || isVoter ? 'no load' : 'witness') : '',
-    state === 'finished' ? '' : state,
-  ];
-  return words.filter((word) => word !== '').join(', ');
-}
-
-function nodeRow(node: NodeSummary, { style }: Page): Cell[] {
+export function locationLines(summary: Summary, page: Page): string[] {
+  const section = locationTable(summary);
   return [
-    { text: truncate(clean(node.name), 20), paint: node.state === 'lost' ? style.bad : style.name },
-    { text: stateText(node), paint: node.state === 'lost' ? style.bad : style.dim },
-    { text: node.started === null || node.role === 'witness' ? '' : formatCount(node.started) },
-    { text: node.windows === 0 ? '' : `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}` },
-    { text: node.windows === 0 ? '' : `${formatCount(node.memoryMbMax)} MB`, paint: style.dim },
-    { text: node.windows === 0 ? '' : formatMs(node.loopDelayMsMax) },
-    { text: node.windows === 0 ? '' : formatMs(node.latenessMsP99Max) },
-    { text: node.socketDrops === 0 ? '' : formatCount(node.socketDrops), paint: style.warn },
-    { text: node.windowsTainted === 0 ? '' : plural(node.windowsTainted, 'window'), paint: style.warn },
+    ...sectionLines({ ...section, rows: section.rows.slice(0, LOCATIONS_SHOWN) }, page),
+    ...more(section.rows.length - LOCATIONS_SHOWN, 'location', page),
   ];
 }
 
@@ -177,28 +130,9 @@ export function nodeLines(summary: Summary, page: Page): string[] {
   if (nodes.length === 0) return [];
   const shown = chooseNodes(nodes).toSorted(byRoleAndName);
   const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
+  const note = `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${hiddenTroubles(nodes)}${skew}`;
   return [
-    heading('NODES', `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${hiddenTroubles(nodes)}${skew}`, page),
-    ...renderTable(
-      {
-        columns: [
-          { title: '', align: 'left', isFlexible: true },
-          { title: '', align: 'left' },
-          { title: 'started', align: 'right' },
-          { title: 'cores avg/max', align: 'right', optional: 1 },
-          { title: 'memory', align: 'right', optional: 3 },
-          { title: 'loop delay', align: 'right', optional: 2 },
-          { title: 'lateness p99', align: 'right', optional: 0 },
-          { title: 'UDP drops', align: 'right' },
-          { title: 'tainted', align: 'right' },
-        ],
-        width: page.edge - 2,
-        indent: 4,
-        paintTitle: page.style.dim,
-        hasTitles: true,
-      },
-      shown.map((node) => nodeRow(node, page)),
-    ),
+    ...sectionLines({ ...nodeTable(shown), note }, page),
     ...more(nodes.length - shown.length, 'node', page),
     ...integrityNotes(summary, page),
   ];
@@ -213,18 +147,6 @@ function chooseEvents(events: readonly EventSummary[]): EventSummary[] {
 }
 
 export function eventLines({ events }: Summary, page: Page): string[] {
-  if (events.length === 0) return [];
-  const { style, edge } = page;
   const shown = chooseEvents(events);
-  const stamps = shown.map(({ atMs }) => `${atMs < 0 ? '-' : '+'}${(Math.abs(atMs) / 1000).toFixed(1)} s`);
-  const stampWidth = Math.max(...stamps.map(({ length }) => length));
-  const paint = { info: (text: string) => text, warning: style.warn, error: style.bad };
-  return [
-    heading('EVENTS', '', page),
-    ...shown.map(
-      ({ level, text }, index) =>
-        `    ${style.dim(stamps[index]!.padStart(stampWidth))}  ${paint[level](truncate(clean(text), edge - stampWidth - 8))}`,
-    ),
-    ...more(events.length - shown.length, 'event', page),
-  ];
+  return [...sectionLines(eventTable(shown), page), ...more(events.length - shown.length, 'event', page)];
 }

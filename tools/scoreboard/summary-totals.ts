@@ -3,11 +3,11 @@
 import { clean } from '../../node/base/clean-text.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { firstFew, formatCount, formatMs, formatPercent, formatRate, plural } from '../../node/report/units.ts';
+import { failureRate } from '../../node/report/view/requests.ts';
+import { artifactStateText, costText } from '../../node/report/view/run.ts';
 import type { Page } from './page.ts';
-import { artifactStateText, artifactWarnings } from './summary-artifacts.ts';
-import { costText } from './summary-load.ts';
+import { artifactWarnings } from './summary-artifacts.ts';
 import { padRight, wrap, wrapItems } from './text.ts';
-import { failedShare } from './two-runs.ts';
 
 const LABEL_WIDTH = 11;
 const FAILED_CHECKS_SHOWN = 3;
@@ -19,7 +19,7 @@ export const labeled = (label: string, lines: readonly string[], { style }: Page
 function requestItems({ requests }: Summary): string[] {
   if (requests?.total === undefined) return [];
   const { count, ratePerS, failed, p95 } = requests.total;
-  const failedRate = failedShare(requests.total);
+  const failedRate = failureRate(requests.total);
   return [
     formatCount(count),
     `${formatRate(ratePerS)}/s`,

@@ -3,7 +3,7 @@
 import { clean } from '../../node/base/clean-text.ts';
 import { firstReason } from '../../node/report/first-reason.ts';
 import type { Reason, Summary } from '../../node/report/summary-types.ts';
-import { outcomeOf, ranText } from './outcome.ts';
+import { outcomeOf, ranText } from '../../node/report/view/outcome.ts';
 import type { Page } from './page.ts';
 import { displayWidth, spread, truncate, wrap } from './text.ts';
 

@@ -8,7 +8,7 @@ export interface Column {
   readonly title: string;
   readonly align: 'left' | 'right';
   /** Dropped when the table is too wide; the highest number goes first. Missing = stays. */
-  readonly optional?: number;
+  readonly optional?: number | undefined;
   /** Cut when nothing is left to drop. */
   readonly isFlexible?: boolean;
 }

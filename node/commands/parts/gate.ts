@@ -3,7 +3,6 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { renderVerdicts } from '../../../tools/scoreboard/comparison.ts';
-import { planWarning, requestPairs } from '../../../tools/scoreboard/two-runs.ts';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../report/compare-budget.ts';
@@ -11,6 +10,7 @@ import { judgeBudgets } from '../../report/compare-judge.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../report/compare-runs.ts';
 import type { JudgedRun } from '../../report/page/compare-page.ts';
 import { hiddenIn, hiderOf, runWithoutSecrets, secretsAmong } from '../../report/secrets.ts';
+import { planWarning, requestPairs } from '../../report/view/run-pairs.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { withShelf } from './baseline-shelf.ts';
 import { readBaseline, readRun } from './compared-run.ts';

@@ -6,13 +6,13 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { planWarning } from '../../../tools/scoreboard/two-runs.ts';
 import { type FetchOrder, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { withoutSecrets } from '../../report/secrets.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { type FoundRun, readingsOf, type UnreadRun } from '../../report/trend/trend.ts';
+import { planWarning } from '../../report/view/run-pairs.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { openChosenStore } from './artifact-store.ts';
 import type { OpenFlags } from './open-run.ts';

@@ -1,10 +1,10 @@
 // Lines, points and their intervals over any x axis. What was not measured is not drawn: a null breaks its line, and a
 // value between two gaps is a dot. Long lines are thinned, so the size of a chart does not grow with its data.
 
+import { type ChartPoint, downsampleLine } from '../view/downsample.ts';
 import { type Axis, type Scale, scaleOf } from './axis.ts';
 import { across, type Backdrop, down, figure, legendKey, type Mark, SIDE } from './figure.ts';
 import { type Html, html } from './html.ts';
-import { type Dot, thinned } from './thin.ts';
 
 export type Column = readonly (number | null)[];
 
@@ -34,25 +34,25 @@ export interface ChartInit extends Backdrop {
 
 export const COLORS = 6;
 
-const place = ({ x, y }: Dot): string => `${across(x)} ${down(y)}`;
-const through = (dots: readonly Dot[]): string => `M${dots.map(place).join(' ')}`;
+const place = ({ x, y }: ChartPoint): string => `${across(x)} ${down(y)}`;
+const through = (dots: readonly ChartPoint[]): string => `M${dots.map(place).join(' ')}`;
 const path = (look: string, parts: readonly string[]): Html | false => parts.length > 0 && html`<path class="${look}" d="${parts}"/>`;
 
 function drawLine(line: Line, x: Scale, y: Scale): Html {
-  const dotsOf = (column: Column = []): (Dot | null)[] =>
+  const dotsOf = (column: Column = []): (ChartPoint | null)[] =>
     column.map((value, index) =>
       value === null || !Number.isFinite(value) ? null : { x: x.shareOf(line.x[index] ?? 0), y: y.shareOf(value) },
     );
-  const spots = (dots: readonly Dot[]): string[] => dots.map((dot) => `M${place(dot)}h.1`);
-  const pieces = thinned(dotsOf(line.y));
+  const spots = (dots: readonly ChartPoint[]): string[] => dots.map((dot) => `M${place(dot)}h.1`);
+  const pieces = downsampleLine(dotsOf(line.y));
   const lows = dotsOf(line.low);
   const highs = dotsOf(line.high);
   if (line.style === 'points') {
     const whiskers = lows.flatMap((low, index) => (low && highs[index] ? [through([low, highs[index]])] : []));
     return html`${path('line', whiskers)}${path('points', spots(pieces.flat()))}`;
   }
-  const floors = thinned(lows.map((low, index) => (highs[index] ? low : null)));
-  const roofs = thinned(highs.map((high, index) => (lows[index] ? high : null)));
+  const floors = downsampleLine(lows.map((low, index) => (highs[index] ? low : null)));
+  const roofs = downsampleLine(highs.map((high, index) => (lows[index] ? high : null)));
   const areas = roofs.map((roof, index) => `${through([...roof, ...(floors[index] ?? []).toReversed()])}z`);
   const strokes = pieces.filter(({ length }) => length > 1).map(through);
   const alone = pieces.filter(({ length }) => length === 1).flat();

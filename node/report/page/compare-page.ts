@@ -1,15 +1,16 @@
 // Runs beside the first as one page: what each came to, the runs laid over each other, and every figure with its
 // interval. What was found is decided by compare-runs.ts and compare-judge.ts.
 
-import { type BudgetVerdict, budgetChange, budgetSentence } from '../compare-judge.ts';
+import { type BudgetVerdict, budgetSentence } from '../compare-judge.ts';
 import { type ComparedRun, type Comparison, type Difference, isLeading } from '../compare-runs.ts';
-import { comparisonSentence, DIFFERENCE_HEADS, differenceCells, differenceName, isDifferent } from '../compare-words.ts';
-import { formatDuration, formatValue } from '../units.ts';
+import { formatDuration } from '../units.ts';
+import { budgetOutcome, budgetTable, comparisonSentence, differenceName, differenceTable, isDifferent } from '../view/differences.ts';
+import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
 import { page } from './frame.ts';
 import type { Content } from './html.ts';
-import { badge, banner, grid, list, longTable, note, type Tone, table, titled } from './parts.ts';
+import { banner, grid, list, modelTable, note, type Tone, table, titled } from './parts.ts';
 
 /** A run, held against the first. */
 export interface JudgedRun extends ComparedRun {
@@ -20,13 +21,6 @@ export interface JudgedRun extends ComparedRun {
 }
 
 const CHARTS_MAX = 11;
-const TONES = { worse: 'bad', better: 'good', changed: 'warn', 'cannot tell': 'warn', same: 'calm' } as const;
-const STATES = {
-  pass: badge('good', 'within'),
-  fail: badge('bad', 'over'),
-  chance: badge('warn', 'may be chance'),
-  'no-samples': badge('bad', 'no samples'),
-};
 const METHOD = [
   'All intervals together hold with 95 % (Bonferroni). Each run is cut into 24 blocks of time; blocks are paired, so that ramps cancel, and the error is told by the slow waves of what is left (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018). Where they show a target that wanders slowly, the interval is wider.',
   'Worse, better, changed: the interval does not hold zero, and the change is at least 2 %. Same: the whole interval lies within 5 %. A millisecond, and a tenth of a point of a share, are no change.',
@@ -34,7 +28,7 @@ const METHOD = [
 ];
 
 function toneOf({ budget, comparison: { differences, notes } }: JudgedRun): Tone {
-  if (budget !== null) return budget.exit === 'pass' ? 'good' : 'bad';
+  if (budget !== null) return budgetOutcome(budget).tone;
   if (differences.some(({ verdict }) => verdict === 'worse')) return 'bad';
   return notes.length > 0 ? 'warn' : 'calm';
 }
@@ -74,29 +68,8 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
   return grid([chart({ title: 'active endpoints', x, y: unitAxis('count'), lines: loads }), ...charts]);
 }
 
-const differenceTable = ({ comparison }: JudgedRun, of: Difference['of']): Content =>
-  longTable(
-    [of, 'verdict', ...DIFFERENCE_HEADS.map((head) => `>${head}`), 'from'],
-    comparison.differences
-      .filter((each) => each.of === of)
-      .map((each) => [
-        differenceName(each),
-        badge(TONES[each.verdict], each.verdict),
-        ...differenceCells(each),
-        each.interval && each.method,
-      ]),
-  );
-
-const budgetTable = ({ budget }: JudgedRun): Content =>
-  longTable(
-    ['budget', 'verdict', '>first', '>second', '>limit', '>change'],
-    (budget?.results ?? []).map((result) => [
-      `${result.what} ${result.budget}`,
-      STATES[result.state],
-      ...[result.first, result.second, result.limit].map((value) => (value === null ? '-' : formatValue(value, result.unit))),
-      budgetChange(result),
-    ]),
-  );
+const differencesOf = ({ comparison }: JudgedRun, subject: Difference['of']): Content =>
+  modelTable(differenceTable(comparison.differences.filter(({ of }) => of === subject)), 12);
 
 export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): string {
   const runs = [first, ...others];
@@ -106,7 +79,7 @@ export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): s
     label,
     run.scenario,
     run.runId,
-    verdict.verdict,
+    outcomeOf(verdict),
     formatDuration(run.durationMs),
   ]);
   const differences = others.flatMap(({ comparison }) => comparison.differences);
@@ -115,10 +88,10 @@ export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): s
     subtitle: `against ${first.label}`,
     sections: [
       { title: 'Verdict', body: [others.map(outcome), table(['run', 'scenario', 'id', 'its own verdict', '>length'], rows)] },
-      { title: 'Budgets', body: each(budgetTable) },
-      { title: 'Requests', body: each((run) => differenceTable(run, 'request')) },
+      { title: 'Budgets', body: each(({ budget }) => modelTable(budgetTable(budget?.results ?? []), 12)) },
+      { title: 'Requests', body: each((run) => differencesOf(run, 'request')) },
       { title: 'Over time', body: overlays(runs, differences) },
-      { title: 'Metrics', body: each((run) => differenceTable(run, 'metric')) },
+      { title: 'Metrics', body: each((run) => differencesOf(run, 'metric')) },
       { title: 'Method', body: METHOD.map(note) },
     ],
   });

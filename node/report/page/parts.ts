@@ -2,6 +2,7 @@
 // away by itself; one with too much says what it left out.
 
 import { formatCount } from '../units.ts';
+import { isNumeric, type Table, type TableColumn, type WebCell, webTable } from '../view/table.ts';
 import { type Content, type Html, html, render } from './html.ts';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'calm';
@@ -63,3 +64,18 @@ export function longTable(heads: readonly string[], rows: Rows, openCount = 12):
 
 /** Sentences in a table, which a narrow screen must not squeeze to a word a line. */
 export const prose = (text: Content): Html => html`<span class="prose">${text}</span>`;
+
+function modelCell({ text, note, tone }: WebCell, column: TableColumn | undefined): Content {
+  const color = tone === 'good' || tone === 'warn' || tone === 'bad' ? tone : null;
+  if (column?.kind === 'status') return badge(color ?? 'calm', text);
+  const content = [color === null ? text : html`<span class="${color}">${text}</span>`, note !== '' && html` <small>${note}</small>`];
+  return column?.kind === 'prose' ? prose(content) : content;
+}
+
+/** Draws a table of ../view. With `openCount`, the rows after that many are collapsed, as in `longTable`. */
+export function modelTable(model: Table, openCount = Number.POSITIVE_INFINITY): Content {
+  const { columns, rows } = webTable(model);
+  const heads = columns.map((column) => `${isNumeric(column) ? '>' : ''}${column.title}`);
+  const cells = rows.map((row) => row.map((cell, index) => modelCell(cell, columns[index])));
+  return longTable(heads, cells, openCount);
+}

@@ -4,29 +4,36 @@
 import type { Analysis } from '../analysis/types.ts';
 import { targetsText } from '../target-addresses.ts';
 import { formatDuration, plural } from '../units.ts';
+import { locationTable } from '../view/nodes.ts';
+import { overallRequests, requestTable } from '../view/requests.ts';
+import { eventTable } from '../view/run.ts';
 import { page } from './frame.ts';
 import { type Content, html } from './html.ts';
-import { badge, code, facts, fold, longTable, note, table } from './parts.ts';
+import { code, facts, fold, modelTable, note } from './parts.ts';
 import { failuresSection, meetingsSection } from './run-failures.ts';
 import { latencySection } from './run-latency.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
-import { placesSection } from './run-places.ts';
-import { requestsSection } from './run-requests.ts';
-import { clock, viewOf } from './run-view.ts';
+import { viewOf } from './run-view.ts';
 
-const TONES = { info: 'calm', warning: 'warn', error: 'bad' } as const;
+function requestsSection({ summary }: Analysis): Content {
+  const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
+  return [modelTable(requestTable(overallRequests(summary)), 12), fold('Requests by group', modelTable(requestTable(byGroup)))];
+}
+
+function locationsSection({ summary }: Analysis): Content {
+  const section = locationTable(summary);
+  return section.rows.length > 0 && [modelTable(section, 12), note(section.note)];
+}
 
 function timelineSection({ summary, markers }: Analysis): Content {
   const events = [...summary.events, ...markers.map((marker) => ({ ...marker, level: 'info' as const }))];
   events.sort((left, right) => left.atMs - right.atMs);
-  const rows = events.map(({ atMs, level, kind, text }) => [clock(atMs), badge(TONES[level], kind ?? level), text]);
-  const heads = ['>at', 'kind', 'what happened'];
   const before = events.filter(({ atMs }) => atMs < 0).length;
   return [
-    fold(`${plural(before, 'event')} before the load began`, table(heads, rows.slice(0, before))),
-    longTable(heads, rows.slice(before), 30),
+    fold(`${plural(before, 'event')} before the load began`, modelTable(eventTable(events.slice(0, before)))),
+    modelTable(eventTable(events.slice(before)), 30),
   ];
 }
 
@@ -68,7 +75,7 @@ export function reportPage(analysis: Analysis): string {
       { title: 'Impact of faults', body: faultsSection(view) },
       { title: 'Latency', body: latencySection(view) },
       { title: 'Failures', body: failuresSection(view) },
-      { title: 'Locations', body: placesSection(view) },
+      { title: 'Locations', body: locationsSection(view) },
       { title: 'Media quality', body: mediaSection(view) },
       { title: 'Meetings', body: meetingsSection(view) },
       { title: 'Generator health', body: generatorSection(view) },

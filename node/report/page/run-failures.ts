@@ -4,10 +4,11 @@
 import type { FailureRow, MeetingRow, PoorMedia } from '../analysis/types.ts';
 import { listOf } from '../impact/words.ts';
 import { POOR_BELOW } from '../session-rows.ts';
-import { formatCount, formatDuration, plural } from '../units.ts';
+import { formatCount, formatDuration, formatOffset, plural } from '../units.ts';
+import { errorTable } from '../view/run.ts';
 import { type Content, html } from './html.ts';
-import { type Fact, facts, fold, grid, longTable, note, prose, table, titled } from './parts.ts';
-import { clock, during, type RunView, sumOf, timeChart } from './run-view.ts';
+import { type Fact, facts, fold, grid, longTable, modelTable, note, table, titled } from './parts.ts';
+import { during, type RunView, sumOf, timeChart } from './run-view.ts';
 
 function breakdown(what: string, all: readonly FailureRow[]): Content {
   const rows = all.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
@@ -20,11 +21,10 @@ export function failuresSection(view: RunView): Content {
   const { byCause, byType, byRegion, byNode } = view.failures;
   const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
   const lines = [...causes].map(([name, columns]) => view.line(name, sumOf(columns.map(({ perS }) => perS))));
-  const examples = errors.causes.map(({ cause, side, group, count, example }) => [cause, side, group, formatCount(count), prose(example)]);
   return [
     timeChart(view, 'Errors per second', 'count', lines),
     grid([breakdown('cause', byCause), breakdown('endpoint type', byType), breakdown('region', byRegion), breakdown('node', byNode)]),
-    titled('Examples', longTable(['cause', 'side', 'group', '>count', 'example'], examples, 8)),
+    titled('Examples', modelTable(errorTable(errors), 8)),
   ];
 }
 
@@ -44,7 +44,7 @@ function errorsPart({ groups, nodes, troubles }: MeetingRow): Content {
 const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): Content =>
   facts([
     ['Poor media', spans.map(({ fromMs, toMs }) => during(fromMs, toMs)).join(', ')],
-    ...lowest.map(({ media, score, atMs }): Fact => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${clock(atMs)}`]),
+    ...lowest.map(({ media, score, atMs }): Fact => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${formatOffset(atMs)}`]),
     ['Received by', listOf(groups)],
     ['On nodes', listOf(nodes)],
   ]);

@@ -10,7 +10,7 @@ import { COLORS, chart } from './chart.ts';
 import { heatMap } from './heat-map.ts';
 import type { Content, Html } from './html.ts';
 import { fold, grid, leftOut, note, titled } from './parts.ts';
-import { metricTables } from './run-metrics.ts';
+import { metricsContent } from './run-metrics.ts';
 import { gallery, type RunView, timeChart } from './run-view.ts';
 
 const OPEN_MAX = 1;
@@ -64,9 +64,9 @@ export function latencySection(view: RunView): Content {
   const main = mainLatencies(view);
   const times = view.metrics.filter((one) => one.kind === 'trend' && one.unit === 'ms' && !isMedia(one));
   const byGroup = gallery([...new Set([...main, ...times])], (one) => groupsChart(view, one), times.length);
-  const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricTables(metrics)));
+  const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(metrics)));
   return [
-    metricTables(main),
+    metricsContent(main),
     main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(`${one.metric} in detail`, inDetail(view, one))),
     leftOut(main.length - DETAILED_MAX, 'Heat maps'),
     fold('Every latency over time, by group', byGroup),

@@ -3,19 +3,19 @@
 
 import type { OutsideSeries, SourceReading } from '../analysis/types.ts';
 import { HOST_METRICS } from '../host-metrics.ts';
-import { HOST_TITLES, hostRows, listOf } from '../impact/words.ts';
-import type { NodeSummary } from '../summary-types.ts';
-import { formatCount, formatMs, formatPercent, formatUsd, plural } from '../units.ts';
+import { listOf } from '../impact/words.ts';
+import { formatCount, formatPercent, formatUsd, plural } from '../units.ts';
+import { hostTable } from '../view/faults.ts';
+import { byImportance, nodeTable } from '../view/nodes.ts';
 import type { Line } from './chart.ts';
 import type { Content, Html } from './html.ts';
-import { badge, fold, grid, leftOut, longTable, note, tiles, titled } from './parts.ts';
+import { fold, grid, leftOut, longTable, modelTable, note, tiles, titled } from './parts.ts';
 import { missingList } from './run-outcome.ts';
 import { during, gallery, isOutside, type RunView, timeChart } from './run-view.ts';
 
 /** Over all sources, shared evenly: each has up to 80 kB. */
 const SOURCE_CHARTS_MAX = 48;
 const NODE_CHARTS_MAX = 12;
-const NODE_HEADS = ['node', 'role', 'state', '>tainted windows', '>cores used', '>memory', '>loop delay', '>lateness p99', '>socket drops'];
 
 function seriesChart(view: RunView, title: string, series: readonly OutsideSeries[]): Html | null {
   const lines = series.map(({ tags, atMs, values }): Line => {
@@ -30,25 +30,6 @@ function readingCharts(view: RunView, { series, missing }: SourceReading, charts
   const charts = gallery(named.slice(0, chartsMax), ([name, all]) => seriesChart(view, name, all));
   return [missingList(missing), charts, leftOut(named.length - chartsMax, 'Charts')];
 }
-
-const nodeRow = (node: NodeSummary): Content[] => [
-  node.name,
-  `${node.isScout ? 'scout' : node.role}${node.isCoordinator ? ', coordinator' : node.isVoter ? ', voter' : ''}`,
-  node.state === 'lost' ? badge('bad', 'lost') : node.state,
-  ...nodeFigures(node).map((text) => (node.windows === 0 ? '–' : text)),
-];
-
-const nodeFigures = (node: NodeSummary): string[] => [
-  `${formatCount(node.windowsTainted)} of ${formatCount(node.windows)}`,
-  `${node.cpuCoresMax.toFixed(2)} of ${node.cores}`,
-  `${formatCount(node.memoryMbMax)} MB`,
-  formatMs(node.loopDelayMsMax),
-  formatMs(node.latenessMsP99Max),
-  formatCount(node.socketDrops),
-];
-
-const worstFirst = (left: NodeSummary, right: NodeSummary): number =>
-  Number(right.state === 'lost') - Number(left.state === 'lost') || right.windowsTainted - left.windowsTainted;
 
 export function generatorSection(view: RunView): Content {
   const { nodes, integrity } = view.summary;
@@ -68,7 +49,7 @@ export function generatorSection(view: RunView): Content {
     grid(charts),
     machines !== undefined && fold('Node by node', readingCharts(view, machines, NODE_CHARTS_MAX)),
     titled('Tainted stretches', longTable(['when', 'nodes', 'why', '>windows'], stretches, 6)),
-    titled('Peak values by node', longTable(NODE_HEADS, nodes.toSorted(worstFirst).map(nodeRow))),
+    titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance)), 12)),
   ];
 }
 
@@ -88,11 +69,10 @@ function scoutCharts(view: RunView): Content {
 }
 
 export function hostsSection(view: RunView): Content {
-  const heads = HOST_TITLES.map((title) => (title === 'host' || title === 'counted' ? title : `>${title}`));
   const outside = view.sources.filter(isOutside);
   const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, outside.length));
   return [
-    titled('Seen by scouts', [longTable(heads, (view.summary.hosts ?? []).flatMap(hostRows)), scoutCharts(view)]),
+    titled('Seen by scouts', [modelTable(hostTable(view.summary.hosts ?? []), 12), scoutCharts(view)]),
     outside.map((reading) => titled(`Source: ${reading.source}`, readingCharts(view, reading, chartsMax))),
   ];
 }

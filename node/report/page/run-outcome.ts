@@ -3,32 +3,31 @@
 // and words are the summary's.
 
 import type { Change, Missing } from '../analysis/types.ts';
-import { IMPACT_TITLES, impactCells, playDetails, playName, playText, searchText, stuckOf } from '../impact/words.ts';
+import { playDetails, playName, playText, searchText, stuckOf } from '../impact/words.ts';
 import { type KeyMetric, keyMetrics } from '../key-metrics.ts';
-import type { GroupSummary } from '../summary-types.ts';
-import { formatCount, formatDuration, formatMeasured, formatPercent, formatValue } from '../units.ts';
+import { formatCount, formatOffset, formatValue } from '../units.ts';
+import { impactTable, RECOVERY_NOTE } from '../view/faults.ts';
+import { ranText } from '../view/outcome.ts';
+import { isMet, loadTable, secondaryMetrics, thresholdTable } from '../view/run.ts';
 import type { Line } from './chart.ts';
 import { type Content, html } from './html.ts';
-import { badge, banner, code, type Fact, facts, fold, grid, list, longTable, note, table, tiles, titled } from './parts.ts';
+import { badge, banner, type Fact, facts, fold, grid, list, modelTable, note, tiles, titled } from './parts.ts';
 import { mainLatencies } from './run-latency.ts';
-import { clock, during, gallery, isOutside, type RunView, sumOf, timeChart } from './run-view.ts';
+import { during, gallery, isOutside, type RunView, sumOf, timeChart } from './run-view.ts';
 
 const LOOKS = {
   pass: { tone: 'good', word: 'Passed' },
   fail: { tone: 'bad', word: 'Failed' },
   tainted: { tone: 'warn', word: 'Tainted: not a measurement of the target' },
-  'no-samples': { tone: 'warn', word: 'No samples' },
 } as const;
 const MISSING_OPEN = 5;
 /** What goes on while endpoints stay, unlike joins, which end with the ramp. */
 const ANSWERS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt)$/;
 
-const outOf = (part: number, whole: number, format = formatCount): Content => html`${format(part)} <small>of ${format(whole)}</small>`;
-
 export function missingList(missing: readonly Missing[]): Content {
   const items = missing.map(({ text, fromMs, toMs }) => [
     text,
-    fromMs !== null && html` <small>(${toMs === null ? `from ${clock(fromMs)}` : during(fromMs, toMs)})</small>`,
+    fromMs !== null && html` <small>(${toMs === null ? `from ${formatOffset(fromMs)}` : during(fromMs, toMs)})</small>`,
   ]);
   return [list(items.slice(0, MISSING_OPEN)), fold(`${formatCount(items.length - MISSING_OPEN)} more`, list(items.slice(MISSING_OPEN)))];
 }
@@ -39,10 +38,9 @@ const keyTile = ({ label, value, detail, isBad }: KeyMetric): Fact => [
 ];
 
 export function verdictSection({ summary, missing, sources }: RunView): Content {
-  const { verdict, run, load, thresholds, errors, integrity } = summary;
+  const { verdict, run } = summary;
   const { tone, word } = LOOKS[verdict.verdict];
   const reasons = verdict.reasons.map(({ level, message }) => (level === 'note' ? message : html`<b>${message}</b>`));
-  const held = thresholds.filter(({ state }) => state === 'pass');
   const ofSources = sources
     .filter(isOutside)
     .flatMap((reading) => reading.missing.map((one) => ({ ...one, text: `${reading.source}: ${one.text}` })));
@@ -50,18 +48,7 @@ export function verdictSection({ summary, missing, sources }: RunView): Content 
     banner(tone, word, [list(reasons), note(`Exit code ${verdict.exitCode}. End of the run: ${run.endMessage || run.end}`)]),
     stuckOf(summary).map(({ text, commands }) => banner('bad', 'Still broken', html`${text}<pre>${commands.join('\n')}</pre>`)),
     tiles(keyMetrics(summary).map(keyTile), 'key'),
-    run.startedWallMs !== null &&
-      tiles([
-        [
-          'Duration',
-          run.end === 'completed' ? formatDuration(run.durationMs) : outOf(run.durationMs, run.plannedDurationMs, formatDuration),
-        ],
-        ['Peak virtual users', outOf(load.total.activePeak, load.total.activePeakPlanned)],
-        ['Thresholds passed', thresholds.length === 0 ? 'none set' : outOf(held.length, thresholds.length)],
-        ['Target errors', formatCount(errors.targetTotal)],
-        ['Generator errors', formatCount(errors.generatorTotal)],
-        ['Tainted windows', formatPercent(integrity.taintedShare)],
-      ]),
+    run.startedWallMs !== null && tiles([['Duration', ranText(run)], ...secondaryMetrics(summary).map(keyTile)]),
     titled('Missing data', missingList([...missing, ...ofSources])),
   ];
 }
@@ -75,48 +62,35 @@ function loadLines(view: RunView, groups: RunView['timeline']['groups']): Line[]
 }
 
 export function loadSection(view: RunView): Content {
-  const { groups, total } = view.summary.load;
-  const row = (one: GroupSummary): Content[] => [
-    one === total ? html`<b>all</b>` : one.group,
-    one.type,
-    ...[one.activePeakPlanned, one.activePeak, one.livesDue, one.started, one.finished, one.failed].map(formatCount),
-  ];
+  const section = loadTable(view.summary);
   const answers = view.metrics.filter(({ metric }) => ANSWERS.test(metric));
   const rates = (answers.length > 0 ? answers : mainLatencies(view)).map(({ metric }) =>
     view.line(metric, sumOf(view.timeline.metrics.filter((column) => column.metric === metric).map(({ perS }) => perS))),
   );
-  const byGroup = groups.length > 1 ? view.timeline.groups : [];
+  const byGroup = view.summary.load.groups.length > 1 ? view.timeline.groups : [];
   const groupCharts = gallery(byGroup, (one) => timeChart(view, one.group, 'count', loadLines(view, [one])), byGroup.length);
   return [
     grid([
       timeChart(view, 'Virtual users', 'count', loadLines(view, view.timeline.groups)),
       timeChart(view, 'Responses per second', 'count', rates, 'by latency metric'),
     ]),
-    table(
-      ['group', 'type', '>planned peak', '>actual peak', '>planned starts', '>started', '>finished', '>failed'],
-      (groups.length > 1 ? [...groups, total] : groups).map(row),
-    ),
+    modelTable(section),
+    section.note !== '' && note(section.note),
     fold('Virtual users by group', groupCharts),
   ];
 }
 
 export function thresholdsSection({ summary: { thresholds } }: RunView): Content {
-  const failedFirst = thresholds.toSorted((left, right) => Number(left.state === 'pass') - Number(right.state === 'pass'));
-  const rows = failedFirst.map(({ state, selector, expression, observed, limit, unit, why }) => [
-    badge(LOOKS[state].tone, LOOKS[state].word),
-    code(`${selector} ${expression}`),
-    observed === null ? (why ?? '–') : formatMeasured(observed, limit, unit),
-  ]);
-  return table(['result', 'threshold', '>measured'], rows);
+  return modelTable(thresholdTable(thresholds.toSorted((left, right) => Number(isMet(left)) - Number(isMet(right)))));
 }
 
 function changeCard({ atMs, untilMs, aspect, what, unit, before, after, isWorse, nearest }: Change): Content {
   // Throughput follows the load, so that more or less of it is not good or bad by itself.
   const judged = badge(isWorse ? 'bad' : 'good', `${aspect} ${isWorse ? 'worse' : 'better'}`);
   const sign = aspect === 'throughput' ? badge('calm', `throughput ${after > before ? 'up' : 'down'}`) : judged;
-  return html`<div>${sign} <small>at ${clock(atMs)}${untilMs !== undefined && `, back at ${clock(untilMs)}`}</small><p>${what}</p>
+  return html`<div>${sign} <small>at ${formatOffset(atMs)}${untilMs !== undefined && `, back at ${formatOffset(untilMs)}`}</small><p>${what}</p>
 <strong>${formatValue(before, unit)} → ${formatValue(after, unit)}</strong>
-${note(nearest === null ? 'No event near it.' : `Nearest event, at ${clock(nearest.atMs)}: ${nearest.text}`)}</div>`;
+${note(nearest === null ? 'No event near it.' : `Nearest event, at ${formatOffset(nearest.atMs)}: ${nearest.text}`)}</div>`;
 }
 
 export function changesSection({ changes, summary }: RunView): Content {
@@ -124,24 +98,17 @@ export function changesSection({ changes, summary }: RunView): Content {
   return summary.run.durationMs > 0 && note('No step change was detected in latency, errors, throughput or quality.');
 }
 
-/** The terminal's last column matters most, and a phone shows only the first ones. */
-const recoveryFirst = ([name = '', ...others]: readonly string[]): string[] => [name, ...others.slice(-1), ...others.slice(0, -1)];
-
 export function faultsSection({ summary: { faults } }: RunView): Content {
   if (faults === undefined) return null;
-  const heads = recoveryFirst(IMPACT_TITLES).map((title, column) => (column === 0 ? title : `>${title}`));
-  const rows = faults.plays.map((play) =>
-    recoveryFirst(impactCells(play)).map((cell) => (play.impact?.outcome === 'not-recovered' ? html`<b class="bad">${cell}</b>` : cell)),
-  );
   const details = faults.plays.map((play) => {
     const told = facts(playDetails(play).map(([label, texts]) => [label, texts.map((text) => html`<div>${text}</div>`)]));
     const name = `${playName(play)}: ${playText(play)}`;
     return fold(name, told) || note(name);
   });
   return [
-    longTable(heads, rows, 30),
+    modelTable(impactTable(faults.plays), 30),
     list(faults.searches.map(searchText)),
     details,
-    note(`Recovery counts from the healing. ${faults.method}`),
+    note(`${RECOVERY_NOTE} ${faults.method}`),
   ];
 }

@@ -6,7 +6,7 @@ import type { Analysis, SourceReading } from '../analysis/types.ts';
 import { bandsOf } from '../notes.ts';
 import type { MetricUnit } from '../stats-types.ts';
 import type { MetricSummary } from '../summary-types.ts';
-import { formatClock } from '../units.ts';
+import { formatOffset } from '../units.ts';
 import { type Axis, timeAxis, unitAxis } from './axis.ts';
 import { COLORS, type Column, chart, type Line } from './chart.ts';
 import type { Backdrop, Band } from './figure.ts';
@@ -25,8 +25,7 @@ export interface RunView extends Analysis {
 /** Of a kind. A chart has up to 80 kB, and a page must stay under 15 MB. */
 const CHARTS_MAX = 24;
 
-export const clock = (atMs: number): string => `${atMs <= -500 ? '−' : ''}${formatClock(Math.abs(atMs) + 500)}`;
-export const during = (fromMs: number, toMs: number): string => `${clock(fromMs)} to ${clock(toMs)}`;
+export const during = (fromMs: number, toMs: number): string => `${formatOffset(fromMs)} to ${formatOffset(toMs)}`;
 
 /** Not the swarm's own: the nodes are the generator's, and what scouts saw is in the timeline too. */
 export const isOutside = ({ source }: SourceReading): boolean => source !== 'nodes' && source !== 'scouts';

@@ -3,7 +3,7 @@
 // some seconds apart, so that speech is not cut off by speech.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { outcomeOf } from '../../../scoreboard/outcome.ts';
+import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import { after } from './browser.ts';
 import { useModel } from './model.ts';
 import { cut, shown } from './text.ts';

@@ -1,7 +1,7 @@
 // The run is over: what it came to in one line, and of which moment the rest of the page is true. Where the report could
 // not be had in time that is said, and where it is.
 
-import { outcomeOf } from '../../../scoreboard/outcome.ts';
+import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import type { Model } from './model.ts';
 import { Text } from './parts.tsx';
 import { outcomeTone } from './report.tsx';

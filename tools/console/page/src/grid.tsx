@@ -1,36 +1,61 @@
-// A table of a report: texts to the left, figures to the right, and its first rows until all are asked for.
+// Draws the tables of node/report/view, and plain tables of texts. A long table shows its first rows and a button that
+// reveals the rest.
 
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { Text } from './parts.tsx';
+import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../node/report/view/table.ts';
+import { Card, Text } from './parts.tsx';
+import { nameLengthOf, shown } from './text.ts';
 
 const ROWS_FIRST = 24;
+const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };
 
-export function Grid(props: { caption: string; head: readonly string[]; rows: readonly (readonly string[])[]; texts?: number }) {
-  const { caption, head, rows, texts = 1 } = props;
+/** Leaves percentiles and metric names, such as `p95` and `http_reqs`, as they are. */
+const capitalized = (title: string): string => (/^p\d|_/.test(title) ? title : title.replace(/^cpu|^./, (first) => first.toUpperCase()));
+
+export interface TableOptions {
+  readonly class?: string;
+  readonly rowsFirst?: number;
+  /** Replacements for column headers, by column title. */
+  readonly headers?: Readonly<Record<string, ComponentChildren>>;
+  /** Words that screen readers announce in place of a color. */
+  readonly toneLabels?: Readonly<Partial<Record<CellTone, string>>>;
+  /** Number of characters after which a numeric cell is truncated. */
+  readonly numberLengthMax?: number;
+}
+
+export function TableView({ caption, table, ...options }: { caption: string; table: Table } & TableOptions) {
+  const { rowsFirst = ROWS_FIRST, headers = {}, toneLabels = {}, numberLengthMax = 40 } = options;
   const [isAll, setAll] = useState(false);
-  const shownRows = isAll ? rows : rows.slice(0, ROWS_FIRST);
+  const { columns, rows } = webTable(table);
+  const shownRows = isAll ? rows : rows.slice(0, rowsFirst);
+  const nameLength = nameLengthOf(rows.map(([cell]) => ({ name: cell?.text ?? '' })));
+  const numeric = columns.map(isNumeric);
   return (
     <div class="scroll">
-      <table>
+      <table class={options.class}>
         <caption class="hidden">{caption}</caption>
         <thead>
           <tr>
-            {head.map((name, column) => (
-              <th scope="col" key={name} class={column < texts ? '' : 'number'}>
-                {name}
+            {columns.map(({ title }, column) => (
+              <th scope="col" key={title} class={numeric[column] ? 'number' : ''}>
+                {Object.hasOwn(headers, title) ? headers[title] : shown(capitalized(title))}
               </th>
             ))}
           </tr>
         </thead>
         <tbody>
           {shownRows.map((cells, row) => (
-            // Rows of a report stay where they are
+            // The rows never reorder independently of their content, so the index is a safe key.
             <tr key={row}>
-              {cells.map((cell, column) => {
+              {cells.map(({ text, note, tone = 'name' }, column) => {
                 const Cell = column === 0 ? 'th' : 'td';
+                const classes = `${numeric[column] ? 'number' : ''} ${TONE_CLASSES[tone]}`.trim();
                 return (
-                  <Cell key={head[column]} class={column < texts ? '' : 'number'} {...(column === 0 ? { scope: 'row' } : {})}>
-                    <Text text={cell} max={column < texts ? 80 : 40} />
+                  <Cell key={columns[column]?.title} class={classes} {...(column === 0 ? { scope: 'row' } : {})}>
+                    <Text text={text} max={numeric[column] ? numberLengthMax : nameLength} />
+                    {note !== '' && <span class="dim"> {shown(note, 48)}</span>}
+                    {(toneLabels[tone] ?? text) !== text && <span class="hidden"> {toneLabels[tone]}</span>}
                   </Cell>
                 );
               })}
@@ -45,4 +70,23 @@ export function Grid(props: { caption: string; head: readonly string[]; rows: re
       )}
     </div>
   );
+}
+
+/** Draws a section as a card, or nothing if it has no rows. `children` follow the table. */
+export function TableCard(props: { section: TableSection; id: string; title?: string; children?: ComponentChildren } & TableOptions) {
+  const { section, id, title = shown(capitalized(section.title)), children, ...options } = props;
+  if (section.rows.length === 0) return null;
+  return (
+    <Card title={title} id={id} aside={section.note ? <span class="dim">{section.note}</span> : null}>
+      <TableView caption={title} table={section} {...options} />
+      {children}
+    </Card>
+  );
+}
+
+/** The first `texts` columns hold text, and the others numbers. */
+export function Grid(props: { caption: string; head: readonly string[]; rows: readonly (readonly string[])[]; texts?: number }) {
+  const { caption, head, rows, texts = 1 } = props;
+  const columns = head.map((title, column) => ({ title, kind: column < texts ? ('text' as const) : ('number' as const) }));
+  return <TableView caption={caption} table={{ columns, rows: rows.map((row) => row.map((text) => ({ text }))) }} />;
 }

@@ -1,21 +1,11 @@
 // Faults in the report of a run: what is still broken, the impact table with what is known of each fault, and the hosts
 // that scouts watched. The words are those of the terminal.
 
-import {
-  HOST_TITLES,
-  hostRows,
-  IMPACT_TITLES,
-  impactCells,
-  playDetails,
-  playName,
-  playText,
-  stuckOf,
-} from '../../../../node/report/impact/words.ts';
+import { playDetails, playName, playText, stuckOf } from '../../../../node/report/impact/words.ts';
 import type { Summary } from '../../../../node/report/summary-types.ts';
-import { Grid } from './grid.tsx';
-import { Card, Text } from './parts.tsx';
-
-const capitalized = (title: string): string => title.replace(/^cpu|^./, (first) => first.toUpperCase());
+import { hostTable, impactTable, RECOVERY_NOTE } from '../../../../node/report/view/faults.ts';
+import { TableCard } from './grid.tsx';
+import { Text } from './parts.tsx';
 
 export function StillBroken({ summary }: { summary: Summary }) {
   const stuck = stuckOf(summary);
@@ -36,8 +26,7 @@ export function ImpactOfRun({ summary: { faults, hosts = [] } }: { summary: Summ
   return (
     <>
       {faults !== undefined && (
-        <Card title="Impact of faults" id="run-impact">
-          <Grid caption="Impact by fault" head={IMPACT_TITLES.map(capitalized)} rows={faults.plays.map(impactCells)} />
+        <TableCard section={impactTable(faults.plays)} id="run-impact">
           {faults.plays.map((play) => (
             <details key={`${playName(play)} ${play.atMs}`} open={play.impact?.outcome === 'not-recovered'}>
               <summary>
@@ -53,15 +42,11 @@ export function ImpactOfRun({ summary: { faults, hosts = [] } }: { summary: Summ
             </details>
           ))}
           <p class="dim">
-            Recovery counts from the healing. <Text text={faults.method} max={600} />
+            {RECOVERY_NOTE} <Text text={faults.method} max={600} />
           </p>
-        </Card>
+        </TableCard>
       )}
-      {hosts.length > 0 && (
-        <Card title="Hosts, measured" id="run-hosts">
-          <Grid caption="Hosts as scouts saw them" head={HOST_TITLES.map(capitalized)} rows={hosts.flatMap(hostRows)} />
-        </Card>
-      )}
+      <TableCard section={hostTable(hosts)} id="run-hosts" title="Hosts of the run" />
     </>
   );
 }

@@ -17,10 +17,10 @@ export function Target({ addresses = [] }: { addresses: readonly string[] | unde
   );
 }
 
-export function KeyMetrics({ metrics }: { metrics: readonly KeyMetric[] }) {
+export function KeyMetrics({ metrics, isSecondary = false }: { metrics: readonly KeyMetric[]; isSecondary?: boolean }) {
   if (metrics.length === 0) return null;
   return (
-    <dl class="figures key-metrics">
+    <dl class={`figures ${isSecondary ? 'secondary' : 'key-metrics'}`}>
       {metrics.map(({ label, value, detail, isBad }) => (
         <div class="figure" key={`${label} ${detail}`}>
           <dt>{label}</dt>

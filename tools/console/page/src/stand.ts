@@ -1,7 +1,7 @@
 // How it stands with the run that is watched, decided once from all that the page knows: header, cards and foot say
 // this and nothing of their own. After the end it is nobody's fault that nothing comes. Pure.
 
-import { outcomeOf } from '../../../scoreboard/outcome.ts';
+import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import type { Model } from './model.ts';
 import { shown } from './text.ts';
 

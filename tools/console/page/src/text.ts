@@ -2,75 +2,28 @@
 // characters made visible. Pure. What comes in may be hostile: nothing here makes markup, and direction overrides are
 // shown as what they are, so that a name cannot turn around the text beside it.
 
-const THIN = '\u2009';
+import type { MetricUnit } from '../../../../node/report/stats-types.ts';
+import * as units from '../../../../node/report/units.ts';
+
 export const NONE = '–';
 
-/** 1234567 -> 1.23 M; below ten thousand all digits. */
-export function formatCount(value: number | null | undefined): string {
-  if (value === null || value === undefined || !Number.isFinite(value)) return NONE;
-  const size = Math.abs(value);
-  if (size >= 1e9) return `${trim(value / 1e9)}${THIN}G`;
-  if (size >= 1e6) return `${trim(value / 1e6)}${THIN}M`;
-  if (size >= 1e4) return `${trim(value / 1e3)}${THIN}k`;
-  if (size >= 100 || Number.isInteger(value)) return Math.round(value).toString();
-  return trim(value);
-}
+/** Live values can be missing or not finite. */
+const orNone =
+  <Rest extends unknown[]>(format: (value: number, ...rest: Rest) => string) =>
+  (value: number | null | undefined, ...rest: Rest): string =>
+    value === null || value === undefined || !Number.isFinite(value) ? NONE : format(value, ...rest);
 
-/** Three digits that mean something, no trailing zeros. */
-function trim(value: number): string {
-  const size = Math.abs(value);
-  const digits = size >= 100 ? 0 : size >= 10 ? 1 : 2;
-  const text = value.toFixed(digits);
-  return digits === 0 ? text : text.replace(/\.?0+$/, '');
-}
+export const formatCount = orNone(units.formatCompact);
+export const formatMs = orNone(units.formatMs);
+export const formatClock = orNone(units.formatOffset);
+export const formatShare = orNone(units.formatPercent);
+export const formatUsd = orNone(units.formatUsd);
+export const formatBytes = orNone(units.formatBytes);
 
-export function formatMs(ms: number | null | undefined): string {
-  if (ms === null || ms === undefined || !Number.isFinite(ms)) return NONE;
-  const size = Math.abs(ms);
-  if (size >= 60_000) return formatClock(ms);
-  if (size >= 1000) return `${trim(ms / 1000)}${THIN}s`;
-  return `${trim(ms)}${THIN}ms`;
-}
-
-/** A moment or length of the run: 1:02:03, or 2:03; before T0 with a minus. */
-export function formatClock(ms: number | null | undefined): string {
-  if (ms === null || ms === undefined || !Number.isFinite(ms)) return NONE;
-  const all = Math.floor(Math.abs(ms) / 1000);
-  const two = (part: number): string => String(part).padStart(2, '0');
-  const hours = Math.floor(all / 3600);
-  const minutes = Math.floor(all / 60) % 60;
-  const seconds = all % 60;
-  return `${ms < 0 && all > 0 ? '−' : ''}${hours > 0 ? `${hours}:${two(minutes)}` : minutes}:${two(seconds)}`;
-}
-
-/** A share from 0 to 1. */
-export function formatShare(share: number | null | undefined): string {
-  if (share === null || share === undefined || !Number.isFinite(share)) return NONE;
-  const percent = share * 100;
-  return `${percent !== 0 && Math.abs(percent) < 0.01 ? percent.toPrecision(2) : trim(percent)}${THIN}%`;
-}
-
-export function formatUsd(usd: number | null | undefined): string {
-  if (usd === null || usd === undefined || !Number.isFinite(usd)) return NONE;
-  return `$${usd >= 1000 ? Math.round(usd) : usd >= 1 ? usd.toFixed(2) : usd.toFixed(4).replace(/0{1,2}$/, '')}`;
-}
-
-export function formatBytes(bytes: number | null | undefined): string {
-  if (bytes === null || bytes === undefined || !Number.isFinite(bytes)) return NONE;
-  const units = ['B', 'kB', 'MB', 'GB', 'TB'];
-  const power = Math.min(units.length - 1, bytes >= 1 ? Math.floor(Math.log10(bytes) / 3) : 0);
-  return `${trim(bytes / 1000 ** power)}${THIN}${units[power]}`;
-}
-
-/** In the unit that a metric declares (node/report/stats-types.ts). */
-export function formatUnit(value: number | null | undefined, unit: string): string {
-  if (unit === 'ms') return formatMs(value);
-  if (unit === 'percent') return formatShare(value);
-  if (unit === 'bytes') return formatBytes(value);
-  if (unit === 'usd') return formatUsd(value);
-  if (unit === 'bps') return `${formatCount(value)}bit/s`;
-  return formatCount(value);
-}
+/** Formats a value in the unit that its metric declares. */
+export const formatUnit = orNone((value, unit: MetricUnit) =>
+  unit === 'count' ? units.formatCompact(value) : units.formatValue(value, unit),
+);
 
 /**
  * What writes nothing, turns writing around or parts lines: by number, but for the selector that every emoji carries.

@@ -2,6 +2,8 @@
 // its highest value, so a peak of one second is seen in a picture of three hours. Stretches lie at multiples of their
 // length (a power of two), so that they do not shimmer while the picture moves. Pure.
 
+import { extremeIndexes } from '../../../../node/report/view/downsample.ts';
+
 export interface Thinned {
   readonly x: number[];
   /** For each column: null = nothing recorded. */
@@ -38,25 +40,12 @@ export function thin(times: Float64Array, columns: readonly (Float32Array | null
   }
   columns.forEach((column, at) => {
     const out = thinned[at] as (number | null)[];
-    for (let start = first; start < last; start += stretch) pushRange(out, column, start, Math.min(last, start + stretch));
+    for (let start = first; start < last; start += stretch) {
+      const extremes = column === null ? null : extremeIndexes(column, start, Math.min(last, start + stretch));
+      out.push(...(extremes?.map((index) => numberOrNull(column?.[index])) ?? [null, null]));
+    }
   });
   return { x, columns: thinned };
-}
-
-/** The lowest and the highest, in the order in which they came. */
-function pushRange(out: (number | null)[], column: Float32Array | null, start: number, end: number): void {
-  let low = Number.POSITIVE_INFINITY;
-  let high = Number.NEGATIVE_INFINITY;
-  let lowAt = 0;
-  let highAt = 0;
-  for (let index = start; column !== null && index < end; index++) {
-    const value = column[index] as number;
-    if (value < low) [low, lowAt] = [value, index];
-    if (value > high) [high, highAt] = [value, index];
-  }
-  if (low > high) out.push(null, null);
-  else if (lowAt <= highAt) out.push(low, high);
-  else out.push(high, low);
 }
 
 /** The sum of columns; NaN where none has a value. */

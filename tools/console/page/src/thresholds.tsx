@@ -2,8 +2,10 @@
 // fills towards the limit; of one that wants more, it empties.
 
 import type { ThresholdResult } from '../../../../node/report/summary-types.ts';
+import { formatValue } from '../../../../node/report/units.ts';
+import { observedText, THRESHOLD_STATES } from '../../../../node/report/view/run.ts';
 import { Bar, Card, Chip, Text, type Tone } from './parts.tsx';
-import { formatShare, formatUnit } from './text.ts';
+import { formatShare, NONE } from './text.ts';
 
 const wantsMore = (expression: string): boolean => expression.includes('>');
 
@@ -19,8 +21,6 @@ function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
   if (threshold.state === 'no-samples') return 'calm';
   return (roomOf(threshold) ?? 1) < 0.1 ? 'warn' : 'good';
 }
-
-const stateNames: Readonly<Record<ThresholdResult['state'], string>> = { pass: 'met', fail: 'not met', 'no-samples': 'no samples' };
 
 interface ThresholdsProps {
   readonly thresholds: readonly ThresholdResult[];
@@ -44,6 +44,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
           const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
           const room = roomOf(threshold);
           const tone = toneOf(threshold, isMet(threshold));
+          const measured = observed === null ? NONE : observedText(threshold);
           const fill =
             observed === null ? 0 : wantsMore(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
           return (
@@ -52,17 +53,12 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
                 <span class="threshold-name">
                   <Text text={selector} max={64} /> <code>{expression}</code>
                 </span>
-                <Chip tone={tone}>{stateNames[state]}</Chip>
+                <Chip tone={tone}>{THRESHOLD_STATES[state].text}</Chip>
               </div>
-              <Bar
-                share={fill / 1.25}
-                mark={0.8}
-                tone={tone}
-                label={`measured ${formatUnit(observed, unit)}, limit ${formatUnit(limit, unit)}`}
-              />
+              <Bar share={fill / 1.25} mark={0.8} tone={tone} label={`measured ${measured}, limit ${formatValue(limit, unit)}`} />
               <div class="threshold-foot dim">
                 <span>
-                  {threshold.why ?? `${when} ${formatUnit(observed, unit)}`} · limit {formatUnit(limit, unit)}
+                  {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
                   {abortOnFail ? ' · ends the run' : ''}
                 </span>
                 <span>{room === null ? '' : `${formatShare(Math.abs(room))} ${room >= 0 ? 'left' : 'over'}`}</span>

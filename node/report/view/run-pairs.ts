@@ -1,8 +1,8 @@
 // What two runs have in common, for whoever lays them side by side: which requests belong together, and whether the runs
 // can be compared at all. Pure: the console's page takes it to the browser.
 
-import type { RequestSummary, Summary } from '../../node/report/summary-types.ts';
-import { formatDuration } from '../../node/report/units.ts';
+import type { RequestSummary, Summary } from '../summary-types.ts';
+import { formatDuration } from '../units.ts';
 
 /** The same request of both runs; undefined = that run did not make it. */
 export type RequestPair = readonly [first: RequestSummary | undefined, second: RequestSummary | undefined];
@@ -19,10 +19,6 @@ export function requestPairs(first: Summary, second: Summary): RequestPair[] {
   const after = new Map(wholeRows(second).map((row) => [keyOf(row), row]));
   return [...new Set([...after.keys(), ...before.keys()])].map((key) => [before.get(key), after.get(key)]);
 }
-
-/** Null = nobody says of these requests whether they failed. */
-export const failedShare = ({ failed, count, judged = count }: Pick<RequestSummary, 'failed' | 'count' | 'judged'>): number | null =>
-  judged === 0 && count > 0 ? null : failed / Math.max(1, judged);
 
 /** Below this, two runs of one plan are equally long: ends are told and noticed by the second. */
 const LENGTH_SHARE_MIN = 0.95;
@@ -65,4 +61,17 @@ export function planWarning(first: Summary, second: Summary): string | null {
     return 'the plans differ: these runs did not put the same load on';
   if (isSameLength) return null;
   return `the load lasted ${lengths.map(formatDuration).join(' in one run and ')} in the other: compare shares and rates, not counts`;
+}
+
+export interface StoredSummary {
+  /** Name of the run folder, which begins with the start time. */
+  readonly id: string;
+  readonly summary: Summary;
+}
+
+/** Orders two runs by start time, or by folder name if one of them never started. */
+export function olderFirst(one: StoredSummary, other: StoredSummary): readonly [StoredSummary, StoredSummary] {
+  const [left, right] = [one, other].map(({ summary }) => summary.run.startedWallMs);
+  const isNewer = left == null || right == null || left === right ? one.id > other.id : left > right;
+  return isNewer ? [other, one] : [one, other];
 }

@@ -1,9 +1,9 @@
 // What a run came to in one word, and how long it lasted, as terminal and console say it. A run that its operator stopped
 // has failed for a script, but nothing in it did: that is another word. Pure: the console's page takes it to the browser.
 
-import { EXIT } from '../../node/base/errors.ts';
-import type { Summary } from '../../node/report/summary-types.ts';
-import { formatDuration } from '../../node/report/units.ts';
+import { EXIT } from '../../base/errors.ts';
+import type { Summary } from '../summary-types.ts';
+import { formatDuration } from '../units.ts';
 
 /** `verdict` may also say that there is none yet, as in a list of runs. */
 export const outcomeOf = <Verdict extends string>(run: { verdict: Verdict; exitCode: number | null }): Verdict | 'stopped' =>
